@@ -15,7 +15,11 @@ import { Workqueue, type WorkqueueOptions } from "./workqueue.ts";
 export type ReconcileResult = { requeueAfterMs?: number };
 /** Why a key needs work: the first thing that happened, and the object if all that happened was changes of that one. */
 type Cause = { reason: string; only?: KubeObject | undefined };
-type PassContext = Cause & { log: Logger };
+type PassContext = Cause & {
+  log: Logger;
+  /** For a pass that is going to throw: the next one comes no later, however many have failed. */
+  retryWithin: (ms: number) => void;
+};
 
 /** A kind that the reconcile function looks at, and the keys that an object of it concerns. */
 export interface Source<T extends KubeObject = KubeObject> {
@@ -123,7 +127,8 @@ export class Controller {
     const log = this.#log.with({ key });
     log.debug("reconcile started", { reason: cause.reason });
     const ended = this.#started();
-    const outcome = await this.#attempt(key, { log, ...cause }, signal);
+    const retryWithin = (ms: number): void => this.#queue.addAfter(key, ms);
+    const outcome = await this.#attempt(key, { log, retryWithin, ...cause }, signal);
     const { end, again } = afterReconcile(outcome);
     if (again === "backoff") this.#queue.addRateLimited(key);
     else this.#queue.forget(key);

@@ -57,7 +57,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     name: "cluster",
     restMs: REST_MS,
     sources: SOURCES,
-    async reconcile(key, { log, only }, signal) {
+    async reconcile(key, { log, only, retryWithin }, signal) {
       if (only !== undefined && reconciler.recent.isLast(only)) {
         return { requeueAfterMs: AFTER_LAST_MS };
       }
@@ -73,7 +73,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
         return {};
       }
       census.seen(stored);
-      const subject = { stored, log: log.with({ cluster: key }) };
+      const subject = { stored, retryWithin, log: log.with({ cluster: key }) };
       return await reconcileCluster(reconciler, subject, signal);
     },
   });

@@ -36,9 +36,19 @@ export function growClaims(
   return claims.flatMap((claim) => {
     const storage = sizes.get(claim.metadata.name);
     if (storage === undefined || !isLarger(storage, sizeOf(claim))) return [];
+    if (claim.status?.phase === "Pending") return []; // Kubernetes changes none before it has a volume
     const body = { spec: { resources: { requests: { storage } } } };
     const reason = `storage ${sizeOf(claim)} → ${storage}`;
-    return [{ type: "patch", resource: persistentVolumeClaims, object: claim, body, reason }];
+    const remedy = "a volume grows only if its StorageClass has allowVolumeExpansion: " +
+      `set that, or put ${sizeOf(claim)} back into the spec`;
+    return [{
+      type: "patch",
+      resource: persistentVolumeClaims,
+      object: claim,
+      body,
+      reason,
+      remedy,
+    }];
   });
 }
 

@@ -28,9 +28,18 @@ export type ClusterReconciler = Observer & {
   readonly overruled: Overruled;
 };
 
+/** Nothing tells of a StorageClass or a quota that somebody has put right. */
+const LONGEST_RETRY_MS = 30_000;
+
+type Subject = {
+  readonly stored: Cluster;
+  readonly log: Logger;
+  readonly retryWithin: (ms: number) => void;
+};
+
 export async function reconcileCluster(
   reconciler: ClusterReconciler,
-  { stored, log }: { readonly stored: Cluster; readonly log: Logger },
+  { stored, log, retryWithin }: Subject,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const { clock, options, recent } = reconciler;
@@ -74,7 +83,11 @@ export async function reconcileCluster(
   ) {
     reconciler.recorder.emit(cluster, event);
   }
-  if (performed.failure !== undefined) throw performed.failure.error;
+  if (performed.failure !== undefined) {
+    // A write that is refused for good must not hold up what no watch tells of, such as the end of a trial.
+    retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, LONGEST_RETRY_MS));
+    throw performed.failure.error;
+  }
   return plan.recheckAfterMs === undefined ? {} : { requeueAfterMs: plan.recheckAfterMs };
 }
 

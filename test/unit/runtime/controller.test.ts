@@ -1,5 +1,4 @@
-// The retry policy as a table, and the loop around it with a clock that the test moves and watches that the
-// test feeds.
+// The controller's loop, with a clock that the test moves and watches that the test feeds.
 
 import t from "tap";
 import { configMaps, pods } from "../../../src/api/kinds.ts";
@@ -7,65 +6,11 @@ import { TerminalError } from "../../../src/base/errors.ts";
 import { createLogger } from "../../../src/base/log.ts";
 import { MetricRegistry } from "../../../src/base/metrics.ts";
 import { keyOf } from "../../../src/kube/store.ts";
-import {
-  afterReconcile,
-  Controller,
-  type ControllerOptions,
-  type Outcome,
-} from "../../../src/runtime/controller.ts";
+import { Controller, type ControllerOptions } from "../../../src/runtime/controller.ts";
 import type { KubeObject } from "../../../src/kube/object.ts";
 import { Stores, type Watched } from "../../../src/runtime/stores.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import { Streams } from "./streams.ts";
-
-const failed = (error: unknown, how = {}) => ({ error, expired: false, aborted: false, ...how });
-
-const ROWS: { name: string; outcome: Outcome; want: ReturnType<typeof afterReconcile> }[] = [
-  {
-    name: "forgets after success",
-    outcome: { result: {} },
-    want: { end: "success", again: "no" },
-  },
-  {
-    name: "comes back when asked to",
-    outcome: { result: { requeueAfterMs: 5000 } },
-    want: { end: "requeue_after", again: 5000 },
-  },
-  {
-    name: "comes back at once when asked to",
-    outcome: { result: { requeueAfterMs: 0 } },
-    want: { end: "requeue_after", again: 0 },
-  },
-  {
-    name: "backs off after an error",
-    outcome: failed(Object.assign(new Error("no"), { code: "KUBE_API" })),
-    want: { end: "error", again: "backoff" },
-  },
-  {
-    name: "backs off after something thrown that is no error",
-    outcome: failed(undefined),
-    want: { end: "panic", again: "backoff" },
-  },
-  {
-    name: "backs off after a pass that took too long, whatever it throws",
-    outcome: failed(new TerminalError("never"), { expired: true, aborted: true }),
-    want: { end: "timeout", again: "backoff" },
-  },
-  {
-    name: "drops what cannot succeed",
-    outcome: failed(new TerminalError("never")),
-    want: { end: "terminal", again: "no" },
-  },
-  {
-    name: "drops what was asked to end",
-    outcome: failed(new TypeError("undefined"), { aborted: true }),
-    want: { end: "aborted", again: "no" },
-  },
-];
-
-for (const { name, outcome, want } of ROWS) {
-  t.test(`afterReconcile() ${name}`, async (t) => t.strictSame(afterReconcile(outcome), want));
-}
 
 function start(
   t: { teardown(run: () => unknown): void },
@@ -140,6 +85,20 @@ t.test("workers begin when they may, with warm stores", async (t) => {
   gate.resolve();
   await settle();
   t.same(seen, ["db/a"]);
+});
+
+t.test("a pass that fails again and again comes back within the time that it names", async (t) => {
+  let passes = 0;
+  const { clock, streams } = start(t, (_, { retryWithin }) => {
+    passes++;
+    retryWithin(5000);
+    return Promise.reject(new Error("refused for good"));
+  });
+  await streams.whole(ALL, "db/a");
+  await clock.advance(600_000);
+  passes = 0;
+  await clock.advance(20_000);
+  t.equal(passes, 4);
 });
 
 t.test("a controller that never began ends at once", async (t) => {

@@ -20,12 +20,12 @@ const claim = (ordinal: number, storage: string): PersistentVolumeClaim => ({
 });
 
 /** Made with 1Gi for each of three members; `sizes` are those of the claims by now. */
-function patchesOf(wanted: string, sizes: string[]) {
+function patchesOf(wanted: string, sizes: string[], phase = "Bound") {
   const plan = planCluster(
     aSnapshot({
       cluster: aCluster(volume(wanted), bootstrapped()),
       live: liveObjects(aCluster(volume("1Gi"), bootstrapped())),
-      claims: sizes.map((size, ordinal) => claim(ordinal, size)),
+      claims: sizes.map((size, ordinal) => ({ ...claim(ordinal, size), status: { phase } })),
     }),
     OPTIONS,
   );
@@ -38,6 +38,7 @@ t.test("claims grow to the size of the spec, each once", async (t) => {
   t.strictSame(patchesOf("1024Mi", ["1Gi", "1Gi", "1Gi"]), []);
   t.strictSame(patchesOf("2Gi", ["2Gi", "1Gi", "2048Mi"]), ["data-main-1: storage 1Gi → 2Gi"]);
   t.strictSame(patchesOf("1Gi", ["2Gi", "2Gi", "2Gi"]), [], "back to what it was made with");
+  t.strictSame(patchesOf("2Gi", ["1Gi"], "Pending"), [], "not before it has a volume");
 });
 
 t.test("a label that was taken from the template is refused, and the rest goes on", async (t) => {
