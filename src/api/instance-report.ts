@@ -61,7 +61,7 @@ const instanceReportSchema = z.object({
   action: z.object({ type: z.string(), since: z.string(), attempt: z.number().int() }).optional(),
   plan: recoveryPlanSchema.optional(), // what a person has to approve before this instance goes on
   pending: z.array(z.string()).optional(), // settings that changed after its server's files were written
-  pendingBy: z.string().optional(), // stands for the texts by which that was found (markOfTexts)
+  pendingBy: z.string().optional(), // stands for the texts by which that was found, or nothing was (markOfTexts)
   obstacles: z.array(z.string()).optional(), // what would keep the group from being started again, with what to do
   upgradeObstacles: z.array(z.string()).optional(), // what the next series of servers would not do any more, with what to do
   archive: z.string().optional(), // why the binary logs are not archived

@@ -62,9 +62,8 @@ export function renderReport(input: ReportInput): InstanceReport {
     mysqldRestarts: input.mysqldRestarts,
     ...(running === undefined ? {} : { action: running }),
     ...(input.progress === undefined ? {} : { progress: input.progress }),
-    ...(input.pending?.length
-      ? { pending: [...input.pending], ...(input.pendingBy && { pendingBy: input.pendingBy }) }
-      : {}),
+    ...(input.pending?.length ? { pending: [...input.pending] } : {}),
+    ...(input.pendingBy ? { pendingBy: input.pendingBy } : {}),
     ...(obstacles?.restart.length ? { obstacles: [...obstacles.restart] } : {}),
     ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
     ...(input.archive ? { archive: input.archive } : {}),

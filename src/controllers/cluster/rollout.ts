@@ -132,8 +132,18 @@ function whyNotNow(
     const names = absent.map(({ name }) => name).join(" and ");
     return `once ${names} ${absent.length > 1 ? "are" : "is"} ONLINE`;
   }
+  const unaware = first && instances.find((other) => mayBeDueBefore(other, first));
+  if (unaware) return `once Kubernetes has brought the changed settings to ${unaware.name} too`;
   const comesBack = first !== undefined && first.state !== "Online" && !isStuck(first);
   return comesBack ? `once ${first.name} is ONLINE` : undefined;
+}
+
+/** A ConfigMap reaches the Pods in any order: whose agent has not seen it yet cannot say that it needs a restart. */
+function mayBeDueBefore(other: Instance, first: Instance): boolean {
+  const seen = other.report?.pendingBy;
+  const { pending = [], pendingBy = seen } = first.report ?? {};
+  return turnOf(other) < turnOf(first) && pending.some(isAppliedByRestart) &&
+    seen !== undefined && seen !== pendingBy;
 }
 
 /** A Pod that asks for more than its node has would not come back; its volume may hold it there. */

@@ -53,6 +53,9 @@ const waiting = (reason: "ServerDown" | "Recovering"): Partial<InstanceReport> =
 });
 const pending = (...names: string[]) =>
   three.map((_, ordinal) => made(online(ordinal, { pending: names })));
+const saying = (...reports: Partial<InstanceReport>[]) =>
+  reports.map((report, ordinal) => made(online(ordinal, report)));
+const [CHANGED, UNAWARE] = [{ pending: ["back_log"], pendingBy: "new" }, { pendingBy: "old" }];
 
 type Row = {
   readonly name: string;
@@ -134,6 +137,21 @@ const rows: Row[] = [
     name: "settings of the server were changed",
     pods: pending("back_log", "max_connections"),
     next: /^main-2 is restarted: settings were changed: back_log, max_connections$/,
+  },
+  {
+    name: "a changed my.cnf has reached the primary first",
+    pods: saying(CHANGED, UNAWARE, UNAWARE),
+    hold: /^once Kubernetes has brought the changed settings to main-1 too$/,
+  },
+  {
+    name: "a changed my.cnf has reached the member whose turn is first",
+    pods: saying(UNAWARE, UNAWARE, CHANGED),
+    next: /^main-2 /,
+  },
+  {
+    name: "one member runs with a changed my.cnf, and the agent of another does not say",
+    pods: saying(CHANGED, {}, { pendingBy: "new" }),
+    next: /^main-0 /,
   },
   {
     name: "one that was restarted is not ONLINE yet",
