@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { access, readFile, rm } from "node:fs/promises";
 import type { ArchivePlace } from "./agent/act/archive.ts";
 import type { PerformOptions } from "./agent/act/call.ts";
+import { KeptPasswords } from "./agent/act/kept-passwords.ts";
 import { saveErrant } from "./agent/act/save-errant.ts";
 import { type Account, passwordsBefore } from "./agent/act/secret-login.ts";
 import type { OpenSession } from "./agent/context.ts";
@@ -27,6 +28,7 @@ import { PLACES, RESTORED } from "./api/places.ts";
 import { prefixOf } from "./api/storage-provider.ts";
 import { openStore, readSealKey } from "./backup/storage.ts";
 import type { Clock } from "./base/clock.ts";
+import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
 import type { AgentConfig } from "./config.ts";
 import { createExec, type Exec, withShortLog } from "./mysql/exec.ts";
@@ -67,7 +69,9 @@ export type AgentPorts = {
   readonly serverFiles: ServerFiles;
 };
 
-export function openPorts({ clock, config, identity, settings }: Place): AgentPorts {
+export function openPorts(
+  { clock, config, identity, log, settings }: Place & { readonly log: Logger },
+): AgentPorts {
   const { runDirectory, volumeDirectory } = config;
   const places = { volumeDirectory, dataDirectory: dataDirectory(config) };
   const accountOf = (user: string, passwordFile: string, pastFile: string): Account => ({
@@ -86,6 +90,11 @@ export function openPorts({ clock, config, identity, settings }: Place): AgentPo
     config.agentPasswordFile,
     `${runDirectory}/agent-passwords.json`,
   );
+  const kept = (account: Account, name: string): Account => {
+    const file = `${volumeDirectory}/${name}-passwords`;
+    return { ...account, past: new KeptPasswords({ account, agents: ownAccount, file, log }) };
+  };
+  const root = accountOf("root", config.rootPasswordFile, `${runDirectory}/root-passwords.json`);
   return {
     exec: withShortLog(createExec(clock), `${runDirectory}/shell/mysqlsh.log`),
     open: openSession,
@@ -94,8 +103,8 @@ export function openPorts({ clock, config, identity, settings }: Place): AgentPo
       const others = passwordsBefore(past, login.password).map((one) => new Secret(one));
       return { ...login, others };
     },
-    ownAccount,
-    rootAccount: accountOf("root", config.rootPasswordFile, `${runDirectory}/root-passwords.json`),
+    ownAccount: kept(ownAccount, "agent"),
+    rootAccount: kept(root, "root"),
     adopt: async (password) => {
       await writeClientFile({ runDirectory, settings }, password.reveal());
       await rm(`${runDirectory}/${FIRST_START}`, { force: true });

@@ -31,8 +31,7 @@ t.test("another password in root's Secret", async (t) => {
 
   let secret = "rootpw";
   let tries = 0;
-  const agent = () => {
-    let known: readonly string[] = [];
+  const agent = (known: readonly string[] = []) => {
     return new SecretLogin({
       open: (login) => {
         tries++;
@@ -61,14 +60,41 @@ t.test("another password in root's Secret", async (t) => {
   (await other.open()).session.close();
   t.ok(await works(secret), "another member's agent knows what was before its Pod's last change");
 
-  // Ten minutes later.
-  const since = "UPDATE mysql.user SET password_last_changed = NOW() - INTERVAL 11 MINUTE";
-  const session = await open(secret);
-  await session.query(`${since} WHERE User = 'root'`);
-  session.close();
-  (await primary.open()).session.close();
+  const asRoot = async (statement: string) => {
+    const session = await open(secret);
+    return await session.query(statement).finally(() => session.close());
+  };
+  const tenMinutesLater = async () => {
+    const since = "UPDATE mysql.user SET password_last_changed = NOW() - INTERVAL 11 MINUTE";
+    await asRoot(`${since} WHERE User = 'root'`);
+    (await primary.open()).session.close();
+  };
+  await tenMinutesLater();
   t.ok(await works(secret));
   t.notOk(await works('it\'s "new" \\ 1'), "the one before has ended");
+
+  for (secret of ["a mistake", "the third"]) (await primary.open()).session.close();
+  t.ok(await works("a mistake"), "a change is taken back: both work");
+  await tenMinutesLater();
+  t.ok(await works("the third"), "the one that the Secret has again stays");
+  t.notOk(await works("a mistake"), "and the other one ends");
+
+  await asRoot("SET GLOBAL super_read_only = ON");
+  secret = "during a hand-over";
+  await t.rejects(primary.open(), { message: /read-only/ });
+  const session = await open("the third");
+  await session.query("SET GLOBAL read_only = OFF").finally(() => session.close());
+  (await primary.open()).session.close();
+  t.ok(await works(secret), "what a server could not take for a moment is tried again at once");
+
+  const executed = () => asRoot("SELECT @@gtid_executed");
+  const [before, untold] = [await executed(), agent([secret, secret])];
+  (await untold.open()).session.close();
+  const after = await executed();
+  t.notSame(after, before, "a password that no binary log may have is written to it");
+  t.ok(await works("the third"), "the one before stays");
+  (await untold.open()).session.close();
+  t.same(await executed(), after, "once");
 
   secret = "nobody's";
   const stranger = agent();

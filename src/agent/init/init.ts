@@ -172,7 +172,11 @@ export async function readOptional(file: string): Promise<string> {
 }
 
 /** Nobody sees half of it. */
-export async function replaceFile(file: string, text: string, mode: number): Promise<void> {
+export async function replaceFile(
+  file: string,
+  text: string | Buffer,
+  mode: number,
+): Promise<void> {
   const temporary = `${file}.new`;
   await writeFile(temporary, text, { mode });
   await chmod(temporary, mode); // the mode above does not count for a file left by an interrupted run
