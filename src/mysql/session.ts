@@ -162,6 +162,9 @@ async function logIn(options: SessionOptions): Promise<Session> {
   return session;
 }
 
+/** One object, so that mysql2 makes one TLS context; no authorities, so that the runtime loads none of its own. */
+const ANY_CERTIFICATE = { rejectUnauthorized: false, ca: [] };
+
 function connectionOptions(options: SessionOptions): ConnectionOptions {
   const { server, login } = options;
   return {
@@ -172,7 +175,7 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
     connectTimeout: options.connectTimeoutMs,
     // Pod certificates carry no fixed names: the CA is what is verified.
     ssl: login.ca === undefined
-      ? { rejectUnauthorized: false }
+      ? ANY_CERTIFICATE
       : { ca: login.ca, rejectUnauthorized: true, verifyIdentity: false },
     dateStrings: true,
     supportBigNumbers: true,

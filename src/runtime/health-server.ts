@@ -33,7 +33,7 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
     running.add(gone);
     response.once("close", () => {
       running.delete(gone);
-      gone.abort();
+      if (!response.writableEnded) gone.abort(); // it makes an error with its stack: not for each probe
     });
     const ready = await answer(request, (parsed) => handle(parsed, gone.signal))
       .catch((error: unknown) => refusal(500, describeError(error)));
