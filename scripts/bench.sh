@@ -9,7 +9,7 @@
 #   handover [--runs 20]   the primary's Pod deleted, and its node drained, in turn: no acknowledged row for how long
 #   outage [--runs 10]     SIGKILL of every mysqld at once: how long until all are ONLINE, and in turn started by hand
 #   cluster [--runs 3]     kubectl apply to Ready, and in turn the same Pods formed by hand
-#   rolling [--runs 10]    kubectl rollout restart: no acknowledged row for how long
+#   rolling [--runs 10]    each kind of change that restarts the members: no acknowledged row for how long
 #       each on a three-node cluster of its own (PREFIX, default bench; one that runs is used, KEEP_CLUSTER=1 leaves it)
 #       with acknowledged rows counted on every member at the end; about 10 minutes each. If one cannot go on, the
 #       cluster is left for a look

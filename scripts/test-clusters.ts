@@ -52,7 +52,14 @@ export function longFaults(): Promise<Count> {
   const files = { ...FILES, limitSeconds: 3600, twice: true, env };
   return inCluster(async () => {
     const total = await runFiles({ ...files, patterns: ["creation", "disk"].map(file), jobs: 2 });
-    const others = ["api-down", "changes", "long/members", "long/refusals", "long/alerts"];
+    const others = [
+      "api-down",
+      "changes",
+      "long/members",
+      "long/refusals",
+      "long/pairs",
+      "long/alerts",
+    ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));
     add(total, await command("20 minutes of chaos", ["scripts/chaos.sh", "1", "20m"], CLUSTER));
     return total;

@@ -3,7 +3,7 @@
 
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { type Database, manifest, waitUntilRight } from "../../test/e2e/database.ts";
+import { type Database, manifest, type Spec, waitUntilRight } from "../../test/e2e/database.ts";
 import { wholeAt } from "../../test/e2e/healing.ts";
 import { apply, kubectl } from "../../test/e2e/kubectl.ts";
 import { startWriterOutside } from "../../test/e2e/outside-writer.ts";
@@ -17,6 +17,8 @@ const HEAL_MS = 300_000;
 
 /** One run: makes the fault and notes what it measures; what it returns is called once all is right again. */
 export type Play = (stage: Stage, run: number) => Promise<(healed: Healed) => Promise<void>>;
+/** Makes what the spec of the Cluster names, and returns that spec. */
+type SpecOf = (database: Database) => Promise<Spec>;
 export type Stage = { readonly database: Database; readonly writer: Writer };
 export type Healed = {
   /** When the Cluster was seen whole and then stayed so; milliseconds since 1970. */
@@ -50,15 +52,15 @@ export async function conclude(measure: () => Promise<boolean>): Promise<void> {
 export async function bench(
   name: string,
   defaultRuns: number,
-  prepare: () => { play: Play; figures: () => readonly Figure[] },
+  prepare: () => { spec?: SpecOf; play: Play; figures: () => readonly Figure[] },
 ): Promise<void> {
   const runs = readRuns(defaultRuns);
-  const { play, figures } = prepare();
+  const { play, figures, spec } = prepare();
   const database: Database = { namespace: `bench-${name}`, name: "main" };
   const ends: (() => Promise<void>)[] = [];
   await conclude(async () => {
     try {
-      const stage = await begin(database, ends);
+      const stage = await begin(database, ends, spec);
       for (let run = 1; run <= runs; run++) await oneRun(stage, run, play);
       const report = await stage.writer.stop();
       const say = (text: string): void => void process.stdout.write(`${text}\n`);
@@ -77,9 +79,13 @@ export async function bench(
   });
 }
 
-async function begin(database: Database, ends: (() => Promise<void>)[]): Promise<Stage> {
+async function begin(
+  database: Database,
+  ends: (() => Promise<void>)[],
+  spec?: SpecOf,
+): Promise<Stage> {
   await kubectl(["create", "namespace", database.namespace]);
-  await apply(manifest(database));
+  await apply(manifest(database, await spec?.(database)));
   await waitUntilRight(database, MEMBERS, 240_000);
   const t = { teardown: (end: () => Promise<void>) => void ends.push(end) };
   return { database, writer: await startWriterOutside(t, database, LOAD) };

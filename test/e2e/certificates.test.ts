@@ -1,10 +1,8 @@
 // Certificates that end soon and are renewed in time, as cert-manager does it, and other passwords for root and for the agents,
 // while clients write.
 
-import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import t from "tap";
+import { DAY_MS, openAuthority, servedBy } from "./authority.ts";
 import {
   type Database,
   getPods,
@@ -20,68 +18,16 @@ import { restrictedNamespace } from "./namespace.ts";
 import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 
-const DAY_MS = 86_400_000;
 /** Long enough for Kubernetes to bring it, and the next one, to every Pod. */
 const SOON_MS = 90_000;
-const AUTHORITY = `[ca]
-default_ca = own
-[own]
-dir = .
-database = index.txt
-serial = serial
-new_certs_dir = .
-certificate = ca.crt
-private_key = ca.key
-default_md = sha256
-policy = any
-unique_subject = no
-[any]
-commonName = supplied
-`;
 
 t.test("a renewed certificate is served without a restart", async (t) => {
-  const folder = t.testdir({ "ca.cnf": AUTHORITY, "index.txt": "", serial: "01\n" });
-  const openssl = (...args: string[]) =>
-    execFileSync("openssl", args, { cwd: folder, stdio: "pipe" });
-  const key = (name: string) => ["-newkey", "rsa:2048", "-nodes", "-keyout", `${name}.key`];
-  openssl("req", "-x509", ...key("ca"), "-days", "9", "-subj", "/CN=authority", "-out", "ca.crt");
   const database: Database = {
     namespace: await restrictedNamespace(t, "certificates"),
     name: "main",
   };
-  /** Puts a new certificate into the Secret; resolves with its end as MySQL writes it. */
-  const issue = async (name: string, end: number): Promise<string> => {
-    openssl("req", ...key(name), "-subj", `/CN=${name}`, "-out", `${name}.csr`);
-    const until = new Date(end).toISOString().replace(/\..*|[-:T]/g, "").slice(2);
-    openssl(
-      "ca",
-      "-batch",
-      "-config",
-      "ca.cnf",
-      "-in",
-      `${name}.csr`,
-      "-out",
-      `${name}.crt`,
-      "-notext",
-      "-enddate",
-      `${until}Z`,
-    );
-    const read = (file: string) => readFileSync(join(folder, file), "utf8");
-    const stringData = {
-      "ca.crt": read("ca.crt"),
-      "tls.crt": read(`${name}.crt`),
-      "tls.key": read(`${name}.key`),
-    };
-    const metadata = { name: "tls", namespace: database.namespace };
-    await apply({ apiVersion: "v1", kind: "Secret", metadata, stringData });
-    return openssl("x509", "-noout", "-enddate", "-in", `${name}.crt`).toString().trim().split(
-      "=",
-    )[1] ?? "";
-  };
-  const served = async (pod: string, password?: string) => {
-    const [row] = await sql(database, pod, "SHOW STATUS LIKE 'Ssl_server_not_after'", password);
-    return row?.split("\t")[1];
-  };
+  const issue = openAuthority(t, database);
+  const served = (pod: string, password?: string) => servedBy(database, pod, password);
 
   const servedByAll = async (certificate: string, password?: string) => {
     const began = Date.now();

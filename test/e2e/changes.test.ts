@@ -6,7 +6,6 @@
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { DEFAULT_VERSION } from "../../src/api/version.ts";
 import { Chance } from "../model/chance.ts";
 import { checkedLoad } from "./checked.ts";
 import {
@@ -18,21 +17,18 @@ import {
   uids,
   waitUntilRight,
 } from "./database.ts";
-import { cluster, kubectl, patchSpec } from "./kubectl.ts";
+import { anotherVersion, REQUESTED, SERVER, SERVER_IMAGES } from "./day-two.ts";
+import { kubectl, patchSpec } from "./kubectl.ts";
 import { killOperator, leader } from "./operator.ts";
 import { standingCluster } from "./standing.ts";
 import { waitFor } from "./wait.ts";
 import type { Writer } from "./writer.ts";
 
 const RIGHT_MS = 240_000;
-const SERVER = "localhost/mysql-server";
 const SEEDS = Number(process.env["CHANGES_SEEDS"] ?? 1);
 const FIRST = Number(process.env["CHANGES_FIRST_SEED"] ?? 1);
 /** A member's restart takes about this long. */
 const SOON_MS = 25_000;
-/** What the kubelets have given the servers. */
-const REQUESTED =
-  "jsonpath={.items[*].status.containerStatuses[?(@.name=='mysql')].resources.requests.cpu}";
 const PODS = ["main-0", "main-1", "main-2"];
 
 t.test("a Cluster is changed under load", async (t) => {
@@ -91,8 +87,7 @@ async function round(t: Test, { database, writer, chance }: Round): Promise<void
     ]);
     await waitUntilRight(database, 3, RIGHT_MS);
   });
-  const images = "jsonpath={.items[*].spec.containers[?(@.name=='mysql')].image}";
-  const running = await kubectl(["-n", database.namespace, "get", "pods", "-o", images]);
+  const running = await kubectl(["-n", database.namespace, "get", "pods", "-o", SERVER_IMAGES]);
   t.equal(running, Array(3).fill(`${SERVER}:${version}`).join(" "));
   const now = await uids(database);
   t.ok([...now].every(([name, uid]) => made.get(name) !== uid), "each member was restarted");
@@ -129,17 +124,6 @@ async function round(t: Test, { database, writer, chance }: Round): Promise<void
     await waitUntilRight(database, 3, RIGHT_MS);
   });
   t.strictSame(await sql(database, "main-2", clones), cloned, "without a clone");
-}
-
-/** The same server under another tag, in every node: a package revision of its version. */
-async function anotherVersion(database: Database): Promise<string> {
-  const { version } = (await getCluster(database)).spec;
-  const revised = `${DEFAULT_VERSION}-2`;
-  const tag = ["tag", "--force", `${SERVER}:${DEFAULT_VERSION}`, `${SERVER}:${revised}`];
-  for (const node of ["node1", "node2", "node3"]) {
-    await cluster(["on", node, "ctr", "-n", "k8s.io", "images", ...tag]);
-  }
-  return version === revised ? DEFAULT_VERSION : revised; // an earlier try may have changed it
 }
 
 /** Does it, and tells how long nobody could write meanwhile. */

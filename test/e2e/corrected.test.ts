@@ -3,6 +3,7 @@
 
 import t from "tap";
 import { condition, type Database, getCluster, manifest, sql, waitUntilRight } from "./database.ts";
+import { WITH_MY_CNF, writeMyCnf } from "./day-two.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { waitFor } from "./wait.ts";
@@ -10,13 +11,7 @@ import { waitFor } from "./wait.ts";
 t.test("a corrected my.cnf reaches a Pod that never started", async (t) => {
   const namespace = await restrictedNamespace(t, "corrected");
   const database: Database = { namespace, name: "main" };
-  const configure = (line: string) =>
-    apply({
-      apiVersion: "v1",
-      kind: "ConfigMap",
-      metadata: { name: "mine", namespace },
-      data: { "my.cnf": `[mysqld]\n${line}\n` },
-    });
+  const configure = (lines: string) => writeMyCnf(database, lines);
   const untilStuck = () =>
     waitFor("a condition that says what crashes", 120_000, async () => {
       const ready = condition(await getCluster(database), "Ready");
@@ -25,7 +20,7 @@ t.test("a corrected my.cnf reaches a Pod that never started", async (t) => {
     });
 
   await configure("expire-logs-days=7"); // gone since 8.4
-  await apply(manifest(database, { members: 1, config: { name: "mine" } }));
+  await apply(manifest(database, { members: 1, ...WITH_MY_CNF }));
   await untilStuck();
   await configure("default_time_zone='Europe/Berlin' # a flag\nbinlog_expire_logs_seconds=604800");
   await waitUntilRight(database, 1, 180_000);

@@ -8,7 +8,12 @@ import { ask } from "./mysql.ts";
 import { type Seen, waitFor } from "./wait.ts";
 
 export type Spec = Record<string, unknown>;
-export type Database = { readonly namespace: string; readonly name: string };
+export type Database = {
+  readonly namespace: string;
+  readonly name: string;
+  /** What spec.rootPasswordSecret names now, if anything. */
+  rootSecret?: string;
+};
 type Meta = { name: string; uid: string; labels?: Record<string, string>; generation?: number };
 export type Pod = {
   metadata: Meta;
@@ -85,9 +90,10 @@ export async function sql(
 }
 
 /** The password of root; a secret. */
-export async function rootPassword({ namespace, name }: Database): Promise<string> {
+export async function rootPassword(database: Database): Promise<string> {
+  const { namespace, name, rootSecret = `${name}-root-password` } = database;
   type Secret = { data: { password: string } };
-  const secret = `/api/v1/namespaces/${namespace}/secrets/${name}-root-password`;
+  const secret = `/api/v1/namespaces/${namespace}/secrets/${rootSecret}`;
   return atob((await read<Secret>(secret)).data.password);
 }
 

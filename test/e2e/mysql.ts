@@ -9,7 +9,9 @@ import { inNamespace } from "../../fixtures/kubernetes/network.ts";
 
 export type Server = {
   readonly address: string;
-  /** Of root; a secret. */
+  /** Default: root. */
+  readonly user?: string;
+  /** A secret. */
   readonly password: string;
 };
 
@@ -41,7 +43,10 @@ export async function ask(server: Server, statement: string): Promise<string[]> 
   }
 }
 
-async function connect({ address, password }: Server, ended: () => void): Promise<Connection> {
+async function connect(
+  { address, password, user = "root" }: Server,
+  ended: () => void,
+): Promise<Connection> {
   const network = inNamespace(`${process.env["PREFIX"] ?? "mo"}-cp`);
   const [file = "", ...args] = [...network, "socat", "-", `TCP:${address}:3306,connect-timeout=5`];
   const child = spawn(file, args, { stdio: ["pipe", "pipe", "ignore"] });
@@ -50,7 +55,7 @@ async function connect({ address, password }: Server, ended: () => void): Promis
   for (const pipe of [child.stdin, child.stdout]) (pipe as unknown as { unref(): void }).unref();
   const connection = await mysql.createConnection({
     stream: Duplex.from({ readable: child.stdout, writable: child.stdin }),
-    user: "root",
+    user,
     password,
     ssl: { rejectUnauthorized: false },
     connectTimeout: CONNECT_MS,

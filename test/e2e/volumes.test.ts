@@ -2,7 +2,8 @@
 
 import t from "tap";
 import { type Database, manifest, sql, waitUntilRight } from "./database.ts";
-import { apply, kubectl } from "./kubectl.ts";
+import { IN_PLACE, untilApplied } from "./day-two.ts";
+import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { quantityValue } from "../../src/api/quantity.ts";
 import { waitFor } from "./wait.ts";
@@ -44,6 +45,13 @@ t.test("the volumes of a Cluster", async (t) => {
     "a larger size reaches a member that goes on running",
   );
   await waitUntilRight(kept!, 1);
+
+  await patchSpec(gone!, { stopped: true });
+  await untilNoPods("gone");
+  const taken = await IN_PLACE["root's password"](gone!);
+  await patchSpec(gone!, { stopped: false });
+  await untilApplied(gone!, 120_000, taken);
+  t.pass("a password that was changed while the Cluster was stopped is taken");
 
   // Paused, the operator carries out no change of the spec.
   await inNamespace(

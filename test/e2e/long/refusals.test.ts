@@ -1,58 +1,96 @@
-// Changes that cannot work: no member is lost, the condition has the cause, and a corrected change goes on by itself.
+// Changes that cannot work: no member is lost, the condition has the cause, and a corrected change goes on by itself. Volumes
+// that cannot grow hold up nothing else, and grow under writes once they can.
 
-import t from "tap";
+import t, { type Test } from "tap";
 import { checkedLoad } from "../checked.ts";
-import { condition, getCluster, uids, waitUntilRight } from "../database.ts";
-import { patchSpec } from "../kubectl.ts";
-import { standingCluster } from "../standing.ts";
+import { type Database, manifest, uids } from "../database.ts";
+import {
+  resizeVolumes,
+  ROLLED,
+  untilApplied,
+  untilTold,
+  WITH_MY_CNF,
+  writeMyCnf,
+} from "../day-two.ts";
+import { apply, kubectl, patchSpec } from "../kubectl.ts";
+import { restrictedNamespace } from "../namespace.ts";
+import { lives } from "../versions.ts";
 import { waitFor } from "../wait.ts";
 
-const CHANGES: readonly { what: string; spec: object; back: object; says: RegExp }[] = [
+type Step = (database: Database) => Promise<unknown>;
+const spec = (fields: object): Step => (database) => patchSpec(database, fields);
+
+const RIGHT_MS = 240_000;
+const GOES_ON_MS = 30_000;
+const CHANGES: readonly { what: string; make: Step; back: Step; says: RegExp }[] = [
   {
-    what: "an option that the server does not know",
-    spec: { mysqld: { no_such_variable: 1 } },
-    back: { mysqld: { no_such_variable: null } },
-    says: /unknown variable 'no_such_variable/,
+    what: "a typo in my.cnf",
+    make: (database) => writeMyCnf(database, "max_conections = 200"),
+    back: (database) => writeMyCnf(database, ""),
+    says: /unknown variable 'max_conections/,
+  },
+  {
+    what: "an option that this version does not know",
+    make: spec({ mysqld: { query_cache_size: 0 } }),
+    back: spec({ mysqld: null }),
+    says: /unknown variable 'query_cache_size/,
   },
   {
     what: "an image that does not exist",
-    spec: { repository: "localhost/no-such-server" },
-    back: {},
+    make: spec({ repository: "localhost/no-such-server" }),
+    back: spec({ repository: null }),
     says: /no-such-server.*(not found|pull|resolve)/i,
   },
   {
     what: "a request that no node can hold",
-    spec: { resources: { server: { requests: { memory: "9000Gi" } } } },
-    back: {},
+    make: spec({ resources: { server: { requests: { memory: "9000Gi" } } } }),
+    back: spec({ resources: null }),
     says: /memory/,
   },
 ];
 
 t.test("changes that cannot work", async (t) => {
-  const database = await standingCluster(t);
+  const database: Database = { namespace: await restrictedNamespace(t, "refusals"), name: "main" };
+  const volumeClaimTemplate = {
+    metadata: { name: "data" },
+    spec: { resources: { requests: { storage: "2Gi" } } },
+  };
+  await writeMyCnf(database, "");
+  await apply(manifest(database, { ...WITH_MY_CNF, volumeClaimTemplate }));
+  await untilApplied(database, RIGHT_MS);
   const load = await checkedLoad(t, database);
   const before = await uids(database);
-  const { repository = null, resources = null } = (await getCluster(database)).spec;
-  const asBefore = { repository, resources };
-  for (const { what, spec, back, says } of CHANGES) {
-    await patchSpec(database, spec);
-    await waitFor(`the cause: ${what}`, 120_000, async () => {
-      const object = await getCluster(database);
-      const told = ["Ready", "Applied"].map((type) => condition(object, type)?.message ?? "");
-      return told.some((message) => says.test(message)) || told.join("; ");
-    });
+  for (const { what, make, back, says } of CHANGES) {
+    await make(database);
+    await untilTold(database, says);
     t.strictSame(await uids(database), before, `${what} costs no member`);
     const start = Date.now();
-    await patchSpec(database, { ...asBefore, ...back });
-    await waitFor("the change undone", 60_000, async () => {
-      const applied = condition(await getCluster(database), "Applied");
-      return applied?.status === "True" || applied?.message || "";
-    });
-    await waitUntilRight(database, 3);
+    await back(database);
+    await untilApplied(database, GOES_ON_MS);
     t.pass(
       `${what}: right again ${((Date.now() - start) / 1000).toFixed(1)} s after it was undone`,
     );
   }
   t.strictSame(await uids(database), before, "and nobody was restarted");
+  await volumes(t, database);
   await load.end();
 });
+
+async function volumes(t: Test, database: Database): Promise<void> {
+  const allow = (allowVolumeExpansion: boolean) =>
+    kubectl(["patch", "storageclass/standard", "-p", JSON.stringify({ allowVolumeExpansion })]);
+  t.teardown(() => allow(true));
+  await allow(false);
+  const grown = await resizeVolumes(database, "3Gi");
+  await untilTold(database, /allowVolumeExpansion: set that, or put 2Gi back/);
+  await waitFor("a setting in all members", RIGHT_MS, await ROLLED["spec.mysqld"](database, 1));
+  t.not(await grown(), true, "a class that cannot grow holds up nothing else");
+
+  const before = await lives(database);
+  await allow(true);
+  await untilApplied(database, RIGHT_MS, grown);
+  t.strictSame(await lives(database), before, "volumes grow while their members run");
+  await patchSpec(database, { members: 4 });
+  await untilApplied(database, RIGHT_MS, grown);
+  t.pass("a new member has the larger size");
+}
