@@ -13,17 +13,17 @@ export const BUDGETS: readonly {
 }[] = [
   { part: "agent/decide", of: /^agent\/decide\//, most: 1_350 },
   { part: "agent/observe", of: /^agent\/observe\//, most: 862 },
-  { part: "agent/act", of: /^agent\/act\//, most: 1_844 },
+  { part: "agent/act", of: /^agent\/act\//, most: 1_850 },
   { part: "agent/tell", of: /^agent\/tell\//, most: 530 },
-  { part: "agent, agent/init", of: /^agent\//, most: 695 },
+  { part: "agent, agent/init", of: /^agent\//, most: 696 },
   { part: "controllers", of: /^controllers\//, most: 5_885 },
   { part: "api", of: /^api\//, most: 2_070 },
   { part: "kube, access, runtime, base", of: /^(kube|access|runtime|base)\//, most: 2_980 },
-  { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 3_937 },
+  { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 3_941 },
   { part: "plugin", of: /^plugin\//, most: 250 },
-  { part: "top level", of: /^[^/]+$/, most: 1_532 },
+  { part: "top level", of: /^[^/]+$/, most: 1_533 },
 ];
-const ALL = { part: "all", most: 21_911 };
+const ALL = { part: "all", most: 21_924 };
 
 /** Lines that are neither empty nor only a comment. */
 export function countCode(text: string): number {

@@ -81,7 +81,7 @@ export function openPorts(
       ca: settings.tls ? await readAuthorities(config) : undefined,
     }),
     past: {
-      read: () => readFile(pastFile, "utf8").then(JSON.parse, () => []), // none was written yet
+      read: async () => JSON.parse(readFromMemory(pastFile) || "[]"),
       write: (passwords) => replaceFile(pastFile, JSON.stringify(passwords), 0o600),
     },
   });
@@ -114,7 +114,7 @@ export function openPorts(
       return text === "" ? undefined : new Secret(text);
     },
     isRunning: () => access(`${runDirectory}/mysqld.running`).then(() => true, () => false),
-    countRestarts: () => countLines(`${runDirectory}/restarts`),
+    countRestarts: () => readFromMemory(`${runDirectory}/restarts`).split("\n").length - 1,
     readRestored: async () => {
       const text = await readOptional(`${volumeDirectory}/${RESTORED}`);
       if (text === "") return undefined;
@@ -189,7 +189,7 @@ export async function readSettings(config: AgentConfig): Promise<AgentSettings> 
   }
 }
 
-/** Of a small file in memory: every second, and another thread would cost more than the reading. */
-function countLines(file: string): number {
-  return existsSync(file) ? readFileSync(file, "utf8").split("\n").length - 1 : 0;
+/** A small file that is read often, "" if there is none: another thread would cost more than the reading. */
+function readFromMemory(file: string): string {
+  return existsSync(file) ? readFileSync(file, "utf8") : "";
 }

@@ -57,6 +57,7 @@ async function run(command: Role, log: Logger, signal: AbortSignal): Promise<voi
   }
   // An agent does little, but beside every mysqld: V8's compilers would cost it 12 MB, most of it for the import.
   for (const flag of ["--no-opt", "--no-maglev", "--no-sparkplug"]) setFlagsFromString(flag);
+  setFlagsFromString("--no-parallel-scavenge"); // for so little garbage it costs more to wake a thread
   const { runAgent, runAgentInit } = await import("./run-agent.ts");
   const config = { ...command.config, env };
   if (command.type === "agentInit") return await runAgentInit(config, { log, clock });

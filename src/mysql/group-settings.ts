@@ -19,11 +19,16 @@ const SETTINGS_SQL = `SELECT ${
   Object.entries(VARIABLES).map(([name, variable]) => `@@global.${variable} ${name}`).join(", ")
 }`;
 
+/** Names of those that the server has otherwise. @throws SqlError */
+export async function readOtherSettings(session: Session, wanted: GroupSettings) {
+  const [row = {}] = await session.query(SETTINGS_SQL);
+  return (Object.keys(VARIABLES) as (keyof GroupSettings)[])
+    .filter((name) => String(row[name]) !== String(wanted[name]));
+}
+
 /** Sets what differs, for the server's next start too. Returns the names of those. @throws SqlError */
 export async function setGroupSettings(session: Session, wanted: GroupSettings): Promise<string[]> {
-  const [row = {}] = await session.query(SETTINGS_SQL);
-  const changed = (Object.keys(VARIABLES) as (keyof GroupSettings)[])
-    .filter((name) => String(row[name]) !== String(wanted[name]));
+  const changed = await readOtherSettings(session, wanted);
   for (const name of changed) {
     await session.query(`SET PERSIST ${VARIABLES[name]} = ?`, [wanted[name]]);
   }

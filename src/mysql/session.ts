@@ -181,6 +181,8 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
     supportBigNumbers: true,
     enableKeepAlive: true,
     multipleStatements: false,
+    // None is prepared. The default's cache is half a megabyte for each session, which only a full garbage collection frees.
+    maxPreparedStatements: 1,
   };
 }
 

@@ -5,12 +5,16 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
-import { type GroupSettings, setGroupSettings } from "../../mysql/group-settings.ts";
+import {
+  type GroupSettings,
+  readOtherSettings,
+  setGroupSettings,
+} from "../../mysql/group-settings.ts";
 import type { ClusterFacts } from "../decide/facts.ts";
 import type { LocalObserver } from "../observe/local.ts";
 
 type Options = {
-  readonly local: Pick<LocalObserver, "withSession">;
+  readonly local: Pick<LocalObserver, "session" | "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
 };
@@ -36,6 +40,9 @@ export class GroupSettingsKeeper {
   async #set(wanted: GroupSettings): Promise<number> {
     const { local, log } = this.#options;
     try {
+      // A login costs more than ten statements. Only a write needs one: it may wait for the disk.
+      const others = local.session && await readOtherSettings(local.session, wanted);
+      if (others?.length === 0) return EVERY_MS;
       const names = await local.withSession((session) => setGroupSettings(session, wanted));
       if (names.length > 0) log.info("settings of the group changed", { settings: names });
     } catch (error) {

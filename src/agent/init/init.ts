@@ -2,6 +2,7 @@
 // input gives the same files, so that running it again, also after an interruption, changes nothing.
 // Files with a password are readable by the Pod's user only and are replaced whole.
 
+import { readFileSync } from "node:fs";
 import { chmod, mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { AGENT_USER } from "../../api/names.ts";
 import type { PreviousData } from "../../api/restore.ts";
@@ -156,7 +157,8 @@ function knowsTags(settings: AgentSettings): boolean {
 
 /** A mounted password; the line break that an editor leaves at the end is not part of it. */
 export async function readPassword(file: string): Promise<string> {
-  const text = (await readFile(file, "utf8")).replace(/\r?\n$/, "");
+  // A Secret is in memory: four trips to another thread would cost more than the reading.
+  const text = readFileSync(file, "utf8").replace(/\r?\n$/, "");
   if (text === "") throw new Error(`Cannot use the password in ${file}: it is empty`);
   return text;
 }

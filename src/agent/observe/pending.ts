@@ -67,6 +67,7 @@ export class PendingSettings {
  * otherwise by itself is no change: an upgrade of the operator would restart every server for it.
  */
 export function changedSettings(written: ServerFile, wanted: ServerFile): string[] {
+  if (written.text === wanted.text) return [];
   const [before, after] = [settingsOf(written.text), settingsOf(wanted.text)];
   const [ownBefore, ownAfter] = [settingsOf(written.own ?? ""), settingsOf(wanted.own ?? "")];
   const isOurs = (name: string) =>
