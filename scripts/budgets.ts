@@ -18,12 +18,12 @@ export const BUDGETS: readonly {
   { part: "agent, agent/init", of: /^agent\//, most: 696 },
   { part: "controllers", of: /^controllers\//, most: 5_885 },
   { part: "api", of: /^api\//, most: 2_070 },
-  { part: "kube, access, runtime, base", of: /^(kube|access|runtime|base)\//, most: 2_980 },
+  { part: "kube, access, runtime, base", of: /^(kube|access|runtime|base)\//, most: 3_029 },
   { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 3_941 },
   { part: "plugin", of: /^plugin\//, most: 250 },
-  { part: "top level", of: /^[^/]+$/, most: 1_533 },
+  { part: "top level", of: /^[^/]+$/, most: 1_535 },
 ];
-const ALL = { part: "all", most: 21_924 };
+const ALL = { part: "all", most: 21_973 };
 
 /** Lines that are neither empty nor only a comment. */
 export function countCode(text: string): number {

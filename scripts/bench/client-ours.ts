@@ -29,4 +29,5 @@ const take = (event: WatcherEvent<Pod>): void => {
   if (event.type === "initDone") say("synced");
   else for (const { after } of changes) if (after) count(after);
 };
-await watch({ client, type: pods, namespace, log, clock, deferred, take }, forever);
+const watched = { type: pods, namespace, deferred, compressed: true };
+await watch({ ...watched, client, log, clock, take }, forever);

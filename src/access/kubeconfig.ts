@@ -25,7 +25,7 @@ export type ServerAccess = {
   /** Counts until the file of `token` can be read. */
   spareToken?: Secret | undefined;
   exec?: ExecPlugin | undefined;
-  /** Whom to act for: headers of every request. */
+  /** Of every request: whom to act for, and that nothing is to be compressed. */
   headers?: Record<string, string | string[]> | undefined;
   /** A Secret, because it may hold a password. */
   proxyUrl?: Secret | undefined;
@@ -37,7 +37,9 @@ export type ServerAccess = {
 /** The access that the current context of these files describes. Throws what is wrong where. */
 export function parseKubeconfig(files: readonly ConfigFile[]): ServerAccess {
   const { cluster, user, namespace } = readCurrentContext(files);
-  return { ...clusterAccess(cluster), ...(user && userAccess(user, cluster)), namespace };
+  const access = { ...clusterAccess(cluster), ...(user && userAccess(user, cluster)), namespace };
+  if (!cluster.fields["disable-compression"]) return access;
+  return { ...access, headers: { ...access.headers, "accept-encoding": "identity" } };
 }
 
 function clusterAccess(cluster: Found<ClusterFields>): Omit<ServerAccess, "namespace"> {

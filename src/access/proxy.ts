@@ -2,7 +2,7 @@
 // which TLS with the server and HTTP/2 are spoken as if it were not there.
 
 import { BlockList, connect as connectTcp, isIP, type Socket } from "node:net";
-import { connect as connectTls, rootCertificates } from "node:tls";
+import process from "node:process";
 import type { Clock } from "../base/clock.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -97,7 +97,13 @@ function reach(proxy: URL, ca: string | undefined): Socket {
   const port = Number(proxy.port || (proxy.protocol === "https:" ? 443 : 80));
   if (proxy.protocol === "http:") return connectTcp({ host, port });
   const servername = isIP(host) === 0 ? host : "";
-  return connectTls({ host, port, servername, ...(ca ? { ca: [...rootCertificates, ca] } : {}) });
+  const tls = process.getBuiltinModule("node:tls"); // only now: it reads the root certificates
+  return tls.connect({
+    host,
+    port,
+    servername,
+    ...(ca ? { ca: [...tls.rootCertificates, ca] } : {}),
+  });
 }
 
 function renderConnect(proxy: URL, target: string): string {

@@ -26,7 +26,7 @@ export class LineDecoder {
       if (line.length > 1 || (line.length === 1 && line[0] !== RETURN)) lines.push(line);
     }
     if (start === bytes.length) return lines;
-    this.#rest.push(bytes.subarray(start));
+    this.#rest.push(Buffer.from(bytes.subarray(start))); // a copy: the chunk may not last
     this.#restBytes += bytes.length - start;
     if (this.#restBytes >= this.#longest) lines.push(this.#complete(Buffer.of()));
     return lines;

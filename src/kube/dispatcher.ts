@@ -2,8 +2,9 @@
 // nothing of requests.
 
 import type { Socket } from "node:net";
+import process from "node:process";
 import type { Duplex } from "node:stream";
-import tls, { type TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import type { buildConnector as Connecting } from "undici";
 import type { Clock } from "../base/clock.ts";
 import { Agent, buildConnector } from "../base/http-agent.ts";
@@ -23,7 +24,7 @@ export type Credentials = { readonly tls: TlsMaterial; readonly token?: Secret |
 export interface Connection {
   readonly server: string; // https://host:port, possibly with a base path
   readonly namespace: string; // the one meant when none is named
-  /** Sent with every request. */
+  /** Sent with every request, in place of its own of the same name. */
   readonly headers?: Readonly<Record<string, string | string[]>> | undefined;
   /** Opens a byte stream to the server where that is not plain TCP: through a proxy. */
   readonly dial?: () => Promise<Duplex>;
@@ -104,6 +105,7 @@ let authorities: string[] | undefined;
 
 /** Those of the machine, a company's own among them, beside the runtime's; undefined where it cannot tell. */
 function systemAuthorities(): string[] | undefined {
+  const tls = process.getBuiltinModule("node:tls"); // an import would read the root certificates at every start
   // Deno has no such function and asks DENO_TLS_CA_STORE.
   if (typeof tls.getCACertificates !== "function") return undefined;
   return authorities ??= [...tls.getCACertificates("default"), ...tls.getCACertificates("system")];

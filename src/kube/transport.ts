@@ -12,6 +12,7 @@ import { type Logger, newsOf } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { Connection, Credentials, TlsMaterial } from "./dispatcher.ts";
 import { NotConnectedError, openAgent } from "./dispatcher.ts";
+import { inflate } from "./inflate.ts";
 import { type KubeRequest, nameOf } from "./request.ts";
 
 /** Lanes have connections of their own: watches must not hold up requests, nor both the Lease. */
@@ -86,6 +87,7 @@ export class Transport {
       /** The body as it comes: to its end, or until it is left by break or return. */
       chunks: () => {
         limit.disarm();
+        if (headers["content-encoding"] === "gzip") return inflate(body, this.#options.clock);
         return body[Symbol.asyncIterator]() as AsyncGenerator<Uint8Array>;
       },
     };
@@ -132,10 +134,10 @@ export class Transport {
         origin: this.#url.origin,
         path: this.#url.pathname.replace(/\/$/, "") + request.path,
         headers: {
-          ...this.#connection.headers,
           accept: "application/json",
           "user-agent": this.#options.userAgent,
           ...request.headers,
+          ...this.#connection.headers,
           authorization: token && `Bearer ${token.reveal()}`,
         },
         signal: controller.signal,

@@ -24,6 +24,8 @@ export type WatchOptions<T extends KubeObject> = Selection & {
   take: (event: WatcherEvent<T>) => void;
   /** Spec and status may be left to who reads them: events carry them as `rest`. */
   deferred?: boolean;
+  /** For many objects: the whole state may come in gzip, and the changes come by a watch of their own. */
+  compressed?: boolean;
   onRestart?: (why: string) => void; // when the watch has to be opened again
   onUnreadable?: (what: string) => void; // for everything that could not be read, and why
 };
@@ -106,6 +108,7 @@ class WatchDriver<T extends KubeObject> {
     }
     const timeoutSeconds = Math.round(WATCH_SECONDS * (1 + clock.random()));
     const request = buildWatch(type, this.#options, { resourceVersion, timeoutSeconds });
+    if (this.#isCompressed) request.headers["accept-encoding"] = "gzip";
     const lifeMs = timeoutSeconds * 1000 + CLOSE_MARGIN_MS;
     const deadline = startDeadline(clock, lifeMs, this.#signal);
     try {
@@ -127,6 +130,7 @@ class WatchDriver<T extends KubeObject> {
     let quietMs = this.#isInitial ? INITIAL_QUIET_LIMIT_MS : Infinity;
     let [changes, turnAt] = [0, openedAt];
     let why = "the server ended it";
+    const isCompressed = this.#isCompressed;
     try {
       deadline.restart(Math.min(quietMs, lastUntil - openedAt));
       for await (const chunk of chunks) {
@@ -135,6 +139,7 @@ class WatchDriver<T extends KubeObject> {
           this.#signal.throwIfAborted();
           const input = parseLine(type, line, deferred);
           if (!this.#tell(input)) return; // what comes after belongs to a watch that is over
+          if (isCompressed && !this.#isInitial) return this.#leave();
           if (!this.#isInitial) changes++;
           bookmarked ||= input.type === "bookmark" && !this.#isInitial;
         }
@@ -159,6 +164,15 @@ class WatchDriver<T extends KubeObject> {
 
   get #isInitial(): boolean {
     return this.#step.state.phase === "streaming";
+  }
+
+  get #isCompressed(): boolean {
+    return this.#isInitial && this.#options.compressed === true;
+  }
+
+  /** The server would compress each change by itself, which costs both sides more than it saves. Counts as no restart. */
+  #leave(): void {
+    this.#advance(stepWatcher(this.#step.state, { type: "ended", how: "closed", why: "listed" }));
   }
 
   /** Takes in what a command has brought. True while there is more to come of it. */

@@ -18,6 +18,8 @@ export interface Watched<T extends KubeObject = KubeObject> {
   indexes?: Indexes<T>;
   /** Spec and status are parsed when they are read from the store: not for keys and indexes. */
   deferred?: boolean;
+  /** There may be thousands: the whole state is asked for in gzip. */
+  compressed?: boolean;
   /** The process is ready without it. */
   isOptional?: boolean;
 }

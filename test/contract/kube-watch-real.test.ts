@@ -54,6 +54,24 @@ t.test("what is deferred is what the server holds", async (t) => {
   t.equal(deferred, 1, "it was not parsed before");
 });
 
+t.test("a whole state in gzip is what the server holds, and changes follow it", async (t) => {
+  const namespace = await newNamespace(client, "compressed");
+  const text = (name: string) => `${name}é`.repeat(100_000);
+  const make = (name: string) =>
+    client.of(configMaps).create(map(name, { text: text(name) }, namespace), limit());
+  await Promise.all(["a", "b", "c"].map(make));
+  const writer = new StoreWriter<ConfigMap>();
+  let made: Promise<unknown> | undefined;
+  const options = { client, type: configMaps, namespace, log, clock, compressed: true };
+  await watchUntil({ ...options, onRestart: (why) => t.fail(why) }, (event) => {
+    writer.handle(event);
+    if (event.type === "initDone") made = make("d");
+    return names(writer) === "a,b,c,d";
+  });
+  await made;
+  for (const name of "abcd") t.ok(writer.get(`${namespace}/${name}`)?.data?.text === text(name));
+});
+
 t.test("a watch goes on after the server was killed and started again", async (t) => {
   const namespace = await newNamespace(client, "restarted");
   const following = follow(t, client, configMaps, namespace);

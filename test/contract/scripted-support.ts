@@ -128,6 +128,7 @@ export async function followUntil(
     type?: ResourceType<ConfigMap>;
     labelSelector?: string;
     fieldSelector?: string;
+    compressed?: boolean;
   } = {},
 ) {
   const { onState = () => {}, type = configMaps, ...selectors } = how;

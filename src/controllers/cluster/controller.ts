@@ -81,9 +81,9 @@ export function createClusterController(options: ClusterControllerOptions): Cont
 
 /** Clusters themselves, and everything with the Cluster's label; of all namespaces if none is named. */
 export function clusterWatches(namespaces: readonly string[]): Watched[] {
-  const labelled = { namespaces, labelSelector: CLUSTER_LABEL, deferred: true };
+  const labelled = { namespaces, labelSelector: CLUSTER_LABEL, deferred: true, compressed: true };
   return [
-    { namespaces, type: clusters },
+    { namespaces, type: clusters, compressed: true },
     { ...labelled, type: pods, indexes: { [PODS_BY_CLUSTER]: labelledCluster } },
     ...WATCHED_KINDS.map((type) => ({ ...labelled, type })),
   ];

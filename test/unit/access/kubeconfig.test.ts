@@ -171,6 +171,11 @@ contexts: [{ name: here, context: { cluster: c, user: u } }]
       },
     },
   },
+  {
+    name: "disable-compression",
+    text: config({ cluster: { "disable-compression": true }, user: null }),
+    want: { ...access, headers: { "accept-encoding": "identity" } },
+  },
   { name: "a user without credentials", text: config({ user: null }), want: access },
   {
     name: "empty strings and nulls as absent",
