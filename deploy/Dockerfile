@@ -55,13 +55,14 @@ ENV PATH=/usr/local/bin:/usr/bin HOME=/tmp LD_LIBRARY_PATH=/usr/local/lib
 # The Shell starts from what was collected, or there is no image.
 RUN ["/usr/bin/mysqlsh", "--version"]
 
-# Without the cache every start would strip the types from every file again: half a second of CPU.
+# Without the cache every start would strip the types from every file again: half a second of CPU. One file that it lacks
+# costs 13 MB for the stripper.
 FROM program AS program-node
-# The flags and the MALLOC variables save memory: large buffers, soon freed, leave no holes among the small ones that stay.
-# Node.js 22 does not know --memory-saver-mode: with it the build ends here.
-ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=16384 MALLOC_TOP_PAD_=65536
-RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--input-type=module", "-e", "await import('/app/src/run-operator.ts'); await import('/app/src/run-agent.ts')"]
-ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "/app/src/main.ts"]
+# The flags keep the heap near what is in use; V8's optimising compiler would take 5 MB and save no time. Node.js 22 does not
+# know --memory-saver-mode: with it the build ends here. malloc uses zlib's buffers again, and gives larger ones back at once.
+ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=300000 MALLOC_TRIM_THRESHOLD_=1000000
+RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--heap-growing-percent=15", "--no-incremental-marking", "--no-opt", "--import=/app/src/run-operator.ts", "--import=/app/src/run-agent.ts", "--import=/app/src/run-backup.ts", "/app/src/main.ts", "--version"]
+ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--heap-growing-percent=15", "--no-incremental-marking", "--no-opt", "/app/src/main.ts"]
 
 FROM program AS program-deno
 ENV DENO_DIR=/tmp/deno DENO_NO_UPDATE_CHECK=1

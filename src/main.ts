@@ -4,6 +4,7 @@
 // again does not help). A role is loaded only when it is asked for: the operator never loads mysql2.
 
 import { readFileSync } from "node:fs";
+import module from "node:module";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { systemClock } from "./base/clock.ts";
@@ -49,6 +50,7 @@ async function run(command: Role, log: Logger, signal: AbortSignal): Promise<voi
   const env = process.env;
   if (command.type === "operator") {
     const { runOperator } = await import("./run-operator.ts");
+    module.flushCompileCache?.(); // frees what was read from it, before the stores fill; Deno has none
     return await runOperator(command.config, { log, clock, env }, signal);
   }
   if (command.type === "backup") {

@@ -1,5 +1,6 @@
 // The clients that `bench.sh watch` compares, as commands, and what they are told by flags.
 
+import { readFileSync } from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -15,11 +16,15 @@ export const PROTOBUF = "client-go protobuf";
 export const KUBE_RS = "kube-rs";
 export const CLIENT_NODE = "client-node";
 
-/** Node.js as the product's image runs it (deploy/Dockerfile); @kubernetes/client-node gets the same. */
-export const NODE = [
-  ...["env", "MALLOC_ARENA_MAX=1", "MALLOC_MMAP_THRESHOLD_=16384", "MALLOC_TOP_PAD_=65536"],
-  ...[process.execPath, "--max-semi-space-size=1", "--memory-saver-mode"],
-] as [string, ...string[]];
+const DOCKERFILE = readFileSync(new URL("../../deploy/Dockerfile", import.meta.url), "utf8");
+
+/** Node.js as the product's image runs it. */
+export const NODE: [string, ...string[]] = [
+  "env",
+  ...DOCKERFILE.match(/\bMALLOC_\w+=\d+/g) ?? [],
+  process.execPath,
+  .../^ENTRYPOINT .*\/node".*/m.exec(DOCKERFILE)?.[0].match(/--[^"]+/g) ?? [],
+];
 
 export type Options = {
   pods: number;
@@ -87,6 +92,10 @@ export function clientCommands(
     onGo(DYNAMIC, "dynamic"),
     onGo(PROTOBUF, "typed-protobuf"),
     { name: KUBE_RS, argv: [kubeRs, ...follow], env: {} },
-    onNode(CLIENT_NODE, "client-node.ts"),
+    // Without our flags: they would slow down a client that has a large heap.
+    {
+      ...onNode(CLIENT_NODE, "client-node.ts"),
+      argv: [process.execPath, programOf("client-node.ts"), ...follow],
+    },
   ];
 }

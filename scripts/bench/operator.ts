@@ -27,6 +27,8 @@ const { values: flags } = parseArgs({
 });
 const [RATE, SECONDS] = [Number(flags.rate), Number(flags.seconds)];
 const QUIET_MS = Number(flags.quiet) * 1000;
+/** The bar for the time from a change to its status holds at this rate. */
+const RUSH = { rate: 100, seconds: 5 };
 
 type Figures = {
   readonly clusters: number;
@@ -40,6 +42,7 @@ type Figures = {
   readonly changeCpuMs: number;
   readonly changeRequests: number;
   readonly latencyMs: { readonly median: number; readonly p99: number };
+  readonly rush: { readonly p99Ms: number; readonly cpuMs: number; readonly serverCpuMs: number };
 };
 
 const started = performance.now();
@@ -61,10 +64,29 @@ async function start(world: World): Promise<{ operator: OperatorProcess; port: n
   return { operator, port: (await operator.ports()).metricsPort };
 }
 
+const serverMetrics = ({ client }: World): Promise<string> =>
+  client.raw({ method: "GET", path: "/metrics", query: {}, headers: {} }, LIMIT);
+
+const p99 = (values: readonly number[]): number =>
+  values.toSorted((a, b) => a - b)[Math.floor(values.length * 0.99)] ?? NaN;
+
+/** With what a change costs the operator of this id, and the API server: where the processors do not suffice, that says for whom. */
+async function rush(world: World, fleet: Fleet, pid: number): Promise<Figures["rush"]> {
+  const serverCpu = async () =>
+    Number(/^process_cpu_seconds_total (.*)$/m.exec(await serverMetrics(world))?.[1]);
+  progress(`${RUSH.rate} changes a second`);
+  const [server, own] = [await serverCpu(), cpuSeconds(pid)];
+  const latencies = await fleet.change(RUSH);
+  return {
+    p99Ms: p99(latencies),
+    cpuMs: (cpuSeconds(pid) - own) / latencies.length * 1000,
+    serverCpuMs: (await serverCpu() - server) / latencies.length * 1000,
+  };
+}
+
 /** Requests that the API server has answered so far: all, those that write, and those that read Secrets. */
 async function requests(world: World): Promise<{ all: number; writes: number; secrets: number }> {
-  const path = { method: "GET", path: "/metrics", query: {}, headers: {} } as const;
-  const text = await world.client.raw<string>(path, LIMIT);
+  const text = await serverMetrics(world);
   const series = seriesOf(text, "apiserver_request_total").filter(([of]) =>
     !/verb="WATCH"|\bresource="(leases)?"/.test(of)
   );
@@ -109,13 +131,13 @@ async function measure(world: World, fleet: Fleet, count: number): Promise<Figur
   const changeCpuMs = (cpuSeconds(pid) - busy) / changes * 1000;
   // The changes themselves are one request each.
   const changeRequests = ((await requests(world)).all - quietTo.all) / changes - 1;
-  const sorted = latencies.toSorted((a, b) => a - b);
   const figures = {
     ...{ clusters: count, newCpuMs, startS, startCpuS, residentMb: residentMb(pid).now },
     quietWrites: quietTo.writes - quietFrom.writes,
     quietSecrets: quietTo.secrets - quietFrom.secrets,
     ...{ quietCpuMs, changeCpuMs, changeRequests },
-    latencyMs: { median: median(sorted), p99: sorted[Math.floor(changes * 0.99)] ?? NaN },
+    latencyMs: { median: median(latencies), p99: p99(latencies) },
+    rush: await rush(world, fleet, pid),
   };
   operator.child.kill();
   await operator.ended;
@@ -132,10 +154,13 @@ function report(all: readonly Figures[]): boolean {
     [`writes in ${QUIET_MS / 1000} quiet seconds`, (of) => of.quietWrites, 0, 0],
     ["reads of Secrets in them", (of) => of.quietSecrets, 0, 0],
     ["CPU of them ms", (of) => of.quietCpuMs, 0],
-    [`change to status ms, median`, (of) => of.latencyMs.median, 0],
-    ["the same, 99 of 100", (of) => of.latencyMs.p99, 0, 250],
+    [`${RATE} changes a second: to status ms, median`, (of) => of.latencyMs.median, 0],
+    ["the same, 99 of 100", (of) => of.latencyMs.p99, 0],
     ["CPU of a change ms", (of) => of.changeCpuMs, 1, (all[0] as Figures).changeCpuMs * 1.1],
     ["requests of a change", (of) => of.changeRequests, 1],
+    [`${RUSH.rate} changes a second: to status ms, 99 of 100`, (of) => of.rush.p99Ms, 0, 250],
+    ["CPU of such a change ms, operator", (of) => of.rush.cpuMs, 1],
+    ["CPU of such a change ms, kube-apiserver", (of) => of.rush.serverCpuMs, 1],
     ["CPU of a new Cluster ms", (of) => of.newCpuMs, 0],
   ];
   const isMet = (row: (typeof rows)[number]): boolean => row[1](last) <= (row[3] ?? Infinity);

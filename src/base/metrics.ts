@@ -21,8 +21,8 @@ class Metric {
   readonly kind: Kind;
   readonly #name: string;
   readonly #shape: Shape;
-  /** As they are rendered: `name{label="value"}` and its value. */
-  readonly #series = new Map<string, number>();
+  /** By labels as they are rendered: the value, or of a histogram the count of each bucket and then the sum. */
+  readonly #series = new Map<string, number[]>();
 
   constructor(kind: Kind, name: string, shape: Shape) {
     this.kind = kind;
@@ -31,11 +31,11 @@ class Metric {
   }
 
   inc(labels: Labels = {}, by = 1): void {
-    this.#add("", this.#pairsOf(labels), by);
+    add(this.#valuesOf(labels), 0, by);
   }
 
   set(labels: Labels, value: number): void {
-    this.#series.set(this.#seriesOf("", this.#pairsOf(labels)), value);
+    this.#valuesOf(labels)[0] = value;
   }
 
   clear(): void {
@@ -43,40 +43,43 @@ class Metric {
   }
 
   observe(labels: Labels, value: number): void {
-    const pairs = this.#pairsOf(labels);
-    for (const limit of this.#shape.buckets ?? []) {
-      this.#add("_bucket", [...pairs, `le="${limit}"`], value <= limit ? 1 : 0);
-    }
-    this.#add("_bucket", [...pairs, 'le="+Inf"'], 1);
-    this.#add("_sum", pairs, value);
-    this.#add("_count", pairs, 1);
+    const { buckets = [] } = this.#shape;
+    const values = this.#valuesOf(labels);
+    buckets.forEach((limit, n) => add(values, n, value > limit ? 0 : 1));
+    add(values, buckets.length, value);
   }
 
   lines(): string[] {
-    const values = [...this.#series].map(([series, value]) =>
-      `${series} ${String(value).replace("Infinity", "Inf")}`
-    );
-    const help = this.#shape.help.replace(/\n/g, " ");
-    return [`# HELP ${this.#name} ${help}`, `# TYPE ${this.#name} ${this.kind}`, ...values];
+    const { buckets, help } = this.#shape;
+    const line = (part: string, pairs: string, value = 0): string =>
+      `${this.#name}${part}${pairs && `{${pairs}}`} ${String(value).replace("Infinity", "Inf")}`;
+    const values = [...this.#series].flatMap(([pairs, values]) => {
+      if (buckets === undefined) return line("", pairs, values[0]);
+      const upTo = (limit: number) =>
+        `${pairs && `${pairs},`}le="${limit === Infinity ? "+Inf" : limit}"`;
+      return [
+        ...buckets.map((limit, n) => line("_bucket", upTo(limit), values[n])),
+        line("_sum", pairs, values.at(-1)),
+        line("_count", pairs, values.at(-2)),
+      ];
+    });
+    const about = `# HELP ${this.#name} ${help.replace(/\n/g, " ")}`;
+    return [about, `# TYPE ${this.#name} ${this.kind}`, ...values];
   }
 
-  #add(part: string, pairs: readonly string[], by: number): void {
-    const series = this.#seriesOf(part, pairs);
-    this.#series.set(series, (this.#series.get(series) ?? 0) + by);
-  }
-
-  #seriesOf(part: string, pairs: readonly string[]): string {
-    return `${this.#name}${part}${pairs.length > 0 ? `{${pairs.join(",")}}` : ""}`;
-  }
-
-  #pairsOf(labels: Labels): string[] {
+  #valuesOf(labels: Labels): number[] {
     const { labelNames } = this.#shape;
     const unknown = Object.keys(labels).find((name) => !labelNames.includes(name));
     if (unknown !== undefined) throw new Error(`metric ${this.#name} has no label ${unknown}`);
-    const escape = (text: string) => text.replace(/[\\"\n]/g, (c) => c === "\n" ? "\\n" : `\\${c}`);
-    return labelNames.map((name) => `${name}="${escape(labels[name] ?? "")}"`);
+    const pairs = labelNames.map((name) => `${name}="${escape(labels[name] ?? "")}"`).join();
+    const values = this.#series.get(pairs) ?? [0];
+    this.#series.set(pairs, values);
+    return values;
   }
 }
+
+const add = (values: number[], at: number, by: number) => values[at] = (values[at] ?? 0) + by;
+const escape = (text: string) => text.replace(/[\\"\n]/g, "\\$&").replaceAll("\n", "n");
 
 export class MetricRegistry {
   readonly #metrics = new Map<string, Metric>();
@@ -96,7 +99,7 @@ export class MetricRegistry {
     labelNames: readonly string[] = [],
     buckets: readonly number[] = SECONDS_BUCKETS,
   ): Histogram {
-    return this.#register("histogram", name, { help, labelNames, buckets });
+    return this.#register("histogram", name, { help, labelNames, buckets: [...buckets, Infinity] });
   }
 
   /** Metrics of one series each, with these labels: functions that count one more, set or observe. */

@@ -25,5 +25,7 @@ function ordered(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(ordered);
   if (typeof value !== "object" || value === null) return value;
   const fields = value as Readonly<Record<string, unknown>>;
-  return Object.fromEntries(Object.keys(fields).sort().map((key) => [key, ordered(fields[key])]));
+  const inOrder: Record<string, unknown> = {};
+  for (const key of Object.keys(fields).sort()) inOrder[key] = ordered(fields[key]);
+  return inOrder;
 }

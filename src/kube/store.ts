@@ -34,11 +34,10 @@ export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-// places: under which the good state is found. rest: what it lacks. whole: both together, as they were read last.
+// places: under which the good state is found. rest: what it lacks.
 type Known<T extends KubeObject> = {
   good?: T | undefined;
   rest?: Buffer | undefined;
-  whole?: WeakRef<T>;
   places: string[];
   newest: T;
   unreadable?: string;
@@ -51,6 +50,7 @@ export class StoreWriter<T extends KubeObject> {
   /** By namespace ("" for all of them), while its new whole state is being collected. */
   readonly #incoming = new Map<string, Map<string, ObjectEvent<T>>>();
   readonly #missing: Set<string>; // namespaces of which no whole state has come yet
+  #lastRead: { known: Known<T>; whole: T } | undefined;
 
   /** With namespaces, each of them has a watch of its own that tells of nothing else. */
   constructor(indexes: Indexes<T> = {}, namespaces: readonly string[] = [""]) {
@@ -65,11 +65,11 @@ export class StoreWriter<T extends KubeObject> {
 
   get(key: string): T | undefined {
     const known = this.#known.get(key);
-    return known && complete(known);
+    return known && this.#complete(known);
   }
 
   list(): readonly T[] {
-    return [...this.#known.values()].flatMap((known) => complete(known) ?? []);
+    return [...this.#known.values()].flatMap((known) => this.#complete(known) ?? []);
   }
 
   /** The objects for which the index function of this name gives `value`. */
@@ -94,6 +94,23 @@ export class StoreWriter<T extends KubeObject> {
     else if (event.type === "delete") incoming.delete(keyOf(event.object));
     else incoming.set(keyOf(event.object), { ...event, rest: owned(event.rest) });
     return [];
+  }
+
+  // What is parsed takes several times the memory of its text, so only the last one is kept. A WeakRef to each would keep all
+  // until the next full garbage collection. There is no earlier state to fall back on: whoever deferred the parse trusts the
+  // server's own encoder.
+  #complete(known: Known<T>): T | undefined {
+    const { good, rest } = known;
+    if (rest === undefined || good === undefined) return good;
+    if (this.#lastRead?.known === known) return this.#lastRead.whole;
+    try {
+      this.#lastRead = { known, whole: { ...good, ...readRest(rest) } };
+      return this.#lastRead.whole;
+    } catch (error) {
+      known.good = known.rest = undefined;
+      known.unreadable = describeError(error);
+      return undefined;
+    }
   }
 
   #swap(namespace: string, incoming: Map<string, ObjectEvent<T>>): StoreChange<T>[] {
@@ -141,7 +158,7 @@ export class StoreWriter<T extends KubeObject> {
   #places(object: T): string[] {
     return Object.entries(this.#indexes).flatMap(([index, valuesOf]) =>
       valuesOf(object).map((value) => `${index}\0${value}`)
-    );
+    ).slice(); // flatMap leaves room for 17
   }
 
   #replace(key: string, known: Known<T> | undefined, next: Known<T> | undefined): void {
@@ -170,22 +187,4 @@ function owned(rest: Buffer | undefined, memory?: Buffer): Buffer | undefined {
     : Buffer.allocUnsafeSlow(rest.length);
   rest.copy(copy);
   return copy;
-}
-
-// What is parsed takes several times the memory of its text, and most objects are read once in a long time: it goes with the
-// next garbage. There is no earlier state to fall back on: whoever deferred the parse trusts the server's own encoder.
-function complete<T extends KubeObject>(known: Known<T>): T | undefined {
-  const { good, rest } = known;
-  if (rest === undefined || good === undefined) return good;
-  const read = known.whole?.deref();
-  if (read !== undefined) return read;
-  try {
-    const whole = { ...good, ...readRest(rest) };
-    known.whole = new WeakRef(whole);
-    return whole;
-  } catch (error) {
-    known.good = known.rest = undefined;
-    known.unreadable = describeError(error);
-    return undefined;
-  }
 }

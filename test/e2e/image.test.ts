@@ -1,6 +1,7 @@
 // The image as it was built: nothing in it serves nothing, and its bill of materials names what is in it.
 
 import { execFile } from "node:child_process";
+import { globSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import t from "tap";
 import { contentsOf } from "../../scripts/image/contents.ts";
@@ -29,6 +30,13 @@ t.test("the operator's image", async (t) => {
   const { parts, useless } = contentsOf(listings.join(""));
   t.strictSame(useless, [], "everything serves something");
   t.ok(parts.length > 8, parts.map(({ what }) => what).join("; "));
+  // Node.js keeps each file there with blanks in place of its types.
+  const cached = layers[listings.findLastIndex((listing) => listing.includes("var/cache/node/"))];
+  const cache = await run('tar -xOf "$1" "$2" | gzip -dcf', archive, blob(cached!));
+  for (const file of globSync("src/{main,config,run-*}.ts")) {
+    const [firstLine = ""] = readFileSync(file, "utf8").split("\n");
+    t.ok(cache.includes(firstLine), `no start has to strip the types from ${file}`);
+  }
   const name = "usr/share/sbom/mysql-operator.spdx.json";
   const holder = layers[listings.findIndex((listing) => listing.includes(name))];
   const text = await run(

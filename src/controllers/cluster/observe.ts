@@ -312,10 +312,10 @@ async function observeLive(
       ? await client.of(needed.type).get(ref, signal)
       : recent.latest(stored);
   };
-  const found = await Promise.all(neededObjects(name, spec).map(read));
   // Only beside an exporter there was one, and its StatefulSet changes after all else.
   const hadMonitor = storedStatefulSet(observer, cluster)?.spec.template.spec.containers
     .some((container) => container.name === EXPORTER);
+  const found = await Promise.all(neededObjects(name, spec).map(read));
   const former = await Promise.all(
     formerObjects(name, spec).map(async ({ type, name }) => {
       if (type.kind === serviceMonitors.kind) return hadMonitor && await getMonitor(name);
