@@ -62,6 +62,8 @@ export function longFaults(): Promise<Count> {
     ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));
     add(total, await command("20 minutes of chaos", ["scripts/chaos.sh", "1", "20m"], CLUSTER));
+    // Last, and once: it removes the operator.
+    add(total, await runFiles({ ...files, patterns: [file("long/manual")], twice: false }));
     return total;
   });
 }
