@@ -5,7 +5,7 @@ import { clientFile } from "../../src/agent/init/init.ts";
 import { MYSQL_PORT, PLACES } from "../../src/api/places.ts";
 import { countTransactions } from "../../src/mysql/gtid.ts";
 import { type ShellCall, shellRequest } from "../../src/mysql/shell-request.ts";
-import { type Database, everyoneIsOnline, getPods, sql } from "../../test/e2e/database.ts";
+import { type Database, everyoneIsOnline, getPods, MEMBERS, sql } from "../../test/e2e/database.ts";
 import { kubectl, patchSpec } from "../../test/e2e/kubectl.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 
@@ -24,7 +24,7 @@ const untilAnswers = (database: Database, pod: string): Promise<void> =>
     return answer === "1" || `${answer}`;
   }, LOOK_MS);
 
-const untilOnline = (database: Database, { length }: readonly string[]): Promise<void> =>
+export const untilOnline = (database: Database, { length }: readonly string[]): Promise<void> =>
   waitFor(
     "all ONLINE",
     LIMIT_MS,
@@ -44,7 +44,14 @@ export async function startGroup(database: Database, pods: readonly string[]): P
   await sql(database, seed, "START GROUP_REPLICATION");
   await sql(database, seed, "SET GLOBAL group_replication_bootstrap_group = OFF");
   const others = pods.filter((pod) => pod !== seed);
-  await Promise.all(others.map((pod) => sql(database, pod, "START GROUP_REPLICATION")));
+  // One after the other, as MySQL Shell does it: where two joins overlap, a START often takes 10 to 40 s.
+  for (const pod of others) {
+    await sql(database, pod, "START GROUP_REPLICATION");
+    await waitFor(`${pod} is ONLINE`, LIMIT_MS, async () => {
+      const states = await sql(database, pod, MEMBERS);
+      return states.every((state) => state === "ONLINE") || states.join();
+    }, LOOK_MS);
+  }
   await untilOnline(database, pods);
 }
 

@@ -1,13 +1,14 @@
-// bench.sh outage: SIGKILL of every mysqld at once, under load; the time until all are ONLINE and all is right, and in turn
-// the time that somebody needs who starts the group by SQL.
+// bench.sh outage: SIGKILL of every mysqld at once, under load; the time until all are ONLINE, and in turn the time that
+// somebody needs for that who starts the group by SQL. Status and Services, which nobody has by hand, have rows of their own.
 
 import { killServer } from "../../test/e2e/faults.ts";
-import { leaveAlone, podsOf, startGroup, takeBack } from "./by-hand.ts";
+import { leaveAlone, podsOf, startGroup, takeBack, untilOnline } from "./by-hand.ts";
 import { ratio } from "./figures.ts";
 import { bench, forgetRestarts, MEMBERS } from "./stage.ts";
 
 await bench("outage", 10, () => {
   const values: number[] = [];
+  const online: number[] = [];
   const byHand: number[] = [];
   return {
     play: async ({ database }, run) => {
@@ -17,17 +18,21 @@ await bench("outage", 10, () => {
       if (isByHand) await leaveAlone(database);
       const killed = Date.now();
       await Promise.all(pods.map((pod) => killServer(database, pod)));
-      if (!isByHand) return async ({ wholeAt }) => void values.push((wholeAt - killed) / 1000);
+      if (!isByHand) {
+        await untilOnline(database, pods);
+        online.push((Date.now() - killed) / 1000);
+        return async ({ wholeAt }) => void values.push((wholeAt - killed) / 1000);
+      }
       await startGroup(database, pods);
       byHand.push((Date.now() - killed) / 1000);
       await takeBack(database);
       return async () => {};
     },
     figures: () => [
-      { what: "kill of all mysqld → all ONLINE and right", of: "median", values },
+      { what: "kill of all mysqld → all ONLINE", of: "median", values: online },
       { what: "the same, started by hand", of: "median", values: byHand },
-      ratio("beside each other", { values, others: byHand, most: 1.2 }),
-      { what: "kill of all mysqld, never longer than", of: "worst", values, most: 90 },
+      ratio("beside each other", { values: online, others: byHand, most: 1.2 }),
+      { what: "kill of all mysqld → status and Services right", of: "worst", values, most: 90 },
     ],
   };
 });

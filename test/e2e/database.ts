@@ -145,7 +145,7 @@ export async function everyoneIsOnline(
   return true;
 }
 
-const MEMBERS = "SELECT member_state FROM performance_schema.replication_group_members";
+export const MEMBERS = "SELECT member_state FROM performance_schema.replication_group_members";
 const PRIMARY =
   "SELECT member_host FROM performance_schema.replication_group_members WHERE member_role='PRIMARY'";
 
