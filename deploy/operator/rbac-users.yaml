@@ -7,11 +7,11 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [mysql.oracle.com]
-    resources: [mysqlclusters, mysqlclusters/status, mysqlclusters/scale]
+    resources: [mysqlclusters, mysqlbackups, mysqlbackupschedules, mysqlrestores]
     verbs: [get, list, watch]
   - apiGroups: [mysql.oracle.com]
-    resources: [mysqlbackups, mysqlbackups/status, mysqlbackupschedules, mysqlbackupschedules/status, mysqlrestores, mysqlrestores/status]
-    verbs: [get, list, watch]
+    resources: [mysqlclusters/status, mysqlclusters/scale, mysqlbackups/status, mysqlbackupschedules/status, mysqlrestores/status]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

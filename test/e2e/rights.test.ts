@@ -1,67 +1,151 @@
-// Every right of the operator and of the agents, by the API server's audit log of all tests before: whoever takes one away makes
-// the request fail that is named beside it.
+// Takes each verb of each role away in turn, and sends again what its holder asked for in all tests before: the API server
+// must refuse a request that it takes with the whole role. That server is one of its own, which checks owners as OpenShift's does.
 
-import { readFileSync } from "node:fs";
 import t from "tap";
-import { auditLog } from "../../fixtures/kubernetes/control-plane.ts";
-import { readPaths } from "../../fixtures/kubernetes/paths.ts";
-import type { Role } from "../../src/api/kinds.ts";
-import { CLUSTER_LABEL } from "../../src/api/labels.ts";
-import { rightsOf, rulesOf } from "../unit/api/rights.ts";
-import { read } from "./api.ts";
+import { ApiError, isForbidden } from "../../src/kube/api-error.ts";
+import type { KubeRequest } from "../../src/kube/request.ts";
+import { LIMIT, World } from "../integration/operator-world.ts";
+import { rightsOf, type Rule, rulesOf } from "../unit/api/rights.ts";
+import { dryRequest, NAMESPACE, oneOfEach, orphanOf, readAudited, replaysOf } from "./audited.ts";
+import { SERVICE_MONITORS } from "./service-monitors.ts";
+import { waitFor } from "./wait.ts";
 
-type Audited = {
-  readonly verb: string;
-  readonly requestURI: string;
-  readonly user: { readonly username: string };
-  readonly objectRef?: {
-    readonly apiGroup?: string;
-    readonly resource: string;
-    readonly subresource?: string;
-  };
-  readonly responseStatus?: { readonly code: number };
-};
+t.setTimeout(600_000);
+const RBAC = "rbac.authorization.k8s.io";
+const LIMIT_MS = 90_000;
 
-const OPERATOR = /^system:serviceaccount:mysql-operator:mysql-operator$/;
-const AGENTS = /^system:serviceaccount:.*-agent$/;
-const MADE = 201;
-const FORBIDDEN = 403;
+const world = await World.start(t, {
+  controllers: false,
+  flags: ["--enable-admission-plugins=OwnerReferencesPermissionEnforcement"],
+});
+const { client } = world;
 
-const requests = readFileSync(auditLog(readPaths()), "utf8").split("\n").slice(0, -1)
-  .map((line) => JSON.parse(line) as Audited);
+const create = (path: string, object: object) =>
+  client.raw(
+    { ...dryRequest("create", path, path), query: {}, body: JSON.stringify(object) },
+    LIMIT,
+  );
 
-/** By right, such as `apps/statefulsets patch`, a request that needed it. */
-function usedBy(who: RegExp): Map<string, string> {
-  const used = new Map<string, string>();
-  for (const { objectRef, requestURI, responseStatus, user, verb } of requests) {
-    const code = responseStatus?.code ?? 0;
-    if (!objectRef || !who.test(user.username) || code === FORBIDDEN) continue;
-    const { apiGroup = "", resource, subresource } = objectRef;
-    const what = `${apiGroup}/${resource}${subresource === undefined ? "" : `/${subresource}`}`;
-    used.set(`${what} ${verb}`, `${verb} ${requestURI}`);
-    // An apply that makes the object takes the right to create it too.
-    if (verb === "patch" && code === MADE) used.set(`${what} create`, `${verb} ${requestURI}`);
-    // Whoever watches also lists: by the watch itself where the server can, with a request of its own where it cannot.
-    if (verb === "watch") used.set(`${what} list`, `${verb} ${requestURI}`);
-  }
-  return used;
+let users = 0;
+
+/** The name of a new user who has exactly these rights. */
+async function userWith(rights: readonly string[]): Promise<string> {
+  const name = `user-${++users}`;
+  const rules = rights.map((right) => {
+    const [, group, resource, verb] = /^([^/]*)\/(.*) (.*)$/.exec(right) ?? [];
+    return { apiGroups: [group], resources: [resource], verbs: [verb] };
+  });
+  await create(`/apis/${RBAC}/v1/clusterroles`, { metadata: { name }, rules });
+  await create(`/apis/${RBAC}/v1/clusterrolebindings`, {
+    metadata: { name },
+    roleRef: { apiGroup: RBAC, kind: "ClusterRole", name },
+    subjects: [{ kind: "User", name }],
+  });
+  return name;
 }
 
-t.test("no right can be taken away", async (t) => {
-  const { items } = await read<{ items: Role[] }>("/apis/rbac.authorization.k8s.io/v1/roles");
-  const roles = items.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] !== undefined);
-  const given = rightsOf(roles.flatMap(({ rules }) => rules));
-  t.ok(given.size > 5, "there are agents");
-  const agents = usedBy(AGENTS);
-  for (const right of given) t.ok(agents.get(right), `agents: ${right}: ${agents.get(right)}`);
-
-  const operator = usedBy(OPERATOR);
-  for (const right of rightsOf(rulesOf("deploy/everywhere/rbac.yaml"))) {
-    const why = operator.get(right) ??
-      // Kubernetes lets nobody give away what they do not hold.
-      (given.has(right)
-        ? `the agents' Role, by ${operator.get("rbac.authorization.k8s.io/roles patch")}`
-        : right.endsWith("/finalizers update") && "deploy/platforms.md: OpenShift");
-    t.ok(why, `operator: ${right}: ${why}`);
+async function isRefused(user: string, request: KubeRequest): Promise<boolean> {
+  const sent = { ...request, headers: { ...request.headers, "impersonate-user": user } };
+  const stop = new AbortController();
+  try {
+    await (request.query.watch ? client.openStream(sent, stop.signal) : client.raw(sent, LIMIT));
+    return false;
+  } catch (error) {
+    if (error instanceof ApiError) return isForbidden(error);
+    throw error;
+  } finally {
+    stop.abort();
   }
+}
+
+async function firstRefused(user: string, requests: readonly KubeRequest[]) {
+  for (const request of requests) if (await isRefused(user, request)) return request.what;
+  return undefined;
+}
+
+/** By right, a request that is refused without it; none is with all of them. */
+async function takeEachAway(rules: readonly Rule[], requests: readonly KubeRequest[]) {
+  const rights = [...rightsOf(rules)];
+  const lacking = new Map<string, string>();
+  for (const right of rights) {
+    lacking.set(right, await userWith(rights.filter((other) => other !== right)));
+  }
+  // Made last: once the server knows this one's rights, it knows those of the others.
+  const whole = await userWith(rights);
+  await waitFor("the whole role is enough", LIMIT_MS, async () => {
+    return await firstRefused(whole, requests) ?? true;
+  });
+  const refused = new Map<string, string | undefined>();
+  for (const [right, user] of lacking) {
+    const isNear = ({ path }: KubeRequest) => Number(path.includes(`/${right.split(/[/ ]/)[1]}`));
+    refused.set(
+      right,
+      await firstRefused(user, requests.toSorted((a, b) => isNear(b) - isNear(a))),
+    );
+  }
+  return refused;
+}
+
+/** What kubectl sends for people who look at our objects, or change them. */
+function requestsOfPeople(): KubeRequest[] {
+  const below = `/apis/mysql.oracle.com/v1alpha1/namespaces/${NAMESPACE}`;
+  const scale = `${below}/mysqlclusters/main/scale`;
+  return [
+    ...["mysqlclusters", "mysqlbackups", "mysqlbackupschedules", "mysqlrestores"].flatMap((of) => [
+      dryRequest("list", `${below}/${of}`, `kubectl get ${of}`),
+      dryRequest("watch", `${below}/${of}`, `kubectl get ${of} --watch`),
+      dryRequest("get", `${below}/${of}/main`, `kubectl get ${of} main`),
+      dryRequest("get", `${below}/${of}/main/status`, `kubectl get ${of} --subresource=status`),
+      dryRequest("create", `${below}/${of}`, "kubectl create"),
+      dryRequest("update", `${below}/${of}/main`, "kubectl replace"),
+      dryRequest("patch", `${below}/${of}/main`, "kubectl apply"),
+      dryRequest("delete", `${below}/${of}/main`, "kubectl delete"),
+    ]),
+    dryRequest("patch", scale, "kubectl scale"),
+    dryRequest("get", scale, "kubectl scale --current-replicas"),
+    dryRequest("update", scale, "kubectl scale --current-replicas"),
+  ];
+}
+
+const audited = readAudited();
+const sentBy = (who: RegExp) => audited.filter(({ user }) => who.test(user.username));
+const ofOperator = sentBy(/^system:serviceaccount:mysql-operator:mysql-operator$/);
+const atHome = ofOperator.filter(({ requestURI }) => requestURI.includes("s/mysql-operator/"));
+const ofAgents = oneOfEach(sentBy(/^system:serviceaccount:.*-agent$/)).flatMap(replaysOf);
+const everywhere = oneOfEach(ofOperator).flatMap(replaysOf);
+const agentRules = ofOperator.flatMap(({ requestObject }) => requestObject?.rules ?? []);
+const owners = rulesOf("deploy/openshift/owners.yaml");
+
+const ROLES: Record<string, [readonly Rule[], readonly KubeRequest[]]> = {
+  "agents": [agentRules, ofAgents],
+  "people": [rulesOf("deploy/operator/rbac-users.yaml"), requestsOfPeople()],
+  "the operator in its own namespace": [
+    rulesOf("deploy/namespaced/leader.yaml"),
+    oneOfEach(atHome).flatMap(replaysOf),
+  ],
+  "the operator": [[...rulesOf("deploy/everywhere/rbac.yaml"), ...owners], everywhere],
+};
+
+await world.namespace(NAMESPACE);
+await create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", SERVICE_MONITORS);
+// One of each kind, in the order in which the operator made them.
+const orphans = new Map(oneOfEach(ofOperator).flatMap(orphanOf).map((one) => [one.path, one]));
+for (const [path, request] of orphans) {
+  await waitFor(path, LIMIT_MS, () => client.raw(request, LIMIT).then(() => true));
+}
+
+for (const [holder, [rules, requests]] of Object.entries(ROLES)) {
+  t.test(`no right can be taken away from ${holder}`, async (t) => {
+    t.ok(rules.length > 0, "there are rules");
+    for (const [right, refused] of await takeEachAway(rules, requests)) {
+      t.ok(refused, `without ${right} this is refused: ${refused ?? "nothing"}`);
+      t.notMatch(right, /\*/, "it is no wildcard");
+    }
+  });
+}
+
+t.test("a right that nobody needs is found", async (t) => {
+  const spare = { apiGroups: [""], resources: ["pods"], verbs: ["delete"] };
+  const found = await takeEachAway([...agentRules, spare], ofAgents);
+  t.strictSame([...found.keys()].filter((right) => !found.get(right)), ["/pods delete"]);
 });
