@@ -16,7 +16,10 @@ const LIMIT_MS = 90_000;
 
 const world = await World.start(t, {
   controllers: false,
-  flags: ["--enable-admission-plugins=OwnerReferencesPermissionEnforcement"],
+  flags: [
+    "--enable-admission-plugins=OwnerReferencesPermissionEnforcement",
+    "--disable-admission-plugins=ServiceAccount", // it refuses Pods where no controller makes accounts
+  ],
 });
 const { client } = world;
 
