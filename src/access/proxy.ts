@@ -97,13 +97,9 @@ function reach(proxy: URL, ca: string | undefined): Socket {
   const port = Number(proxy.port || (proxy.protocol === "https:" ? 443 : 80));
   if (proxy.protocol === "http:") return connectTcp({ host, port });
   const servername = isIP(host) === 0 ? host : "";
-  const tls = process.getBuiltinModule("node:tls"); // only now: it reads the root certificates
-  return tls.connect({
-    host,
-    port,
-    servername,
-    ...(ca ? { ca: [...tls.rootCertificates, ca] } : {}),
-  });
+  const tls = process.getBuiltinModule("node:tls"); // not imported, for the reason in kube/dispatcher.ts
+  const trusted = ca ? { ca: [...tls.rootCertificates, ca] } : {};
+  return tls.connect({ host, port, servername, ...trusted });
 }
 
 function renderConnect(proxy: URL, target: string): string {
