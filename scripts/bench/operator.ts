@@ -27,7 +27,7 @@ const { values: flags } = parseArgs({
 });
 const [RATE, SECONDS] = [Number(flags.rate), Number(flags.seconds)];
 const QUIET_MS = Number(flags.quiet) * 1000;
-/** The bar for the time from a change to its status holds at this rate. */
+/** The bar for the time from a change to its status holds up to this rate. */
 const RUSH = { rate: 100, seconds: 5 };
 
 type Figures = {
@@ -155,7 +155,7 @@ function report(all: readonly Figures[]): boolean {
     ["reads of Secrets in them", (of) => of.quietSecrets, 0, 0],
     ["CPU of them ms", (of) => of.quietCpuMs, 0],
     [`${RATE} changes a second: to status ms, median`, (of) => of.latencyMs.median, 0],
-    ["the same, 99 of 100", (of) => of.latencyMs.p99, 0],
+    ["the same, 99 of 100", (of) => of.latencyMs.p99, 0, 250],
     ["CPU of a change ms", (of) => of.changeCpuMs, 1, (all[0] as Figures).changeCpuMs * 1.1],
     ["requests of a change", (of) => of.changeRequests, 1],
     [`${RUSH.rate} changes a second: to status ms, 99 of 100`, (of) => of.rush.p99Ms, 0, 250],

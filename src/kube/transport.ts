@@ -84,7 +84,7 @@ export class Transport {
       status,
       header: (name: string) => headers[name]?.toString(), // several are joined by a comma
       text: () => body.text().catch(fail),
-      /** The body as it comes: to its end, or until it is left by break or return. */
+      /** The body as it comes: to its end, or until it is left by break or return. A chunk lasts until the next one. */
       chunks: () => {
         limit.disarm();
         if (headers["content-encoding"] === "gzip") return inflate(body, this.#options.clock);
