@@ -4,7 +4,7 @@ import type { Backup } from "../../api/backup.ts";
 import { type BackupSchedule, parseScheduleSpec } from "../../api/backup-schedule.ts";
 import { findCondition, type ScheduleReason } from "../../api/conditions.ts";
 import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
-import { type Job, jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
+import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
@@ -16,6 +16,7 @@ import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import { perform, type Performer } from "../apply.ts";
+import { JOBS_BY_OWNER } from "../once.ts";
 import type { ControllerOptions } from "../options.ts";
 import { Overruled } from "../overruled.ts";
 import { RecentWrites } from "../recent-writes.ts";
@@ -113,9 +114,8 @@ async function observe(
   const parsed = parseScheduleSpec(schedule.spec);
   const { name, namespace } = schedule.metadata;
   const isHere = ({ metadata }: KubeObject) => metadata.namespace === namespace;
-  const own = (stores.of(jobs).list() as readonly Job[]).filter((job) =>
-    isHere(job) && isControlledBy(job, schedule)
-  );
+  const own = stores.of(jobs).byIndex(JOBS_BY_OWNER, `${backupSchedules.kind} ${keyOf(schedule)}`)
+    .filter((job) => isControlledBy(job, schedule));
   const cluster = parsed.ok ? parsed.spec.backupTemplate.cluster.name : "";
   return {
     ...{ schedule, parsed, jobs: own },
