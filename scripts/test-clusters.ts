@@ -14,7 +14,7 @@ const OWN = [
   "reasons",
 ];
 /** Also; and they wait for much of their time. */
-const MOSTLY_WAIT = ["backup", "disk", "creation"];
+const MOSTLY_WAIT = ["backup", "history", "disk", "creation"];
 /** The rights, once everything was done for which they are, and before an older version has them. */
 const LAST = ["rights", "upgrade"];
 /**
@@ -29,11 +29,11 @@ const FILES = { runtime: { name: "node", argv: ["node"] }, jobs: 1, env: CLUSTER
 
 export async function endToEnd(whenLast: () => void): Promise<Count> {
   const { E2E } = process.env;
-  const files = { ...FILES, limitSeconds: 1800, twice: true };
+  const files = { ...FILES, limitSeconds: 1800 };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
     const total = await runFiles({ ...files, patterns: OWN.map(file), jobs: 3 });
-    add(total, await runFiles({ ...files, patterns: MOSTLY_WAIT.map(file), jobs: 2 }));
+    add(total, await runFiles({ ...files, patterns: MOSTLY_WAIT.map(file), jobs: 3 }));
     whenLast();
     add(total, await runFiles({ ...files, patterns: ALONE.map(file) }));
     return total;
@@ -45,13 +45,15 @@ export function longFaults(): Promise<Count> {
   const longer = {
     CHANGES_SEEDS: "2",
     CREATION_SEEDS: "10",
+    HISTORY_SEEDS: "3",
     DISK_FROZEN_SECONDS: "300",
     API_DOWN_SECONDS: "600",
   };
   const env = { ...longer, ...process.env as Record<string, string>, ...CLUSTER };
-  const files = { ...FILES, limitSeconds: 3600, twice: true, env };
+  const files = { ...FILES, limitSeconds: 3600, env };
   return inCluster(async () => {
-    const total = await runFiles({ ...files, patterns: ["creation", "disk"].map(file), jobs: 2 });
+    const mostlyWait = ["history", "creation", "disk"].map(file);
+    const total = await runFiles({ ...files, patterns: mostlyWait, jobs: 3 });
     const others = [
       "api-down",
       "changes",
@@ -62,8 +64,8 @@ export function longFaults(): Promise<Count> {
     ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));
     add(total, await command("20 minutes of chaos", ["scripts/chaos.sh", "1", "20m"], CLUSTER));
-    // Last, and once: it removes the operator.
-    add(total, await runFiles({ ...files, patterns: [file("long/manual")], twice: false }));
+    // Last: it removes the operator.
+    add(total, await runFiles({ ...files, patterns: [file("long/manual")] }));
     return total;
   });
 }

@@ -6,6 +6,7 @@ import { join, resolve as resolvePath } from "node:path";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
 import { failuresOf } from "./tap-failures.ts";
+import { retryReason } from "./test-retries.ts";
 import type { Time } from "./test-times.ts";
 
 export type Count = { passed: number; failed: number };
@@ -18,19 +19,20 @@ export type Files = {
   /** How many at a time. */
   readonly jobs: number;
   readonly limitSeconds: number;
-  /** One that fails is tried again, and named at the end either way. */
-  readonly twice?: boolean;
   /** Called once the last of them has begun. */
   readonly whenLast?: () => void;
   readonly env?: Environment;
 };
 
-/** Files whose first try failed, with what it said. */
-export const unsteady: string[] = [];
+/** Files that passed only at their second try: the first failure, and why they got another try. */
+export const flaky: string[] = [];
 /** Texts to be repeated at the end of the run. */
 export const failures: string[] = [];
 /** Of every file that ran. */
 export const times: Time[] = [];
+
+/** How much of the output of a failed shared process is printed. */
+const LAST_CHARACTERS = 8_000;
 
 type RunOptions = {
   readonly quiet?: boolean;
@@ -91,30 +93,37 @@ export async function runFiles(files: Files): Promise<Count> {
   return total;
 }
 
-/** In one process, which takes a tenth of the time; each by itself if that fails, to say which does. */
-export async function runTogether(files: Files): Promise<Count> {
+/** Runs the files in one process, which takes a tenth of the time. There is no second try. */
+export async function runTogether(files: Omit<Files, "jobs">): Promise<Count> {
   const { patterns } = files;
   const argv = [join(import.meta.dirname, "test-together.ts"), ...patterns];
   const together = await attempt(argv, patterns.join(" "), files);
-  if (together.isGood) return { passed: together.passed, failed: 0 };
-  unsteady.push(`${together.said[0] ?? together.end} (all in one process)`);
-  return await runFiles(files);
+  // The output has tens of thousands of lines, and the closing lines repeat each failed assertion.
+  if (!together.isGood) process.stdout.write(`${together.output.slice(-LAST_CHARACTERS)}\n`);
+  return countOf(together);
 }
 
-async function runFile(file: string, files: Files, isLast = false): Promise<Count> {
-  const { end, failed: fail, isGood, output, passed, said, signal } = await attempt(
-    [file],
-    file,
-    files,
-  );
-  if (isGood) return { passed, failed: 0 };
-  process.stdout.write(output);
-  if (!isLast && (files.twice || isDenosOwnDeath(files.runtime, signal))) {
-    unsteady.push(said[0] ?? end);
-    return await runFile(file, files, true);
+async function runFile(file: string, files: Files): Promise<Count> {
+  const first = await attempt([file], file, files);
+  if (first.isGood) return countOf(first);
+  process.stdout.write(first.output);
+  const reason = retryReason({ ...first, file, runtime: files.runtime.name });
+  if (reason === undefined) return countOf(first);
+  const second = await attempt([file], file, files);
+  const firstFailures = first.said.length > 0 ? first.said : [first.end];
+  if (second.isGood) flaky.push(`${firstFailures.join("\n")}\n    retried because ${reason}`);
+  else {
+    process.stdout.write(second.output);
+    failures.push(...firstFailures.map((text) => `(first try) ${text}`));
   }
-  failed(said, end);
-  return { passed, failed: Math.max(1, fail) };
+  return countOf(second);
+}
+
+/** Counts a file's last try, and records its failures for the closing lines. */
+function countOf(last: Attempt): Count {
+  if (last.isGood) return { passed: last.passed, failed: 0 };
+  failed(last.said, last.end);
+  return { passed: last.passed, failed: Math.max(1, last.failed) };
 }
 
 type Attempt = Count & {
@@ -128,7 +137,11 @@ type Attempt = Count & {
 };
 
 /** Runs one process, and says how it went. */
-async function attempt(argv: readonly string[], name: string, files: Files): Promise<Attempt> {
+async function attempt(
+  argv: readonly string[],
+  name: string,
+  files: Omit<Files, "jobs">,
+): Promise<Attempt> {
   const { env, limitSeconds, runtime } = files;
   const start = performance.now();
   const { code, output, signal } = await run([...runtime.argv, ...argv], {
@@ -157,12 +170,6 @@ async function attempt(argv: readonly string[], name: string, files: Files): Pro
     output,
     signal,
   };
-}
-
-// Deno 2.9.6 itself dies now and then when a connection ends (nghttp2: find_stream_on_goaway_func): in one of ten
-// runs of `kube-soak`, whatever the test.
-function isDenosOwnDeath({ name }: Runtime, signal: Ended["signal"]): boolean {
-  return name === "deno" && (signal === "SIGABRT" || signal === "SIGSEGV");
 }
 
 /** One failure, to be repeated at the end: these texts, or the other one if there are none. */

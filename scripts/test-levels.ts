@@ -49,7 +49,7 @@ const NICE = existsSync("/proc/self/autogroup")
   : ["nice", "-n", "19"];
 const beside = ({ name, argv }: Runtime): Runtime => ({ name, argv: [...NICE, ...argv] });
 
-const UNIT_BESIDE = { patterns: [UNIT], jobs: 2, limitSeconds: 900 };
+const UNIT_BESIDE = { patterns: [UNIT], limitSeconds: 900 };
 const SERVERS = { jobs: 4, limitSeconds: 900 };
 /** They wait for most of their time: for a START that fails after a minute, for a silent server. */
 const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
@@ -122,7 +122,7 @@ export function buildPrograms(): Promise<Count> {
 /** Files that start real servers. */
 async function onServers(files: Files): Promise<Count> {
   const built = await buildPrograms();
-  return built.failed > 0 ? built : await runFiles({ ...files, twice: true });
+  return built.failed > 0 ? built : await runFiles(files);
 }
 
 /** The longest first. A real MySQL Shell answers every recording, the stand-in only when it may answer otherwise than before. */

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh [LEVEL...]: sets up what the named levels need (all of them but `long` when none is named) and runs them; a wrong name
-# prints them all. Ends with the slowest files and "N passed, N failed", and fails when one failed.
+# prints them all. Ends with the slowest files and "N passed, N failed, N flaky", and fails when one failed.
 #
 # contract, runtimes, integration, operator, e2e and long need root on Debian: they run real servers, and a real cluster.
 set -euo pipefail

@@ -3,11 +3,11 @@
 
 import { performance } from "node:perf_hooks";
 import process from "node:process";
-import { add, type Count, failures, times, unsteady } from "./test-files.ts";
+import { add, type Count, failures, flaky, times } from "./test-files.ts";
 import { buildPrograms, type Level, LEVELS, LONG } from "./test-levels.ts";
+import { closingLines } from "./test-summary.ts";
 import { type Time, timesText } from "./test-times.ts";
 
-const MOST_REPEATED = 30;
 const named = process.argv.slice(2);
 const known = [...LEVELS, ...LONG].map(({ name }) => name);
 const unknown = named.filter((name) => !known.includes(name));
@@ -51,17 +51,6 @@ await runLevels(LEVELS);
 if (named.length > 0) await runLevels(LONG);
 const whole = { name: "all", seconds: (performance.now() - start) / 1000 };
 process.stdout.write(`\n${timesText([...levels, whole], times)}`);
-for (const first of unsteady) {
-  process.stdout.write(`\nfailed at the first of two tries: ${first}\n`);
-}
-// The middle of a long log is easily lost: what failed is said again where everybody looks.
-for (const failure of failures.slice(0, MOST_REPEATED)) {
-  process.stdout.write(`\nfailed: ${failure}\n`);
-}
-if (failures.length > MOST_REPEATED) {
-  process.stdout.write(
-    `\n... and ${failures.length - MOST_REPEATED} further failures, see above\n`,
-  );
-}
-process.stdout.write(`\n${total.passed} passed, ${total.failed} failed\n`);
-process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1;
+const { isPassed, text } = closingLines({ total, failures, flaky, isLong: named.includes("long") });
+process.stdout.write(text);
+process.exitCode = isPassed ? 0 : 1;
