@@ -22,6 +22,8 @@ export type CloneOptions = ScratchServer & Pick<Group, "members"> & {
 export type Copy = {
   readonly donor: string;
   readonly serverVersion: string;
+  readonly lowerCaseTableNames: number;
+  readonly innodbPageSize: number;
   readonly gtidExecuted: string;
   /** When the copy had everything that is in it; RFC 3339. */
   readonly at: string;
@@ -34,7 +36,8 @@ const LOOK_MS = 5_000;
 const CATCH_UP_S = 50; // less than a query may take
 const RESULT_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
-const IDENTITY_SQL = "SELECT VERSION() version, @@GLOBAL.gtid_executed gtids";
+const IDENTITY_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
+  @@GLOBAL.lower_case_table_names lowerCase, @@GLOBAL.innodb_page_size pageSize`;
 
 /** Leaves the throw-away server stopped on the copy. @throws with what stood in the way */
 export async function cloneMember(options: CloneOptions, signal: AbortSignal): Promise<Copy> {
@@ -82,6 +85,8 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
     at,
     donor: donor.host.split(".")[0] ?? "",
     serverVersion: String(identity?.version),
+    lowerCaseTableNames: Number(identity?.lowerCase),
+    innodbPageSize: Number(identity?.pageSize),
     gtidExecuted: normaliseGtidSet(String(identity?.gtids)),
   };
 }

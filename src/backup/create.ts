@@ -94,6 +94,8 @@ async function copyAndStore(
     backup: options.backupName,
     instance: copy.donor,
     serverVersion: copy.serverVersion,
+    lowerCaseTableNames: copy.lowerCaseTableNames,
+    innodbPageSize: copy.innodbPageSize,
     gtidExecuted: copy.gtidExecuted,
     ...(options.epoch && { epoch: options.epoch }),
     copiedAt: copy.at,

@@ -26,6 +26,9 @@ const contentSchema = z.object({
   /** The Pod whose data it is. */
   instance: z.string(),
   serverVersion: z.string(),
+  /** Fixed when a data directory is initialised: a server with other values cannot open it. Older manifests lack both. */
+  lowerCaseTableNames: z.int().optional(),
+  innodbPageSize: z.int().optional(),
   gtidExecuted: z.string(),
   /** Of the archive of binary logs that goes on from it. */
   epoch: z.string().optional(),
