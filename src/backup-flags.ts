@@ -85,6 +85,11 @@ export const backupTable = {
     at.encryptionKey,
     "The Secret with the key for encryption; may be missing.",
   ),
+  archiveKeyDirectory: path(
+    "archive-key-directory",
+    at.archiveKey,
+    "The Secret with further keys for the archived binary logs; may be missing.",
+  ),
   resultFile: path(
     "result-file",
     "/dev/termination-log",

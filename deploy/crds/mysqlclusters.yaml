@@ -1046,6 +1046,18 @@ spec:
                         latest:
                           type: boolean
                           description: Everything that was archived.
+                        encryptionKeySecret:
+                          type: object
+                          description: "Secret with the key of the archive, if that is not the key of the backup. Every entry is tried. Default for a Restore: that of the Cluster's spec.archive."
+                          required:
+                            - name
+                          properties:
+                            name:
+                              type: string
+                              description: Name of the object, in the Cluster's namespace.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     clone:
                       type: object
                       description: Another Cluster in this namespace to copy. Not available in this version.
@@ -1323,6 +1335,37 @@ spec:
                               type: string
                             x-kubernetes-list-type: atomic
                       x-kubernetes-list-type: atomic
+                recoveryWindow:
+                  type: object
+                  description: The times that point-in-time recovery can restore.
+                  required:
+                    - epoch
+                    - latest
+                  properties:
+                    epoch:
+                      type: string
+                      description: The history that the window belongs to. A Restore or an approved recovery plan starts a new one.
+                    earliest:
+                      type: string
+                      description: Time of the oldest backup from which the archive is unbroken; absent if there is none.
+                      format: date-time
+                    latest:
+                      type: string
+                      description: Time of the archive's newest checkpoint; updated about once a minute.
+                      format: date-time
+                restoredTo:
+                  type: object
+                  description: The point that the restore reached, as read back from the restored server.
+                  required:
+                    - time
+                  properties:
+                    time:
+                      type: string
+                      description: The data includes every write that was acknowledged up to this time.
+                      format: date-time
+                    gtidExecuted:
+                      type: string
+                      description: gtid_executed of the restored server; absent if it is longer than 3000 characters.
                 plans:
                   type: array
                   description: Plans that wait for approval, one for each failure.

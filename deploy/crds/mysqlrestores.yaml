@@ -108,6 +108,18 @@ spec:
                     latest:
                       type: boolean
                       description: Everything that was archived.
+                    encryptionKeySecret:
+                      type: object
+                      description: "Secret with the key of the archive, if that is not the key of the backup. Every entry is tried. Default for a Restore: that of the Cluster's spec.archive."
+                      required:
+                        - name
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the object, in the Cluster's namespace.
+                          minLength: 1
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 previousData:
                   type: string
                   description: "For a physical backup: whether the members' volumes keep the data of before, beside the new. Delete: it goes when the new data is there, or before if both have no room. Default: Keep."
@@ -175,3 +187,16 @@ spec:
                   type: string
                   description: When all was there.
                   format: date-time
+                restoredTo:
+                  type: object
+                  description: The point that the restore reached, as read back from the restored server.
+                  required:
+                    - time
+                  properties:
+                    time:
+                      type: string
+                      description: The data includes every write that was acknowledged up to this time.
+                      format: date-time
+                    gtidExecuted:
+                      type: string
+                      description: gtid_executed of the restored server; absent if it is longer than 3000 characters.

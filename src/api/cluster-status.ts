@@ -10,6 +10,7 @@ import { z } from "zod";
 import { CONDITION_TYPES, conditionsSchema, time } from "./conditions.ts";
 import { INSTANCE_STATES, waitReasons } from "./instance-report.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
+import { recoveryPointSchema, recoveryWindowSchema } from "./recovery-point.ts";
 import { PREVIOUS_DATA } from "./restore.ts";
 
 const bootstrapSchema = z.object({
@@ -105,6 +106,8 @@ export const clusterStatusSchema = z.object({
   labelSelector: z.string().describe("Selects the Pods; for the scale subresource.").optional(),
   bootstrap: bootstrapSchema.optional(),
   recovery: recoverySchema.optional(),
+  recoveryWindow: recoveryWindowSchema.optional(),
+  restoredTo: recoveryPointSchema.optional(),
   plans: z.array(recoveryPlanSchema).max(32).meta({
     description: "Plans that wait for approval, one for each failure.",
     "x-kubernetes-list-type": "atomic",

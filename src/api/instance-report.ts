@@ -17,6 +17,7 @@ import { shortHash } from "../base/hash.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import { WAIT_REASONS, type WaitReason } from "./conditions.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
+import { recoveryWindowSchema } from "./recovery-point.ts";
 
 export type { WaitReason } from "./conditions.ts";
 
@@ -66,6 +67,7 @@ const instanceReportSchema = z.object({
   upgradeObstacles: z.array(z.string()).optional(), // what the next series of servers would not do any more, with what to do
   archive: z.string().optional(), // why the binary logs are not archived
   lacksBackup: z.boolean().optional(), // no backup could go on by what is archived
+  archived: recoveryWindowSchema.optional(), // from the primary, once its agent has reached the storage
   progress: z.string().optional(), // of getting what it lacks from the group, coarse
   waiting: z.object({ reason: z.enum(waitReasons), message: z.string(), since: z.string() })
     .optional(),

@@ -18,6 +18,8 @@ export const PLACES = {
   storageKeys: "/etc/mysql-operator/storage",
   storageVolume: "/var/lib/mysql-backups",
   encryptionKey: "/etc/mysql-operator/encryption",
+  /** Of a Pod that replays archived binary logs: the keys of the archive, if they differ from the backup's. */
+  archiveKey: "/etc/mysql-operator/archive-encryption",
 } as const;
 
 /** On a member's volume: mysqld's own directory. */

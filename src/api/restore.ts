@@ -6,6 +6,7 @@ import type { KubeObject } from "../kube/object.ts";
 import { conditionsSchema, RESTORE_CONDITION_TYPES, time } from "./conditions.ts";
 import { type Parsed, parseSpec } from "./parse-spec.ts";
 import { localReference } from "./pod-fields.ts";
+import { recoveryPointSchema } from "./recovery-point.ts";
 import { immutable, withRules } from "./rule.ts";
 import { untilSchema } from "./until.ts";
 
@@ -35,6 +36,7 @@ export const restoreStatusSchema = z.object({
   conditions: conditionsSchema(RESTORE_CONDITION_TYPES),
   timeStarted: time("When it began.").optional(),
   timeCompleted: time("When all was there.").optional(),
+  restoredTo: recoveryPointSchema.optional(),
 }).describe("What was observed. Never written by users.");
 
 export type RestoreSpec = z.output<typeof restoreSpecSchema>;

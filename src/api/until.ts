@@ -1,6 +1,7 @@
 // The moment at which a restore ends, by the archive of binary logs.
 
 import { z } from "zod";
+import { localReference } from "./pod-fields.ts";
 import { withRules } from "./rule.ts";
 
 export const LATEST = "latest";
@@ -16,6 +17,9 @@ export const untilSchema = withRules(
     )
       .describe("The first transaction that is left out, as mysqlbinlog shows it.").optional(),
     latest: z.boolean().describe("Everything that was archived.").optional(),
+    encryptionKeySecret: localReference(
+      "Secret with the key of the archive, if that is not the key of the backup. Every entry is tried. Default for a Restore: that of the Cluster's spec.archive.",
+    ).optional(),
   }),
   [{
     cel:

@@ -1,0 +1,28 @@
+// Progress of long work, as a log line at most every ten seconds.
+
+import type { Clock } from "./clock.ts";
+import type { Logger } from "./log.ts";
+
+const INTERVAL_MS = 10_000;
+
+export type ProgressOptions = {
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** The log message, such as "downloading the backup". */
+  readonly activity: string;
+  readonly unit: "bytes" | "transactions";
+  /** Undefined if the size of the work is not known. */
+  readonly total?: number | undefined;
+};
+
+/** Returns a function that takes the amount done so far. */
+export function startProgress(options: ProgressOptions): (done: number) => void {
+  const { activity, clock, log, total, unit } = options;
+  let loggedAt = clock.monotonic();
+  return (done) => {
+    if (clock.monotonic() - loggedAt < INTERVAL_MS) return;
+    loggedAt = clock.monotonic();
+    const share = total ? { total, percent: Math.floor(100 * done / total) } : {};
+    log.info(activity, { [unit]: done, ...share });
+  };
+}

@@ -1,0 +1,21 @@
+import t from "tap";
+import { systemClock } from "../../../src/base/clock.ts";
+import { silentLogger } from "../../../src/base/log.ts";
+import { startProgress } from "../../../src/base/progress.ts";
+
+t.test("progress is logged at most every ten seconds", async (t) => {
+  let now = 0;
+  const lines: unknown[] = [];
+  const report = startProgress({
+    clock: { ...systemClock, monotonic: () => now },
+    log: { ...silentLogger, info: (...line) => lines.push(line) },
+    activity: "copying",
+    unit: "bytes",
+    total: 400,
+  });
+  for (now = 0; now <= 25_000; now += 1_000) report(now / 100);
+  t.strictSame(lines, [
+    ["copying", { bytes: 100, total: 400, percent: 25 }],
+    ["copying", { bytes: 200, total: 400, percent: 50 }],
+  ]);
+});
