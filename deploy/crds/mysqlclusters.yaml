@@ -56,6 +56,21 @@ spec:
           jsonPath: .status.bootstrap.groupName
           description: The name of the group.
           priority: 1
+        - name: Archive
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Archiving")].reason
+          description: Reason of the condition Archiving.
+          priority: 1
+        - name: Earliest
+          type: string
+          jsonPath: .status.recoveryWindow.earliest
+          description: The earliest restorable time.
+          priority: 1
+        - name: Latest
+          type: string
+          jsonPath: .status.recoveryWindow.latest
+          description: The latest restorable time.
+          priority: 1
       schema:
         openAPIV3Schema:
           type: object
@@ -1575,7 +1590,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Ready, Available, Progressing, Degraded, Upgradeable, Applied.
+                        description: One of Ready, Available, Progressing, Degraded, Upgradeable, Applied, Archiving.
                         maxLength: 64
                       status:
                         type: string

@@ -48,11 +48,22 @@ spec:
           annotations:
             summary: "No server has run with a backup of Cluster {{ $labels.namespace }}/{{ $labels.cluster }} for {{ $value | humanizeDuration }}."
         - alert: MySQLArchiveLate
-          expr: time() - max by (namespace, clusterName) (mysql_agent_archived_until_seconds > 0) > 120
+          # The agent's value is more recent; the operator's survives a restart of the agent.
+          expr: >-
+            time() - max by (namespace, clusterName) (
+              mysql_agent_archived_until_seconds > 0
+              or label_replace(mysql_operator_archived_until_seconds, "clusterName", "$1", "cluster", "(.*)")
+            ) > 120
           for: 5m
           labels: { severity: critical }
           annotations:
             summary: "Writes to Cluster {{ $labels.namespace }}/{{ $labels.clusterName }} of the last {{ $value | humanizeDuration }} are in no archive."
+        - alert: MySQLNoUsableBackup
+          expr: max by (namespace, cluster) (mysql_operator_backup_usable) == 0
+          for: 1h
+          labels: { severity: critical }
+          annotations:
+            summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has no usable backup."
         - alert: MySQLOperatorMissing
           expr: absent(leader_election_master_status{name="mysql-operator"} == 1)
           for: 5m

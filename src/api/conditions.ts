@@ -15,6 +15,8 @@ export const CONDITION_TYPES = {
   Degraded: "a member or the redundancy is missing; the message says which and why",
   Upgradeable: "the version may be changed now",
   Applied: "everything in the spec has reached the members",
+  Archiving:
+    "binary logs are archived up to now, and a backup exists from which they can be replayed",
 } as const;
 
 export type ConditionType = keyof typeof CONDITION_TYPES;
@@ -139,8 +141,12 @@ const OPERATOR_REASONS = {
     "the data of a backup is brought to the first member's volume, for which the others stop; the message says how",
   RestoreFailed:
     "the backup could not be restored, and nothing more is tried; the message says why and what to do",
+  Archived: "point-in-time recovery is possible; status.recoveryWindow has the times",
+  NoArchive: "spec.archive is not set",
+  ArchiveUnconfirmed:
+    "the primary's agent has not reported a recovery window: it has just started, or is of an older version",
   NoBackup:
-    "writes are archived, but the archive began anew after the last Backup: with another one a restore to any later moment is possible again",
+    "writes are archived, but the archive's storage has no backup from which they can be replayed; create a Backup there",
   ArchiveLate:
     "binary logs are not archived, so that a restore would not go until now; the message says why",
   RestartObstacle:

@@ -58,6 +58,23 @@ const clusterColumns: readonly Column[] = [
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
   { ...column("Image", ".status.image", "The server image."), priority: 1 },
   { ...column("Group", ".status.bootstrap.groupName", "The name of the group."), priority: 1 },
+  {
+    ...column(
+      "Archive",
+      '.status.conditions[?(@.type=="Archiving")].reason',
+      "Reason of the condition Archiving.",
+    ),
+    priority: 1,
+  },
+  // Strings, because kubectl shows a date as an age, and these are copied into until.time.
+  {
+    ...column("Earliest", ".status.recoveryWindow.earliest", "The earliest restorable time."),
+    priority: 1,
+  },
+  {
+    ...column("Latest", ".status.recoveryWindow.latest", "The latest restorable time."),
+    priority: 1,
+  },
 ];
 
 export const clusterDefinition: Definition = {

@@ -4,6 +4,7 @@ import type { Cluster } from "../api/cluster.ts";
 import type { ConditionType } from "../api/conditions.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
 import type { RecoveryPlan } from "../api/recovery-plan.ts";
+import type { RecoveryWindow } from "../api/recovery-point.ts";
 
 export type EventLine = {
   readonly at: string;
@@ -26,6 +27,7 @@ const GOOD: Readonly<Partial<Record<ConditionType, string>>> = {
   Progressing: "False",
   Degraded: "False",
   Applied: "True",
+  Archiving: "True",
 };
 
 export function renderStatus({ metadata, status }: Cluster, extras: Extras): string {
@@ -35,20 +37,29 @@ export function renderStatus({ metadata, status }: Cluster, extras: Extras): str
     const lag = extras.lag.get(name);
     return [name, state, role, version, lag === undefined ? "" : `${lag.toFixed(0)} s`, message];
   });
-  const wrong = conditions.filter(({ status, type }) =>
-    type !== "Ready" && (GOOD[type as ConditionType] ?? status) !== status
+  const wrong = conditions.filter(({ reason, status, type }) =>
+    type !== "Ready" && reason !== "NoArchive" && (GOOD[type as ConditionType] ?? status) !== status
   );
   const parts = [
     `${metadata.namespace}/${metadata.name}: ${ready?.message ?? "no operator has seen it yet"}`,
     instances.length === 0
       ? ""
       : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "IT SAYS"], ...rows]),
+    renderWindow(status?.recoveryWindow),
     columns(wrong.map(({ message, reason, type }) => [type, reason, message])),
     ...plans.map((plan) => renderPlan(metadata.name, plan)),
     columns(extras.events.map(({ at, message, reason }) => [at, reason, message])),
     extras.missing.join("\n"),
   ];
   return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
+}
+
+function renderWindow(window: RecoveryWindow | undefined): string {
+  if (window === undefined) return "";
+  const { earliest, latest } = window;
+  return earliest === undefined
+    ? `Recovery window: none without a new backup; binary logs are archived until ${latest}`
+    : `Recovery window: ${earliest} to ${latest}`;
 }
 
 export function renderPlan(cluster: string, { action, hash, members, seed }: RecoveryPlan): string {

@@ -42,6 +42,11 @@ tests:
       - { series: 'mysql_agent_archived_until_seconds{namespace="db", clusterName="main", podName="main-0"}', values: "0+60x30" }
       - { series: 'mysql_agent_archived_until_seconds{namespace="db", clusterName="late", podName="late-0"}', values: "1x30" }
       - { series: 'mysql_agent_archived_until_seconds{namespace="db", clusterName="none", podName="none-0"}', values: "0x30" }
+      # The agent is replaced after 19 minutes, and the new one has no sample.
+      - { series: 'mysql_agent_archived_until_seconds{namespace="db", clusterName="restarted", podName="restarted-0"}', values: "61x18 stale" }
+      - { series: 'mysql_operator_archived_until_seconds{namespace="db", cluster="restarted"}', values: "1x30" }
+      # An older agent archives and reports no window to the operator.
+      - { series: 'mysql_operator_archived_until_seconds{namespace="db", cluster="main"}', values: "1x30" }
       - { series: 'leader_election_master_status{name="mysql-operator", pod="b"}', values: "0x31" }
     alert_rule_test:
       - eval_time: 20m
@@ -59,11 +64,26 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, namespace: db, clusterName: late }
             exp_annotations: { summary: Writes to Cluster db/late of the last 19m 59s are in no archive. }
+          - exp_labels: { severity: critical, namespace: db, clusterName: restarted }
+            exp_annotations: { summary: Writes to Cluster db/restarted of the last 19m 59s are in no archive. }
       - eval_time: 20m
         alertname: MySQLOperatorMissing
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: "No replica of the operator leads: no change of any Cluster is carried out." }
+  - interval: 1m
+    input_series:
+      - { series: 'mysql_operator_backup_usable{namespace="db", cluster="never"}', values: "0x70" }
+      - { series: 'mysql_operator_backup_usable{namespace="db", cluster="new"}', values: "0x20 1x50" }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: MySQLNoUsableBackup
+        exp_alerts: []
+      - eval_time: 65m
+        alertname: MySQLNoUsableBackup
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: db, cluster: never }
+            exp_annotations: { summary: Cluster db/never has no usable backup. }
   # These tests begin at the Unix time 0.
   - interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-// The six conditions of a Cluster: each a short ladder, the first rung that fits gives status, reason and
+// The conditions of a Cluster: each a short ladder, the first rung that fits gives status, reason and
 // message. Pure.
 //
 //   Ready        every member is ONLINE, and no change of the spec is refused
@@ -7,11 +7,13 @@
 //   Degraded     the group has lost members that it had, or its redundancy is less than it looks
 //   Upgradeable  the version may be changed now
 //   Applied      everything in the spec has reached the members
+//   Archiving    point-in-time recovery reaches up to now (archiving.ts)
 // A message says what is waited for and what a person can do; `kubectl describe` alone must explain.
 
 import type { NewCondition, Reason, WaitReason } from "../../api/conditions.ts";
 import { isTrue } from "../../api/conditions.ts";
 import { pendingChanges } from "./applied.ts";
+import { judgeArchiving } from "./archiving.ts";
 import type { Instance } from "./instances.ts";
 import type { ClusterPlan } from "./plan.ts";
 import type { Settled } from "./settle.ts";
@@ -77,13 +79,16 @@ export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
     ),
     primaries: census.primaries.filter((one) => !isStuck(one) && !one.report?.readOnly),
   };
+  const { primaries } = census;
+  const archiving = judgeArchiving({ cluster, primaries, stopping: facts.stopping, now: pass.now });
   const verdicts = {
     Ready: ready(facts),
     Available: available(facts),
     Progressing: progressing(facts),
-    Degraded: degraded(facts),
+    Degraded: degraded(facts, archiving),
     Upgradeable: upgradeable(facts),
     Applied: applied(facts),
+    Archiving: archiving,
   } as const;
   return Object.entries(verdicts).map(([type, verdict]) => ({
     type: type as keyof typeof verdicts,
@@ -174,7 +179,7 @@ function progressing(facts: Facts): Verdict {
   return yes(reason, explain(facts));
 }
 
-function degraded(facts: Facts): Verdict {
+function degraded(facts: Facts, archiving: Verdict): Verdict {
   const { created, absent, instances, members, plan: { settled }, stopping } = facts;
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   if (startsAgain(facts)) return no("Rejoining", "The members that were stopped are starting");
@@ -186,14 +191,7 @@ function degraded(facts: Facts): Verdict {
     const what = "After a complete outage the group could not be started again, because of";
     return no("RestartObstacle", `${what} ${obstacles.join(". And because of ")}`);
   }
-  const late = instances.flatMap(({ report }) => report?.archive ?? []);
-  if (late.length > 0) {
-    return no("ArchiveLate", `Writes are not archived any more: ${late.join(". ")}`);
-  }
-  if (instances.some(({ report }) => report?.lacksBackup)) {
-    const what = "Writes are archived, and there is no Backup yet that could go on by them";
-    return no("NoBackup", `${what}: make one. A BackupSchedule of this Cluster does so by itself`);
-  }
+  if (archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup") return archiving;
   const spec = settled?.context.spec;
   if (spec !== undefined && spec.volumeClaimTemplate === undefined) {
     return no(

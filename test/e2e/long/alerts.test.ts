@@ -24,7 +24,7 @@ t.test("alerts fire for their faults", async (t) => {
   );
   await waitUntilRight(database, MEMBERS, 4 * MINUTE);
   const prometheus = new Prometheus(t, OLD);
-  await prometheus.waitFor([], 20_000);
+  await prometheus.waitFor(["MySQLNoUsableBackup"], MINUTE);
   await apply(often(database, { storageProvider }));
   await prometheus.waitFor(Object.keys(OLD), 6 * MINUTE, true);
   t.pass("days after the last backup and the last drill, and no other while all is well");

@@ -60,3 +60,16 @@ t.test("a Cluster that nobody has seen", (t) => {
   );
   t.end();
 });
+
+t.test("the recovery window, and archiving unless it is off or healthy", async (t) => {
+  const text = (archiving: object, recoveryWindow?: object): string =>
+    renderStatus({ metadata, status: { conditions: [archiving], recoveryWindow } } as never, none);
+  const healthy = text(condition("Archiving", "True", "Archived", ""), {
+    earliest: "A",
+    latest: "B",
+  });
+  t.match(healthy, /\n\nRecovery window: A to B\n$/);
+  const lacking = text(condition("Archiving", "False", "NoBackup", "create one"), { latest: "B" });
+  t.match(lacking, /Recovery window: none .* until B\n\nArchiving +NoBackup +create one\n$/);
+  t.notMatch(text(condition("Archiving", "False", "NoArchive", "off")), /Archiving|window/);
+});

@@ -1,0 +1,82 @@
+// For alerts: how far each Cluster can be restored. Computed from the stored status at each scrape,
+// so the values survive a restart of the agent or the operator.
+
+import type { Backup } from "../../api/backup.ts";
+import type { BackupSchedule } from "../../api/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster.ts";
+import { findCondition, isTrue } from "../../api/conditions.ts";
+import { backups, backupSchedules, clusters } from "../../api/group.ts";
+import { parseTime } from "../../base/clock.ts";
+import type { MetricRegistry } from "../../base/metrics.ts";
+import type { Stores } from "../../runtime/stores.ts";
+
+type Source = Pick<Stores, "of">;
+
+export function reportRecovery(metrics: MetricRegistry, stores: Source): void {
+  const report = (name: string, help: string, measure: () => Measure): void => {
+    const gauge = metrics.gauge(name, help, ["namespace", "cluster"]);
+    metrics.beforeRender(() => {
+      const valueOf = measure();
+      for (const cluster of stores.of(clusters).list()) {
+        const { name, namespace = "" } = cluster.metadata;
+        const value = valueOf(cluster);
+        if (value !== undefined) gauge.set({ namespace, cluster: name }, value);
+      }
+    }, gauge);
+  };
+  report(
+    "mysql_operator_backup_usable",
+    "1 if a Cluster with an archive or a BackupSchedule has a usable backup, otherwise 0.",
+    () => measureUsable(stores),
+  );
+  report(
+    "mysql_operator_archived_until_seconds",
+    "Unix time of the archive's newest reported checkpoint; before the first, of the group's creation.",
+    () => archivedUntil,
+  );
+  report(
+    "mysql_operator_restorable_from_seconds",
+    "Unix time at which the recovery window starts.",
+    () => ({ status }) => secondsOf(status?.recoveryWindow?.earliest),
+  );
+}
+
+/** Undefined: this Cluster has no sample. */
+type Measure = (cluster: Cluster) => number | undefined;
+
+function archivedUntil(cluster: Cluster): number | undefined {
+  const { spec, status } = cluster;
+  if (spec?.archive === undefined || !isRunning(cluster)) return undefined;
+  return secondsOf(status?.recoveryWindow?.latest ?? status?.bootstrap?.at);
+}
+
+function measureUsable(stores: Source): Measure {
+  const backedUp = new Set(
+    (stores.of(backups).list() as readonly Backup[])
+      .filter(({ status }) => isTrue(status?.conditions, "Complete"))
+      .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.cluster.name}`),
+  );
+  const scheduled = new Set(
+    (stores.of(backupSchedules).list() as readonly BackupSchedule[])
+      .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.backupTemplate.cluster.name}`),
+  );
+  return (cluster) => {
+    const { metadata, spec, status } = cluster;
+    const key = `${metadata.namespace}/${metadata.name}`;
+    if (!isRunning(cluster) || spec?.archive === undefined && !scheduled.has(key)) return undefined;
+    if (findCondition(status?.conditions, "Archiving")?.reason === "NoBackup") return 0;
+    const window = status?.recoveryWindow;
+    return Number(window === undefined ? backedUp.has(key) : window.earliest !== undefined);
+  };
+}
+
+/** Has a group, and is not stopped on purpose. */
+function isRunning({ status }: Cluster): boolean {
+  const reason = findCondition(status?.conditions, "Available")?.reason;
+  return status?.bootstrap?.at !== undefined && reason !== "Stopped" && reason !== "Restoring";
+}
+
+function secondsOf(time: string | undefined): number | undefined {
+  const ms = parseTime(time);
+  return ms === undefined ? undefined : ms / 1000;
+}
