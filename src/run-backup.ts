@@ -5,7 +5,8 @@ import { readFile, writeFile } from "node:fs/promises";
 import { readPassword } from "./agent/init/init.ts";
 import { instanceHost, MAX_MEMBERS } from "./api/names.ts";
 import { renderBackupResult } from "./api/backup.ts";
-import { dataDirectoryOn, replayingDirectory, SCRATCH_ENDED } from "./api/places.ts";
+import { dataDirectoryOn, replayingDirectory, RESTORED, SCRATCH_ENDED } from "./api/places.ts";
+import { parseRecoveryPoint, renderRecoveryPoint } from "./api/recovery-point.ts";
 import { checkStorage, createBackup } from "./backup/create.ts";
 import { dumpDatabases, loadDump } from "./backup/dump.ts";
 import type { Group } from "./backup/group.ts";
@@ -26,7 +27,7 @@ export type BackupOptions = BackupConfig & {
 };
 type Deps = { readonly log: Logger; readonly clock: Clock };
 
-const VERBS = { check, create, restore: restoreBackup, replay, remove, dump, load };
+const VERBS = { check, create, restore, replay, remove, dump, load };
 
 /** @throws with what stood in the way, which is also written to the result's file */
 export async function runBackup(
@@ -51,9 +52,21 @@ async function check(options: BackupOptions & Deps, signal: AbortSignal): Promis
 /** Each Pod is a try of its own. */
 const attemptOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
 
-async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
+async function restore(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  await restoreBackup(options, signal);
+  return options.until === "" ? await restoredPoint(options) : "";
+}
+
+/** From the volume's record, which has no time if an older version wrote it. */
+async function restoredPoint({ volumeDirectory }: BackupOptions): Promise<string> {
+  const point = parseRecoveryPoint(await readFile(`${volumeDirectory}/${RESTORED}`, "utf8"));
+  return point === undefined ? "" : renderRecoveryPoint(point);
+}
+
+async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
   const dataDirectory = replayingDirectory(options.volumeDirectory);
   await replayLogs({ ...options, ...await scratchServer(options), dataDirectory }, signal);
+  return await restoredPoint(options);
 }
 
 async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {

@@ -1047,6 +1047,9 @@ spec:
                       x-kubernetes-validations:
                         - rule: "[has(self.time), has(self.gtid), has(self.latest) && self.latest].filter(x, x).size() == 1"
                           message: "a restore ends at exactly one moment; set one of time, gtid and latest: true"
+                        - rule: "!has(self.time) || self.time.matches('^([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')"
+                          message: this date or time does not exist; use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00
+                          fieldPath: .time
                       properties:
                         time:
                           type: string
@@ -1055,9 +1058,9 @@ spec:
                           pattern: ^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$
                         gtid:
                           type: string
-                          description: The first transaction that is left out, as mysqlbinlog shows it.
-                          maxLength: 64
-                          pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}:[1-9][0-9]*$
+                          description: "The first transaction that is left out, as mysqlbinlog shows it: UUID:5, or UUID:tag:5."
+                          maxLength: 96
+                          pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$
                         latest:
                           type: boolean
                           description: Everything that was archived.

@@ -66,7 +66,8 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   const unfinished = `${dataDirectoryOn(volume)}.restoring`;
   await unpack(unfinished, manifest, { store, folder, key }, signal).finally(() => store.close());
   await rm(record, { force: true });
-  await writeFile(record, `${JSON.stringify({ folder, gtidExecuted, beside })}\n`, { flush: true });
+  const restored = { folder, gtidExecuted, time: manifest.copiedAt, beside };
+  await writeFile(record, `${JSON.stringify(restored)}\n`, { flush: true });
   // A server of an earlier try may have written to it.
   await rm(replayingDirectory(volume), { recursive: true, force: true });
   await rename(unfinished, until === "" ? whole : replayingDirectory(volume));

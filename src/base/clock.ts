@@ -162,8 +162,17 @@ export function formatMicroTime(at: number): string {
   return new Date(at).toISOString().replace(/Z$/, "000Z");
 }
 
-/** Milliseconds since 1970 of an RFC 3339 text; undefined when it is none. */
+const RFC_3339 = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)$/i;
+
+/**
+ * Milliseconds since 1970 of an RFC 3339 time or an HTTP date. Undefined for any other text, and
+ * for a time that does not exist: Date.parse alone takes 30 February for 2 March.
+ */
 export function parseTime(text: string | undefined): number | undefined {
   const at = text === undefined ? NaN : Date.parse(text);
-  return Number.isNaN(at) ? undefined : at;
+  if (Number.isNaN(at)) return undefined;
+  const [, date, time] = RFC_3339.exec(text ?? "") ?? [];
+  if (date === undefined) return new Date(at).toUTCString() === text ? at : undefined;
+  const written = `${date}T${time}.000Z`;
+  return new Date(written).toJSON() === written ? at : undefined;
 }

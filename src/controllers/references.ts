@@ -8,6 +8,7 @@ import {
   type Secret,
   secrets,
 } from "../api/kinds.ts";
+import type { UntilSpec } from "../api/until.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { ResourceType } from "../kube/resource.ts";
 import type { Storage } from "./storage-volumes.ts";
@@ -55,6 +56,13 @@ export async function missingReferences(
     return missing.length === 0 ? [] : [`${what} has no key ${missing.join(", ")}: add it`];
   });
   return (await Promise.all(sentences)).flat();
+}
+
+/** The Secret with the archive's keys, whose entries may have any name; `at` is the path of its field's parent. */
+export function archiveKeyReferences(until: UntilSpec | undefined, at: string): Reference[] {
+  const name = until?.encryptionKeySecret?.name;
+  if (name === undefined) return [];
+  return [{ field: `${at}.encryptionKeySecret`, type: secrets, name, keys: [] }];
 }
 
 /** What a storage needs; `at` is its path in the spec. */

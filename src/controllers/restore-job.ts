@@ -70,7 +70,7 @@ function restoreUntil(
       name,
       args: ["backup", verb, "--path", source.path, "--until", renderUntil(until), ...args],
       mounts,
-    }, source);
+    }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
   const { container: unpack, volumes } = program("unpack", "restore");
   const server = scratchServer(template, [
     `--datadir=${replayingDirectory(PLACES.volume)}`,

@@ -12,10 +12,12 @@ export type Storage = {
   readonly encryptionKeySecret?: { readonly name: string } | undefined;
   /** For a program that can do without it. */
   readonly isKeyOptional?: boolean;
+  /** Further keys for the archived binary logs. */
+  readonly archiveKeySecret?: { readonly name: string } | undefined;
 };
 
 export function storageVolumes(
-  { encryptionKeySecret, isKeyOptional = false, storageProvider }: Storage,
+  { archiveKeySecret, encryptionKeySecret, isKeyOptional = false, storageProvider }: Storage,
 ): { readonly mounts: Mount[]; readonly volumes: Volume[] } {
   const { persistentVolumeClaim: claim, s3 } = storageProvider;
   const mounts: Mount[] = [];
@@ -40,6 +42,9 @@ export function storageVolumes(
   if (encryptionKeySecret !== undefined) {
     const { name } = encryptionKeySecret;
     addSecret("operator-encryption", PLACES.encryptionKey, name, isKeyOptional);
+  }
+  if (archiveKeySecret !== undefined) {
+    addSecret("operator-archive-encryption", PLACES.archiveKey, archiveKeySecret.name);
   }
   return { mounts, volumes };
 }

@@ -6,7 +6,7 @@ import { backups } from "../../api/group.ts";
 import { jobs, persistentVolumeClaims } from "../../api/kinds.ts";
 import { dataClaimName, podName, restoreJobName } from "../../api/names.ts";
 import type { KubeClient } from "../../kube/client.ts";
-import { missingReferences, storageReferences } from "../references.ts";
+import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../storage-job.ts";
 import { sourceOf } from "./restore.ts";
 import type { RestoreFacts } from "./snapshot.ts";
@@ -30,10 +30,13 @@ export async function observeRestore(
     ...claims.map((claim) => client.of(persistentVolumeClaims).get(of(claim), signal)),
   ]);
   const source = sourceOf(spec, backup);
-  const references = source === undefined || live !== undefined ? [] : storageReferences(
-    source,
-    initFrom?.location ? "spec.initFrom.location" : "its Backup's spec",
-  );
+  const references = source === undefined || live !== undefined ? [] : [
+    ...storageReferences(
+      source,
+      initFrom?.location ? "spec.initFrom.location" : "its Backup's spec",
+    ),
+    ...archiveKeyReferences(initFrom?.until, "spec.initFrom.until"),
+  ];
   return {
     ...{ backup, job: live, pods: await podsOf(client, live === undefined ? [] : [live], signal) },
     claims: found.flatMap((claim) => claim ?? []),

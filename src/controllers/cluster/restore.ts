@@ -10,8 +10,10 @@ import type { ClusterSpec } from "../../api/cluster.ts";
 import { jobs, type PersistentVolumeClaim, persistentVolumeClaims } from "../../api/kinds.ts";
 import { selectorLabels } from "../../api/labels.ts";
 import { dataClaimName, podName, restoreJobName } from "../../api/names.ts";
+import { parseRecoveryPoint } from "../../api/recovery-point.ts";
 import type { Action } from "../apply.ts";
 import { renderRestoreJob, RESTORE_CONTAINER, type Source } from "../restore-job.ts";
+import { describePoint, recordPoint } from "../restored-point.ts";
 import { describeDelay, jobMetadata, jobOutcome } from "../storage-job.ts";
 import type { Settled } from "./settle.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
@@ -62,8 +64,14 @@ export function planRestore(snapshot: ClusterSnapshot, settled: Settled): Restor
   if (job === undefined) return say("Restoring", what, begin(snapshot, settled, source));
   const outcome = jobOutcome(job, pods, RESTORE_CONTAINER);
   switch (outcome.state) {
-    case "succeeded":
-      return undefined;
+    case "succeeded": {
+      const point = parseRecoveryPoint(outcome.message);
+      if (point === undefined || snapshot.cluster.status?.restoredTo !== undefined) {
+        return undefined;
+      }
+      const actions = [recordPoint(snapshot.cluster, point)];
+      return say("Restoring", `Restored to ${describePoint(point)}`, actions);
+    }
     case "running":
       return say("Restoring", what + describeDelay(outcome));
     case "failed":

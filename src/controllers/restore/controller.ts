@@ -12,8 +12,9 @@ import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import { clusterFacts, createOnceController } from "../once.ts";
 import type { ControllerOptions } from "../options.ts";
-import { missingReferences, storageReferences } from "../references.ts";
+import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../storage-job.ts";
+import { effectiveUntil } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
 
 /** Without them, because CRD or rights are of an earlier version, everything else works. */
@@ -57,8 +58,14 @@ export function createRestoreController(options: ControllerOptions): Controller 
       ]);
       const own = job !== undefined && isControlledBy(job, restore) ? [job] : [];
       const made = parseBackupSpec(backup?.spec);
+      const keyField = spec.until?.encryptionKeySecret
+        ? "spec.until"
+        : "its Cluster's spec.archive";
       const references = own.length === 0 && made.ok
-        ? storageReferences(made.spec, "its Backup's spec")
+        ? [
+          ...storageReferences(made.spec, "its Backup's spec"),
+          ...archiveKeyReferences(effectiveUntil(spec, cluster), keyField),
+        ]
         : [];
       const { statefulSet } = clusterFacts(reconciler, restore, spec.cluster.name);
       return {

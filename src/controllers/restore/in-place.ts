@@ -8,15 +8,19 @@
 // Why this matters: until the data is whole nobody touches what there was. Whatever fails before that, the Cluster goes on
 // with the data it had.
 
+import { type Cluster, parseClusterSpec } from "../../api/cluster.ts";
 import { isTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job } from "../../api/kinds.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName, loadJobName, podName } from "../../api/names.ts";
 import { PLACES, previousDirectory } from "../../api/places.ts";
+import { parseRecoveryPoint } from "../../api/recovery-point.ts";
 import type { RestoreSpec } from "../../api/restore.ts";
+import type { UntilSpec } from "../../api/until.ts";
 import type { Action } from "../apply.ts";
 import { renderRestoreJob, RESTORE_CONTAINER, type Source } from "../restore-job.ts";
+import { describePoint, renderPointPatch } from "../restored-point.ts";
 import { describeDelay, jobMetadata, jobOutcome } from "../storage-job.ts";
 import { AGAIN, RECHECK_MS, type RestorePlan, type RestoreSnapshot } from "./snapshot.ts";
 
@@ -36,18 +40,31 @@ export function isCopy({ spec }: Job): boolean {
   return spec.template.spec?.containers.some(({ name }) => name === RESTORE_CONTAINER) === true;
 }
 
+/** `spec.until` with its default key, which is that of the Cluster's archive. */
+export function effectiveUntil(
+  { until }: RestoreSpec,
+  cluster: Cluster | undefined,
+): UntilSpec | undefined {
+  if (until === undefined || until.encryptionKeySecret !== undefined) return until;
+  const parsed = parseClusterSpec(cluster?.spec);
+  const encryptionKeySecret = parsed.ok ? parsed.spec.archive?.encryptionKeySecret : undefined;
+  return encryptionKeySecret === undefined ? until : { ...until, encryptionKeySecret };
+}
+
 export function whenBack({ cluster, restore }: RestoreSnapshot, spec: RestoreSpec): RestorePlan {
-  const { bootstrap, conditions } = cluster?.status ?? {};
+  const { bootstrap, conditions, restoredTo } = cluster?.status ?? {};
   if (bootstrap?.at === undefined || !isTrue(conditions, "Available")) {
-    return running(BEGINS);
+    return running(BEGINS, { restoredTo });
   }
   const folder = previousDirectory(PLACES.volume, restore.metadata.uid ?? "");
   const before = spec.previousData === "Delete"
     ? ""
     : `. What its members had before is in ${folder} of each, until somebody deletes it`;
+  const point = restoredTo === undefined ? "" : `, restored to ${describePoint(restoredTo)}`;
   return {
     reason: "Restored",
-    message: `The Cluster runs with the data of Backup ${spec.backup.name}${before}`,
+    message: `The Cluster runs with the data of Backup ${spec.backup.name}${point}${before}`,
+    restoredTo,
   };
 }
 
@@ -77,9 +94,11 @@ export function followCopy(
   const endedGroup = groupName ?? restore?.endedGroup;
   const none = { instance: null, serverUuid: null, intentAt: null, groupName: null, at: null };
   const bootstrap = { ...none, restore: { uid, previousData, ...(endedGroup && { endedGroup }) } };
+  // In the same write, so that the point outlives the Job.
+  const restoredTo = renderPointPatch(parseRecoveryPoint(outcome.message));
   const patch: Action = {
     ...{ type: "patch", resource: clusters, object: cluster, subresource: "status" },
-    body: { status: { bootstrap, recovery: null } },
+    body: { status: { bootstrap, recovery: null, restoredTo } },
     reason: `it begins anew with the data of Restore ${name}`,
   };
   return running(BEGINS, { patch });
@@ -124,7 +143,7 @@ export function beginCopy(
   const clusterName = cluster.metadata.name;
   const metadata = jobMetadata(loadJobName(restore.metadata), restore, clusterName);
   const job = renderRestoreJob(metadata, {
-    ...{ clusterName, template, volume, until: spec.until },
+    ...{ clusterName, template, volume, until: effectiveUntil(spec, cluster) },
     claimName: dataClaimName(volume, podName(clusterName, 0)),
     args: ["--beside", uid, "--previous-data", spec.previousData],
   }, source);

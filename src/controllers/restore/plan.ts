@@ -16,6 +16,7 @@ import type { Job } from "../../api/kinds.ts";
 import { loadJobName } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { RestoreSpec, RestoreStatus } from "../../api/restore.ts";
+import { describeUntilProblem } from "../../api/until.ts";
 import { parseTime } from "../../base/clock.ts";
 import { renderPlainJob } from "../plain-job.ts";
 import { readyCluster } from "../once.ts";
@@ -43,6 +44,8 @@ export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan
   if (spec.scheduledMember !== undefined) {
     return refuse(`Another operator has begun it, which spec.scheduledMember says: ${AGAIN}`);
   }
+  const problem = describeUntilProblem(spec.until, "spec.until");
+  if (problem !== undefined) return refuse(`${problem}. Then ${AGAIN}`);
   const next = beginOrWait(snapshot, spec);
   if (now - (parseTime(metadata.creationTimestamp) ?? 0) <= LATEST_MS) return next;
   const why = next.create === undefined ? `. ${next.message}` : "";
@@ -115,13 +118,15 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
 /** The status that follows, but for its conditions. */
 export function deriveRestoreStatus(
   { jobs: [job], restore: { status = {} } }: RestoreSnapshot,
-  { reason }: Pick<RestorePlan, "reason">,
+  plan: Pick<RestorePlan, "reason" | "restoredTo">,
 ): Omit<RestoreStatus, "conditions"> {
   const timeStarted = status.timeStarted ?? job?.metadata.creationTimestamp;
+  const { restoredTo } = plan;
   const timeCompleted = job?.status?.completionTime;
-  const isDone = reason === "Loaded" || reason === "Restored";
+  const isDone = plan.reason === "Loaded" || plan.reason === "Restored";
   return {
     ...(timeStarted !== undefined && { timeStarted }),
     ...(isDone && timeCompleted !== undefined && { timeCompleted }),
+    ...(restoredTo !== undefined && { restoredTo }),
   };
 }

@@ -4,6 +4,7 @@ import type { Backup } from "../../api/backup.ts";
 import type { RestoreReason } from "../../api/conditions.ts";
 import type { Pod } from "../../api/kinds.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
+import type { RecoveryPoint } from "../../api/recovery-point.ts";
 import type { Restore, RestoreSpec } from "../../api/restore.ts";
 import type { OnceFacts, OncePlan } from "../once.ts";
 
@@ -17,7 +18,9 @@ export type RestoreSnapshot = OnceFacts & {
   readonly members: readonly Pod[];
 };
 
-export type RestorePlan = OncePlan<RestoreReason>;
+export type RestorePlan = OncePlan<RestoreReason> & {
+  readonly restoredTo?: RecoveryPoint | undefined;
+};
 
 export const RECHECK_MS = 5_000;
 export const AGAIN = "make another Restore";

@@ -4,9 +4,10 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster.ts";
 import type { Job, Pod, StatefulSet } from "../../../../src/api/kinds.ts";
+import { PLACES } from "../../../../src/api/places.ts";
 import type { Restore } from "../../../../src/api/restore.ts";
 import { endRestore, restoreUnderWay } from "../../../../src/controllers/cluster/restoring.ts";
-import { planRestore } from "../../../../src/controllers/restore/plan.ts";
+import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/restore-job.ts";
 import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
@@ -162,6 +163,60 @@ t.test("the Job leaves the data of before where it is", async (t) => {
 });
 
 const isRestoring = ({ name }: { name: string }) => name === "unpack";
+
+t.test("the point that the Job reached is reported, also after the Job is removed", async (t) => {
+  const restoredTo = { time: MADE, gtidExecuted: "aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-5" };
+  const ended = (message: string) =>
+    given({
+      cluster: waits,
+      jobs: [aCopy("complete")],
+      pods: [aTry(RESTORE_CONTAINER, 1, [0, message])],
+    });
+  const written = (message: string) =>
+    (planRestore(ended(message), 0).patch?.body?.status as { restoredTo: unknown }).restoredTo;
+  t.strictSame(written(JSON.stringify(restoredTo)), restoredTo);
+  t.strictSame(written(JSON.stringify({ time: MADE })), { time: MADE, gtidExecuted: null });
+  t.equal(written(""), null, "an older Job reports none, and an earlier point is removed");
+
+  const withoutJob = given({ cluster: begun({ at: MADE }, { ...holds("Available"), restoredTo }) });
+  const plan = planRestore(withoutJob, 0);
+  t.equal(plan.reason, "Restored");
+  t.match(plan.message, `restored to ${MADE} (GTID set ${restoredTo.gtidExecuted})`);
+  t.strictSame(deriveRestoreStatus(withoutJob, plan).restoredTo, restoredTo);
+});
+
+t.test("the replay gets the key of the archive", async (t) => {
+  const storageProvider = { s3: { bucket: "b", credentialsSecret: { name: "keys" } } };
+  const archive = { storageProvider, encryptionKeySecret: { name: "of-cluster" } };
+  const own = { latest: true, encryptionKeySecret: { name: "own" } };
+  const rows: [name: string, until: object | undefined, spec: object, secret?: string][] = [
+    ["by default the Cluster's", { latest: true }, { archive }, "of-cluster"],
+    ["the Restore's own", own, { archive }, "own"],
+    ["an archive without a key", { latest: true }, { archive: { storageProvider } }],
+    ["nothing is replayed", undefined, { archive }],
+  ];
+  for (const [name, until, spec, secret] of rows) {
+    const cluster = aClusterWith(ASKED, {}, spec);
+    const facts = given({ cluster, statefulSet: stopped, restore: aRestore({ until }) });
+    const pod = planRestore(facts, Date.parse(MADE)).create?.spec.template?.spec;
+    t.ok(pod, name);
+    const mount = pod?.containers[0]?.volumeMounts?.find((one) =>
+      one.mountPath === PLACES.archiveKey
+    );
+    t.equal(
+      pod?.volumes?.find((one) => one.name === mount?.name)?.secret?.secretName,
+      secret,
+      name,
+    );
+  }
+});
+
+t.test("a stored time that does not exist is refused before the members stop", async (t) => {
+  const restore = aRestore({ until: { time: "2026-02-30T10:00:00Z" } });
+  const { message, patch, reason } = planRestore(given({ restore }), Date.parse(MADE));
+  t.strictSame({ reason, patch }, { reason: "Refused", patch: undefined });
+  t.match(message, "spec.until.time 2026-02-30T10:00:00Z: this date or time does not exist");
+});
 
 t.test("restoreUnderWay(), and the end of it", async (t) => {
   const rows: [string, Cluster, Restore | undefined, boolean][] = [
