@@ -273,11 +273,11 @@ spec:
                       maxLength: 253
                 retention:
                   type: object
-                  description: "Which of its Backups are kept; the others are removed with what they have stored. Default: all."
+                  description: "Which of its Backups are kept; the others are removed with what they have stored. After a Restore, a recovery plan or the re-creation of the Cluster, all backups from before stay for 30 days. Default: all."
                   properties:
                     keepLast:
                       type: integer
-                      description: "So many complete ones are kept, whatever their age. Default: 1."
+                      description: "So many complete regular ones are kept, whatever their age. One made out of turn for the archive does not count. Default: 1."
                       default: 1
                       format: int64
                       minimum: 1
@@ -290,7 +290,7 @@ spec:
                       maximum: 36500
                 drill:
                   type: string
-                  description: "When the newest backup is restored from its storage for a trial, in the same notation. Default: never."
+                  description: "When a backup is restored from its storage as a test, in the same notation. With an archive, drills replay it, and alternate between the newest backup and the oldest of the recovery window. Default: never."
                   minLength: 1
                   maxLength: 256
             status:
@@ -313,7 +313,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Healthy, Verified.
+                        description: One of Healthy, Verified, Pruned, MatchesArchive.
                         maxLength: 64
                       status:
                         type: string
@@ -361,3 +361,12 @@ spec:
                   type: string
                   description: When a server last ran with a backup from the storage.
                   format: date-time
+                lastVerifiedFrom:
+                  type: string
+                  description: Which backup of the recovery window that was; the next drill takes the other.
+                  enum:
+                    - Newest
+                    - Oldest
+                outOfTurnFor:
+                  type: string
+                  description: The epoch for whose archive a Backup was made out of turn. No further one is made until the Cluster's condition Archiving is True or the epoch changes.

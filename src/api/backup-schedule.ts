@@ -34,14 +34,16 @@ const schedule = z.object({
   backupTemplate: backupTemplateSchema,
   retention: z.object({
     keepLast: z.int().min(1).max(10_000)
-      .describe("So many complete ones are kept, whatever their age. Default: 1.").default(1),
+      .describe(
+        "So many complete regular ones are kept, whatever their age. One made out of turn for the archive does not count. Default: 1.",
+      ).default(1),
     keepDays: z.int().min(1).max(36_500)
       .describe("And all that are younger than so many days. Default: none.").optional(),
   }).describe(
-    "Which of its Backups are kept; the others are removed with what they have stored. Default: all.",
+    "Which of its Backups are kept; the others are removed with what they have stored. After a Restore, a recovery plan or the re-creation of the Cluster, all backups from before stay for 30 days. Default: all.",
   ).optional(),
   drill: cron(
-    "When the newest backup is restored from its storage for a trial, in the same notation. Default: never.",
+    "When a backup is restored from its storage as a test, in the same notation. With an archive, drills replay it, and alternate between the newest backup and the oldest of the recovery window. Default: never.",
   ).optional(),
 });
 
@@ -55,6 +57,12 @@ export const scheduleStatusSchema = z.object({
   lastComplete: time("When the newest complete one was stored.").optional(),
   lastDrill: time("The time of the schedule for which the last drill was made.").optional(),
   lastVerified: time("When a server last ran with a backup from the storage.").optional(),
+  lastVerifiedFrom: z.enum(["Newest", "Oldest"])
+    .describe("Which backup of the recovery window that was; the next drill takes the other.")
+    .optional(),
+  outOfTurnFor: z.string().describe(
+    "The epoch for whose archive a Backup was made out of turn. No further one is made until the Cluster's condition Archiving is True or the epoch changes.",
+  ).optional(),
 }).describe("What was observed. Never written by users.");
 
 export type ScheduleSpec = z.output<typeof scheduleSpecSchema>;

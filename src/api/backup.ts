@@ -152,5 +152,5 @@ export function parseBackupSpec(spec: unknown): Parsed<BackupSpec> {
 }
 
 /** Made by mysqldump. */
-export const isDump = ({ executor }: Pick<BackupSpec, "executor">): boolean =>
+export const isDump = ({ executor }: { readonly executor?: Executor | undefined }): boolean =>
   executor?.mysqldump !== undefined;

@@ -32,8 +32,13 @@ export type BackupConditionType = keyof typeof BACKUP_CONDITION_TYPES;
 
 /** The same of a BackupSchedule. */
 export const SCHEDULE_CONDITION_TYPES = {
-  Healthy: "the last backup that was due is complete",
-  Verified: "a server ran with the newest backup that was tried, from its storage",
+  Healthy:
+    "the last backup that was due is complete, no removal fails, and the archive does not lack a backup because it is in another storage",
+  Verified:
+    "the last drill restored a backup from its storage, and replayed the archive if one continues it",
+  Pruned: "no removal of an expired backup fails or waits",
+  MatchesArchive:
+    "the backups are in the storage of the Cluster's archive, and the archive is encrypted if they are",
 } as const;
 
 export type ScheduleConditionType = keyof typeof SCHEDULE_CONDITION_TYPES;
@@ -204,9 +209,19 @@ export const SCHEDULE_REASONS = {
   BackupLate: "a backup cannot begin, or begins too late; the message says why",
   Suspended: "spec.suspend is set",
   InvalidSpec: "the spec is refused; the message lists path, problem and remedy",
-  DrillPassed: "a server ran with the backup",
-  DrillFailed: "no server ran with the backup; the message says why",
+  DrillPassed: "a server ran with the backup; the message has the time that a replay reached",
+  DrillFailed: "no server ran with the backup, or the replay was refused; the message says why",
   NoDrill: "spec.drill is not set, or no drill has been due yet",
+  AsExpected: "nothing to report",
+  HistoryKept:
+    "backups of an earlier history are kept beyond spec.retention; the message says until when",
+  RemovalDeferred: "expired backups stay for now; the message says what their removal waits for",
+  RemovalFailed:
+    "an expired backup could not be removed, which is retried; the message has the cause",
+  NoArchive: "the Cluster has no spec.archive, or the backups are dumps",
+  ArchiveElsewhere:
+    "the archive is in another storage, so point-in-time recovery cannot start from these backups",
+  ArchiveNotEncrypted: "the backups are encrypted, and the archived binary logs are not",
 } as const;
 
 export type ScheduleReason = keyof typeof SCHEDULE_REASONS;

@@ -1,9 +1,9 @@
 // What is watched for Backups, and what one pass over one of them looks at and tells.
 
-import { parseBackupSpec } from "../../api/backup.ts";
-import { backups } from "../../api/group.ts";
+import { type Backup, parseBackupSpec } from "../../api/backup.ts";
+import { backups, clusters } from "../../api/group.ts";
 import { type Job, jobs } from "../../api/kinds.ts";
-import { CLUSTER_LABEL } from "../../api/labels.ts";
+import { CLUSTER_LABEL, SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
@@ -12,6 +12,7 @@ import { clusterFacts, createOnceController, JOBS_BY_OWNER, ownersOf } from "../
 import type { ControllerOptions } from "../options.ts";
 import { missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../storage-job.ts";
+import { findMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
 /** Without them, because CRD or rights are of an earlier version, everything else works. */
@@ -62,5 +63,22 @@ export function createBackupController(options: ControllerOptions): Controller {
         missing: await missingReferences(client, { namespace, references }, signal),
       };
     },
-  }, options);
+  }, { ...options, recorder: withArchiveWarnings(options) });
+}
+
+/** Follows the Event Stored with a Warning for each mismatch. A schedule warns once for all of its Backups. */
+export function withArchiveWarnings(
+  { recorder, stores }: Pick<ControllerOptions, "recorder" | "stores">,
+): ControllerOptions["recorder"] {
+  return {
+    emit(object, event): void {
+      recorder.emit(object, event);
+      const { metadata: { labels, namespace }, spec } = object as Backup;
+      if (event.reason !== "Stored" || labels?.[SCHEDULE_LABEL] !== undefined) return;
+      const cluster = stores.of(clusters).get(`${namespace}/${spec?.cluster.name}`);
+      for (const mismatch of findMismatches(spec, cluster)) {
+        recorder.emit(object, { type: "Warning", ...mismatch });
+      }
+    },
+  };
 }

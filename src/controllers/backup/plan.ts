@@ -15,6 +15,7 @@ import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { type OncePlan, readyCluster } from "../once.ts";
 import { describeDelay, jobOutcome } from "../storage-job.ts";
+import { findMismatches } from "./archive-match.ts";
 import { BACKUP_CONTAINER, pathOf, renderBackupJob } from "./render-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";
 
@@ -54,7 +55,10 @@ function follow(snapshot: BackupSnapshot, job: Job): BackupPlan {
       const views = leftOut.length === 0
         ? ""
         : `, without the views ${leftOut.join(", ")}, whose tables or columns are gone`;
-      return { reason: "Stored", message: `It is stored at ${location}${views}`, result };
+      const warnings = findMismatches(snapshot.backup.spec, snapshot.cluster)
+        .map(({ message }) => message);
+      const message = [`It is stored at ${location}${views}`, ...warnings].join(". ");
+      return { reason: "Stored", message, result };
     }
   }
 }

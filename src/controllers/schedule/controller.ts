@@ -2,11 +2,10 @@
 
 import type { Backup } from "../../api/backup.ts";
 import { type BackupSchedule, parseScheduleSpec } from "../../api/backup-schedule.ts";
-import { findCondition, type ScheduleReason } from "../../api/conditions.ts";
 import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
-import { statefulSetName } from "../../api/names.ts";
+import { isDrill, statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import type { Restore } from "../../api/restore.ts";
 import { describeError } from "../../base/errors.ts";
@@ -22,7 +21,10 @@ import { Overruled } from "../overruled.ts";
 import { RecentWrites } from "../recent-writes.ts";
 import { writeStatus } from "../status.ts";
 import { isOpen, podsOf } from "../storage-job.ts";
+import { isRecorded, lastDrills } from "./drills.ts";
+import { eventsOf } from "./events.ts";
 import { begunBefore, planSchedule } from "./plan.ts";
+import { byCreation } from "./removals.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
@@ -43,6 +45,9 @@ export function createScheduleController(options: ControllerOptions): Controller
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
       { type: backups, keys: schedulesOf },
       { type: jobs, keys: schedulesOf },
+      // Only so that no reconcile starts before they have synced: retention depends on them.
+      { type: clusters, keys: () => [] },
+      { type: statefulSets, keys: () => [] },
     ],
     async reconcile(key, { log }, signal) {
       const stored = options.stores.of(backupSchedules).get(key);
@@ -80,31 +85,15 @@ async function reconcileSchedule(
   if (!sameJson(schedule.status ?? {}, status)) {
     const written = { type: backupSchedules, object: schedule, status };
     await writeStatus(reconciler, written, signal);
-    for (const type of ["Healthy", "Verified"] as const) {
-      const [was, is] = [schedule.status, status].map((one) =>
-        findCondition(one?.conditions, type)
-      );
-      if (is === undefined || was?.reason === is.reason && was.message === is.message) continue;
-      const { message, reason } = is;
-      const eventType = EVENT_TYPES[reason as ScheduleReason];
-      if (eventType !== undefined) recorder.emit(schedule, { type: eventType, reason, message });
-    }
+    for (const event of eventsOf(schedule.status, status)) recorder.emit(schedule, event);
   }
   if (failure !== undefined) throw failure.error;
   const nextMs = (plan.nextBackup ?? Infinity) - now;
   return { requeueAfterMs: Math.min(LOOK_MS, Math.max(1000, nextMs)) };
 }
 
-/** The others say that nothing has happened yet. */
-const EVENT_TYPES: Partial<Record<ScheduleReason, "Normal" | "Warning">> = {
-  Stored: "Normal",
-  Suspended: "Normal",
-  DrillPassed: "Normal",
-  BackupFailed: "Warning",
-  BackupLate: "Warning",
-  DrillFailed: "Warning",
-  InvalidSpec: "Warning",
-};
+/** Removals mostly fail for one cause, so the Pods of the newest few are enough. */
+const QUOTED_REMOVALS = 3;
 
 async function observe(
   { client, stores }: Reconciler,
@@ -113,17 +102,27 @@ async function observe(
 ): Promise<ScheduleSnapshot> {
   const parsed = parseScheduleSpec(schedule.spec);
   const { name, namespace } = schedule.metadata;
-  const isHere = ({ metadata }: KubeObject) => metadata.namespace === namespace;
   const own = stores.of(jobs).byIndex(JOBS_BY_OWNER, `${backupSchedules.kind} ${keyOf(schedule)}`)
     .filter((job) => isControlledBy(job, schedule));
   const cluster = parsed.ok ? parsed.spec.backupTemplate.cluster.name : "";
+  const allBackups = stores.of(backups).list() as readonly Backup[];
+  const { finished, running } = lastDrills(own);
+  const quoted = [
+    ...own.filter((job) => !isDrill(job.metadata.name) && isOpen(job))
+      .toSorted(byCreation).slice(-QUOTED_REMOVALS),
+    ...finished === undefined || isRecorded(finished, schedule.status) ? [] : [finished],
+    ...running === undefined ? [] : [running],
+  ];
+  const pods = await podsOf(client, quoted, signal);
   return {
-    ...{ schedule, parsed, jobs: own },
-    backups: (stores.of(backups).list() as readonly Backup[])
-      .filter((one) => isHere(one) && one.metadata.labels?.[SCHEDULE_LABEL] === name),
-    pods: await podsOf(client, own.filter(isOpen), signal),
-    clusters: stores.of(clusters).list().filter(isHere),
-    restores: (stores.of(restores).list() as readonly Restore[]).filter(isHere),
+    ...{ schedule, parsed, jobs: own, pods, allBackups },
+    backups: allBackups.filter(({ metadata }) =>
+      metadata.namespace === namespace && metadata.labels?.[SCHEDULE_LABEL] === name
+    ),
+    clusters: stores.of(clusters).list(),
+    restores: stores.of(restores).list() as readonly Restore[],
+    seesRestores: stores.of(restores).synced,
+    cluster: stores.of(clusters).get(`${namespace}/${cluster}`),
     statefulSet: stores.of(statefulSets).get(`${namespace}/${statefulSetName(cluster)}`) as
       | StatefulSet
       | undefined,

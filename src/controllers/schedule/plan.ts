@@ -3,29 +3,42 @@
 
 import { type Backup, isDump } from "../../api/backup.ts";
 import type { BackupSchedule, ScheduleSpec, ScheduleStatus } from "../../api/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import { backups as backupType } from "../../api/group.ts";
-import { type Job, jobs as jobType } from "../../api/kinds.ts";
+import { jobs as jobType } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
-import { removalJobName, scheduledBackupName } from "../../api/names.ts";
+import { epochOf } from "../../api/log-archive.ts";
+import { scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { Action } from "../apply.ts";
+import { mayBeSameStorage } from "../backup/archive-match.ts";
 import { isOver } from "../once.ts";
-import { jobOutcome } from "../storage-job.ts";
-import { isDrillOf, renderDrill, renderRemoval } from "./render-jobs.ts";
-import { findExpired } from "./retention.ts";
+import { chooseDrill } from "./drills.ts";
+import {
+  HISTORY_ANNOTATION,
+  historyStart,
+  isOfCurrentHistory,
+  OUT_OF_TURN_ANNOTATION,
+} from "./history.ts";
+import { planRemovals } from "./removals.ts";
+import { renderDrill } from "./render-jobs.ts";
+import { completedAt } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import { readTimes, type Times } from "./times.ts";
+import type { Verdict } from "./verdict.ts";
 
 export type SchedulePlan = {
   readonly actions: readonly Action[];
   /** The times that are dealt with now. */
-  readonly begun: Pick<ScheduleStatus, "lastBackup" | "lastDrill">;
+  readonly begun: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
   /** Why the spec cannot be followed. */
   readonly refusal?: string;
   /** Why a backup that is due does not begin, or was left out. */
   readonly late?: string;
+  /** The condition Pruned; absent if the spec cannot be followed. */
+  readonly pruned?: Verdict;
 };
 
 /** The newest complete one. */
@@ -36,10 +49,12 @@ export function newestComplete(backups: readonly Backup[]): Backup | undefined {
 }
 
 /** What was dealt with until now. */
-export function begunBefore({ status: { lastBackup, lastDrill } = {} }: BackupSchedule) {
+export function begunBefore({ status }: BackupSchedule): SchedulePlan["begun"] {
+  const { lastBackup, lastDrill, outOfTurnFor } = status ?? {};
   return {
     ...(lastBackup !== undefined && { lastBackup }),
     ...(lastDrill !== undefined && { lastDrill }),
+    ...(outOfTurnFor !== undefined && { outOfTurnFor }),
   };
 }
 
@@ -47,6 +62,8 @@ export function planSchedule(snapshot: ScheduleSnapshot, now: number): ScheduleP
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
   const begun = begunBefore(schedule);
+  // The cause is gone: the next one gets a backup out of turn again.
+  if (isTrue(snapshot.cluster?.status?.conditions, "Archiving")) delete begun.outOfTurnFor;
   if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], begun };
   const { spec } = parsed;
   const since = parseTime(metadata.creationTimestamp) ?? now;
@@ -61,11 +78,12 @@ export function planSchedule(snapshot: ScheduleSnapshot, now: number): ScheduleP
     return { actions: [], begun, refusal: error instanceof Error ? error.message : String(error) };
   }
   const removals = planRemovals(snapshot, spec, now);
-  if (spec.suspend) return { actions: removals, begun };
+  if (spec.suspend) return { actions: removals.actions, begun, pruned: removals.verdict };
   const due = dueBackup(snapshot, { spec, times, since, now });
-  const drill = dueDrill(snapshot, drills, now);
+  const drill = dueDrill(snapshot, drills?.lastUntil(now), removals.leaving);
   return {
-    actions: [...due.actions, ...drill.actions, ...removals],
+    actions: [...due.actions, ...drill.actions, ...removals.actions],
+    pruned: removals.verdict,
     begun: { ...begun, ...due.begun, ...drill.begun },
     nextBackup: times.nextAfter(now),
     ...(due.late !== undefined && { late: due.late }),
@@ -75,14 +93,36 @@ export function planSchedule(snapshot: ScheduleSnapshot, now: number): ScheduleP
 type Due = Pick<SchedulePlan, "actions" | "begun" | "late">;
 const NOTHING: Due = { actions: [], begun: {} };
 
-/** So long after the last one none is made out of turn. */
-const SOON_MS = 600_000;
+/** The primary's agent has this long to find a new backup, before another is made out of turn. */
+const SETTLE_MS = 600_000;
 
-/** Without one the archive of the Cluster's binary logs is of no use. */
-function needsBackup({ clusters }: ScheduleSnapshot, { backupTemplate }: ScheduleSpec): boolean {
-  const cluster = clusters.find(({ metadata }) => metadata.name === backupTemplate.cluster.name);
-  const { reason } = findCondition(cluster?.status?.conditions, "Degraded") ?? {};
-  return reason === "NoBackup" && !isDump(backupTemplate);
+/** Whether the Cluster's archive has no backup from which it can be replayed. */
+export function lacksBackup(cluster: Cluster | undefined): boolean {
+  return findCondition(cluster?.status?.conditions, "Archiving")?.reason === "NoBackup";
+}
+
+/** One for each cause, and only where it can help: if it does not, another would not either. */
+function backupOutOfTurn(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: number): Due {
+  const { backups, cluster, schedule: { status } } = snapshot;
+  const { backupTemplate: template } = spec;
+  const { bootstrap, recovery } = cluster?.status ?? {};
+  const epoch = epochOf({ bootstrap, restarts: recovery?.restarts });
+  const archive = cluster?.spec?.archive;
+  if (!lacksBackup(cluster) || epoch === undefined || epoch === status?.outOfTurnFor) {
+    return NOTHING;
+  }
+  if (archive === undefined || isDump(template)) return NOTHING;
+  if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
+  const isRecent = (time: number): boolean => now - time <= SETTLE_MS;
+  // By the status too: the watch may not have delivered the last Backup yet.
+  const last = parseTime(status?.lastBackup) ?? now;
+  const mayHelpYet = isRecent(last) && last >= (historyStart(cluster) ?? 0) ||
+    backups.some((backup) =>
+      !isOver(backup) || isOfCurrentHistory(backup, cluster) && isRecent(completedAt(backup))
+    );
+  if (mayHelpYet) return NOTHING;
+  const action = createBackup(snapshot, { spec, slot: now, outOfTurnFor: epoch });
+  return { actions: [action], begun: { lastBackup: formatTime(now), outOfTurnFor: epoch } };
 }
 
 function dueBackup(
@@ -94,12 +134,12 @@ function dueBackup(
     readonly now: number;
   },
 ): Due {
-  const { backups, schedule: { metadata, status } } = snapshot;
+  const { backups, schedule: { status } } = snapshot;
   const done = parseTime(status?.lastBackup);
-  const regular = done === undefined ? since : times.lastUntil(now);
-  const isNeeded = done !== undefined && now - done > SOON_MS && needsBackup(snapshot, spec);
-  const slot = isNeeded ? now : regular;
-  if (slot === undefined || done !== undefined && slot <= done) return NOTHING;
+  const slot = done === undefined ? since : times.lastUntil(now);
+  if (slot === undefined || done !== undefined && slot <= done) {
+    return backupOutOfTurn(snapshot, spec, now);
+  }
   const deadlineMs = (spec.startingDeadlineSeconds ?? Infinity) * 1000;
   if (now - slot > deadlineMs) {
     const late = `The backup of ${formatTime(slot)} was left out: it could not begin in time`;
@@ -110,7 +150,20 @@ function dueBackup(
     const late = `The backup of ${formatTime(slot)} begins when ${running.metadata.name} has ended`;
     return { ...NOTHING, late };
   }
-  const { name, namespace } = metadata;
+  const action = createBackup(snapshot, { spec, slot });
+  return { actions: [action], begun: { lastBackup: formatTime(slot) } };
+}
+
+function createBackup(
+  { cluster, schedule }: ScheduleSnapshot,
+  { outOfTurnFor, slot, spec }: {
+    readonly spec: ScheduleSpec;
+    readonly slot: number;
+    readonly outOfTurnFor?: string;
+  },
+): Action {
+  const { name, namespace } = schedule.metadata;
+  const start = historyStart(cluster);
   const object: Backup = {
     apiVersion: `${backupType.group}/${backupType.version}`,
     kind: backupType.kind,
@@ -118,56 +171,31 @@ function dueBackup(
       name: scheduledBackupName(name, formatTime(slot)),
       ...(namespace !== undefined && { namespace }),
       labels: { [SCHEDULE_LABEL]: name },
+      annotations: {
+        ...(start !== undefined && { [HISTORY_ANNOTATION]: formatTime(start) }),
+        ...(outOfTurnFor !== undefined && { [OUT_OF_TURN_ANNOTATION]: outOfTurnFor }),
+      },
     },
     spec: spec.backupTemplate,
   };
-  const reason = "it is due";
-  return {
-    actions: [{ type: "create", resource: backupType, object, reason, mayExist: true }],
-    begun: { lastBackup: formatTime(slot) },
-  };
+  const reason = outOfTurnFor === undefined ? "it is due" : "the archive has no usable backup";
+  return { type: "create", resource: backupType, object, reason, mayExist: true };
 }
 
-function dueDrill(snapshot: ScheduleSnapshot, drills: Times | undefined, now: number): Due {
-  const { backups, schedule: { status }, statefulSet } = snapshot;
-  const slot = drills?.lastUntil(now);
-  const newest = newestComplete(backups);
+function dueDrill(
+  snapshot: ScheduleSnapshot,
+  slot: number | undefined,
+  leaving: readonly Backup[],
+): Due {
+  const { schedule: { status }, statefulSet } = snapshot;
   if (slot === undefined || slot <= (parseTime(status?.lastDrill) ?? 0)) return NOTHING;
-  // Until there is one, it stays due.
-  if (newest === undefined || statefulSet === undefined) return NOTHING;
+  const drill = chooseDrill(snapshot, leaving);
+  // It stays due until it can start.
+  if (drill === undefined || statefulSet === undefined) return NOTHING;
   const at = formatTime(slot);
-  const object = renderDrill(snapshot, { backup: newest, statefulSet, at });
-  return { actions: [makeJob(object, "it is due")], begun: { lastDrill: at } };
-}
-
-function makeJob(object: Job, reason: string): Action {
-  return { type: "create", resource: jobType, object, reason, mayExist: true };
-}
-
-/** First what is stored, by a Job; the Backup goes when nothing of it is left. */
-function planRemovals(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: number): Action[] {
-  const { backups, jobs, pods, statefulSet } = snapshot;
-  const isUsed = (backup: Backup) => isRead(backup, snapshot);
-  const expired = findExpired(backups, { retention: spec.retention, isUsed, now });
-  return expired.flatMap((backup): Action[] => {
-    const reason = "it is older than spec.retention keeps it";
-    const remove: Action = { type: "delete", resource: backupType, object: backup, reason };
-    const job = jobs.find(({ metadata }) => metadata.name === removalJobName(backup.metadata));
-    const isGone = job !== undefined && jobOutcome(job, pods, "").state === "succeeded";
-    if (isGone || backup.status?.path === undefined) return [remove];
-    if (job !== undefined || statefulSet === undefined) return [];
-    return [makeJob(renderRemoval(snapshot, { backup, statefulSet }), reason)];
-  });
-}
-
-/** Whether a new Cluster, a Restore or a drill needs it, also one that has yet to begin. */
-function isRead(backup: Backup, { clusters, jobs, pods, restores }: ScheduleSnapshot): boolean {
-  const { metadata: { name }, status } = backup;
-  const stored = status?.outcome?.location ?? "";
-  return clusters.some(({ spec, status }) =>
-    status?.bootstrap?.at === undefined &&
-    (spec?.initFrom?.backup?.name === name || spec?.initFrom?.location?.path === stored)
-  ) ||
-    restores.some((one) => one.spec?.backup.name === name && !isOver(one)) ||
-    jobs.some((job) => isDrillOf(job, stored) && jobOutcome(job, pods, "").state === "running");
+  const object = renderDrill(snapshot, { ...drill, statefulSet, at });
+  return {
+    actions: [{ type: "create", resource: jobType, object, reason: "it is due", mayExist: true }],
+    begun: { lastDrill: at },
+  };
 }

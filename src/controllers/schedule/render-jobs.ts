@@ -1,21 +1,89 @@
-// The Jobs of a BackupSchedule. Pure. A drill is what a new Cluster does with a backup: the same program brings it from its
-// storage, and the same script starts a server on it, here on a volume that goes with the Pod.
+// The Jobs of a BackupSchedule. Pure. A drill does what a new Cluster does with a backup, with the
+// same programs, on a volume that is deleted with the Pod.
 
 import type { Backup } from "../../api/backup.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
-import { drillJobName, removalJobName } from "../../api/names.ts";
+import { drillJobName } from "../../api/names.ts";
+import { PLACES } from "../../api/places.ts";
+import type { ObjectMeta } from "../../kube/object.ts";
 import { containerOf, filesContainer, scratchVolume } from "../beside-members.ts";
 import { renderPlainJob } from "../plain-job.ts";
+import { renderRestoreJob, RESTORE_CONTAINER } from "../restore-job.ts";
 import { jobMetadata, PROGRAM_RESOURCES, renderJob, storageContainer } from "../storage-job.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 
 const SERVER_RESOURCES = { requests: { cpu: "100m", memory: "640Mi" } };
 
+export const REMOVAL_CONTAINER = "remove";
+
+/** On a drill's Job: the fields of its Drill. */
+export const DRILL_ANNOTATIONS = {
+  backup: "mysql.oracle.com/drill-backup",
+  from: "mysql.oracle.com/drill-from",
+  replays: "mysql.oracle.com/drill-replays",
+} as const;
+
+export type Drill = {
+  readonly backup: Backup;
+  /** Which end of the recovery window the backup is. */
+  readonly from: "Newest" | "Oldest";
+  /** Whether the archive is replayed to its end. */
+  readonly replays: boolean;
+};
+
 type Subject = { readonly backup: Backup; readonly statefulSet: StatefulSet };
 
 export function renderDrill(
-  { clusters, schedule }: ScheduleSnapshot,
-  { at, backup, statefulSet }: Subject & { readonly at: string },
+  snapshot: ScheduleSnapshot,
+  drill: Drill & Subject & { readonly at: string },
+): Job {
+  const { schedule } = snapshot;
+  const { at, backup, from, replays } = drill;
+  const metadata = {
+    ...jobMetadata(drillJobName(schedule.metadata, at), schedule, clusterOf(backup)),
+    annotations: {
+      [DRILL_ANNOTATIONS.backup]: backup.metadata.name,
+      [DRILL_ANNOTATIONS.from]: from,
+      [DRILL_ANNOTATIONS.replays]: String(replays),
+    },
+  };
+  return (replays ? renderReplay : renderStart)(metadata, snapshot, drill);
+}
+
+/** The container that reports a drill's result. */
+export function drillContainer({ metadata }: Job): string {
+  const replays = metadata.annotations?.[DRILL_ANNOTATIONS.replays] === "true";
+  return replays ? RESTORE_CONTAINER : "initialize";
+}
+
+/** The Job of a real restore, with a scratch volume in place of the first member's. */
+function renderReplay(
+  metadata: ObjectMeta,
+  { cluster }: ScheduleSnapshot,
+  { backup, statefulSet: { spec: { template } } }: Subject,
+): Job {
+  const mounts = containerOf(template, "mysql").volumeMounts ?? [];
+  const volume = mounts.find(({ mountPath }) => mountPath === PLACES.volume)?.name ?? "";
+  const until = { latest: true, encryptionKeySecret: cluster?.spec?.archive?.encryptionKeySecret };
+  const job = renderRestoreJob(
+    metadata,
+    { clusterName: clusterOf(backup), template, volume, claimName: "", until },
+    { ...storageOf(backup), path: backup.status?.outcome?.location ?? "" },
+  );
+  const [scratch = { name: volume, emptyDir: {} }] = cluster
+    ? scratchVolume(template, cluster)
+    : [];
+  const pod = job.spec.template?.spec;
+  if (pod === undefined) throw new Error("the restore Job has no Pod");
+  const volumes = (pod.volumes ?? []).map((one) => one.name === volume ? scratch : one);
+  const withScratch = { ...job.spec.template, spec: { ...pod, volumes } };
+  return { ...job, spec: { ...job.spec, template: withScratch } };
+}
+
+function renderStart(
+  metadata: ObjectMeta,
+  { cluster }: ScheduleSnapshot,
+  { backup, statefulSet }: Subject,
 ): Job {
   const { template } = statefulSet.spec;
   const storage = storageOf(backup);
@@ -25,8 +93,6 @@ export function renderDrill(
     args: ["backup", "restore", "--path", backup.status?.outcome?.location ?? ""],
     mounts: server.volumeMounts ?? [],
   }, storage);
-  const cluster = clusters.find(({ metadata }) => metadata.name === clusterOf(backup));
-  const metadata = jobMetadata(drillJobName(schedule.metadata, at), schedule, clusterOf(backup));
   return renderJob(metadata, template, storage, {
     initContainers: [filesContainer(template, clusterOf(backup), PROGRAM_RESOURCES), container],
     containers: [{ ...server, resources: SERVER_RESOURCES }],
@@ -44,14 +110,19 @@ export const isDrillOf = ({ spec }: Job, location: string): boolean =>
 
 export function renderRemoval(
   { schedule }: ScheduleSnapshot,
-  { backup, statefulSet }: Subject,
+  { backup, isRetry, name, statefulSet }: Subject & {
+    readonly name: string;
+    readonly isRetry: boolean;
+  },
 ): Job {
-  const metadata = jobMetadata(removalJobName(backup.metadata), schedule, clusterOf(backup));
-  return renderPlainJob(metadata, statefulSet.spec.template, {
-    name: "remove",
+  const metadata = jobMetadata(name, schedule, clusterOf(backup));
+  const job = renderPlainJob(metadata, statefulSet.spec.template, {
+    name: REMOVAL_CONTAINER,
     args: ["backup", "remove", "--path", backup.status?.path ?? ""],
     storage: { ...storageOf(backup), isKeyOptional: true },
   });
+  // One Pod for each retry: a lasting failure must not fill the namespace with failed Pods.
+  return isRetry ? { ...job, spec: { ...job.spec, backoffLimit: 0 } } : job;
 }
 
 const clusterOf = ({ spec }: Backup): string => spec?.cluster.name ?? "";

@@ -14,12 +14,16 @@ export type ScheduleSnapshot = {
   readonly backups: readonly Backup[];
   /** Drills and removals that it has made. */
   readonly jobs: readonly Job[];
-  /** Of its Jobs that have not ended well. */
+  /** Of the Jobs that the status quotes. */
   readonly pods: readonly Pod[];
-  /** In its namespace. */
+  /** These three are of every watched namespace. */
   readonly clusters: readonly Cluster[];
-  /** In its namespace. */
   readonly restores: readonly Restore[];
+  readonly allBackups: readonly Backup[];
+  /** False until the optional watch of Restores has synced. */
+  readonly seesRestores: boolean;
+  /** The one that is backed up. */
+  readonly cluster?: Cluster | undefined;
   /** Of the Cluster that is backed up. */
   readonly statefulSet?: StatefulSet | undefined;
 };

@@ -1,6 +1,6 @@
 // The status of a BackupSchedule: when was the last good backup, does it restore, what is in the way. Pure.
 
-import type { Backup } from "../../api/backup.ts";
+import { type Backup, isDump } from "../../api/backup.ts";
 import type { ScheduleStatus } from "../../api/backup-schedule.ts";
 import {
   type BackupConditionType,
@@ -11,14 +11,19 @@ import {
   type ScheduleReason,
   setCondition,
 } from "../../api/conditions.ts";
-import { isDrill } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { formatTime } from "../../base/clock.ts";
-import { jobOutcome } from "../storage-job.ts";
-import { newestComplete, type SchedulePlan } from "./plan.ts";
+import { findMismatches } from "../backup/archive-match.ts";
+import { judgeDrills } from "./drills.ts";
+import { lacksBackup, newestComplete, type SchedulePlan } from "./plan.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
+import type { Verdict } from "./verdict.ts";
 
-type Verdict = { status: "True" | "False"; reason: ScheduleReason; message: string };
+const NOT_FOLLOWED: Verdict = {
+  status: "False",
+  reason: "InvalidSpec",
+  message: "The spec is not followed; see the condition Healthy",
+};
 
 export function deriveScheduleStatus(
   snapshot: ScheduleSnapshot,
@@ -27,11 +32,18 @@ export function deriveScheduleStatus(
 ): ScheduleStatus {
   const { backups, schedule: { metadata: { generation }, status = {} } } = snapshot;
   const newest = newestComplete(backups)?.status?.timeCompleted ?? status.lastComplete;
-  const drill = judgeDrill(snapshot);
-  const verified = drill.verifiedAt ?? status.lastVerified;
+  const { lastVerified, lastVerifiedFrom, verdict: verified } = judgeDrills(snapshot);
+  const pruned = plan.pruned ?? NOT_FOLLOWED;
+  const matches = judgeArchive(snapshot);
+  const made = judgeBackups(snapshot, plan);
+  // Backups that complete are not enough if they pile up, or leave the archive useless.
+  const isUseless = matches.reason === "ArchiveElsewhere" && lacksBackup(snapshot.cluster);
+  const trouble = isUseless ? matches : pruned.reason === "RemovalFailed" ? pruned : undefined;
   const verdicts: Record<ScheduleConditionType, Verdict> = {
-    Healthy: judgeBackups(snapshot, plan),
-    Verified: drill.verdict,
+    Healthy: made.status === "True" ? trouble ?? made : made,
+    Verified: verified,
+    Pruned: pruned,
+    MatchesArchive: matches,
   };
   const conditions = Object.entries(verdicts).map((
     [type, verdict],
@@ -47,7 +59,8 @@ export function deriveScheduleStatus(
     ...plan.begun,
     ...(plan.nextBackup !== undefined && { nextBackup: formatTime(plan.nextBackup) }),
     ...(newest !== undefined && { lastComplete: newest }),
-    ...(verified !== undefined && { lastVerified: verified }),
+    ...(lastVerified !== undefined && { lastVerified }),
+    ...(lastVerifiedFrom !== undefined && { lastVerifiedFrom }),
   };
 }
 
@@ -76,28 +89,19 @@ function judgeBackups({ backups, parsed }: ScheduleSnapshot, plan: SchedulePlan)
   return { status: "True", reason: "Stored", message: `Backup ${last.metadata.name} is complete` };
 }
 
-function judgeDrill({ jobs, parsed, pods }: ScheduleSnapshot): {
-  readonly verdict: Verdict;
-  readonly verifiedAt?: string | undefined;
-} {
-  const drill = jobs.filter(({ metadata }) => isDrill(metadata.name))
-    .toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1).at(-1);
-  if (drill === undefined || !parsed.ok) {
-    return { verdict: { status: "False", reason: "NoDrill", message: "No drill was made lately" } };
+function judgeArchive({ cluster, parsed }: ScheduleSnapshot): Verdict {
+  if (!parsed.ok) return NOT_FOLLOWED;
+  const { backupTemplate } = parsed.spec;
+  if (cluster?.spec?.archive === undefined || isDump(backupTemplate)) {
+    const message = "Point-in-time recovery needs physical backups and a Cluster with spec.archive";
+    return { status: "False", reason: "NoArchive", message };
   }
-  const what = `Job ${drill.metadata.name}`;
-  const outcome = jobOutcome(drill, pods, "initialize");
-  switch (outcome.state) {
-    case "succeeded": {
-      const verifiedAt = drill.status?.completionTime;
-      const message = `${what} restored a backup and started a server on it`;
-      return { verdict: { status: "True", reason: "DrillPassed", message }, verifiedAt };
-    }
-    case "failed":
-      return {
-        verdict: { status: "False", reason: "DrillFailed", message: `${what}: ${outcome.failure}` },
-      };
-    case "running":
-      return { verdict: { status: "False", reason: "Running", message: `${what} runs` } };
+  const mismatches = findMismatches(backupTemplate, cluster);
+  const [gravest] = mismatches;
+  if (gravest === undefined) {
+    const message = "The backups are stored beside the Cluster's archive";
+    return { status: "True", reason: "AsExpected", message };
   }
+  const message = mismatches.map(({ message }) => message).join(". ");
+  return { status: "False", reason: gravest.reason, message };
 }

@@ -2,92 +2,21 @@
 
 import t from "tap";
 import type { Backup } from "../../../../src/api/backup.ts";
-import { type BackupSchedule, parseScheduleSpec } from "../../../../src/api/backup-schedule.ts";
-import { findCondition } from "../../../../src/api/conditions.ts";
-import type { Job, StatefulSet } from "../../../../src/api/kinds.ts";
-import type { Restore } from "../../../../src/api/restore.ts";
-import { planSchedule } from "../../../../src/controllers/schedule/plan.ts";
-import type { ScheduleSnapshot } from "../../../../src/controllers/schedule/snapshot.ts";
-import { deriveScheduleStatus } from "../../../../src/controllers/schedule/status.ts";
-import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
+import type { Job } from "../../../../src/api/kinds.ts";
+import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";
 import { aJob, aTry, type End } from "../jobs.ts";
+import {
+  aBackup,
+  archiving,
+  aRestore,
+  aSchedule,
+  backupTemplate,
+  type Given,
+  pass,
+  ROOT,
+} from "./builders.ts";
 
-const NOW = Date.parse("2026-01-10T12:00:00Z");
-const cluster = aCluster(DATA_VOLUME, bootstrapped({ onlineMembers: 3 }));
-const statefulSet = liveObjects(cluster).find(({ kind }) => kind === "StatefulSet") as StatefulSet;
-const lacking = {
-  ...{ status: "False", reason: "NoBackup", message: "", lastTransitionTime: "" } as const,
-};
-const needing = aCluster(
-  DATA_VOLUME,
-  bootstrapped({ conditions: [{ type: "Degraded", ...lacking }] }),
-);
-const backupTemplate = {
-  cluster: { name: "main" },
-  storageProvider: { s3: { bucket: "b", credentialsSecret: { name: "keys" } } },
-  encryptionKeySecret: { name: "key" },
-};
-
-function aSchedule(spec: object, status?: BackupSchedule["status"]): BackupSchedule {
-  return {
-    apiVersion: "mysql.oracle.com/v1alpha1",
-    kind: "BackupSchedule",
-    metadata: {
-      name: "nightly",
-      namespace: "db",
-      uid: "u",
-      creationTimestamp: "2026-01-01T10:00:00Z",
-    },
-    spec: { schedule: "0 3 * * *", backupTemplate, ...spec },
-    ...(status && { status }),
-  };
-}
-
-function aBackup(day: string, type?: "Complete" | "Failed", message = ""): Backup {
-  const time = `2026-01-${day}T03:00:00Z`;
-  const condition = { reason: "", message, lastTransitionTime: "" };
-  const conditions = ["Complete", "Failed"].map((one) => (
-    { type: one, status: one === type ? "True" as const : "False" as const, ...condition }
-  ));
-  return {
-    apiVersion: "mysql.oracle.com/v1alpha1",
-    kind: "Backup",
-    metadata: { name: `nightly-202601${day}030000`, namespace: "db", creationTimestamp: time },
-    spec: backupTemplate,
-    status: {
-      conditions,
-      path: `p-${day}`,
-      ...(type === "Complete" && { timeCompleted: time, outcome: { location: `p-${day}-1` } }),
-    },
-  };
-}
-
-type Given = Partial<ScheduleSnapshot> & { spec?: object; last?: string; lastDrill?: string };
-
-function pass({ spec = {}, last = "2026-01-10T03:00:00Z", lastDrill, ...changes }: Given) {
-  const schedule = aSchedule(spec, { lastBackup: last, ...(lastDrill && { lastDrill }) });
-  const snapshot: ScheduleSnapshot = {
-    ...{ schedule, parsed: parseScheduleSpec(schedule.spec), backups: [], jobs: [], pods: [] },
-    ...{ clusters: [cluster], restores: [], statefulSet, ...changes },
-  };
-  const plan = planSchedule(snapshot, NOW);
-  const status = deriveScheduleStatus(snapshot, plan, NOW);
-  const [healthy, verified] = (["Healthy", "Verified"] as const)
-    .map((type) => findCondition(status.conditions, type));
-  const made = plan.actions.map(({ type, object }) => `${type} ${object.metadata.name}`);
-  return { healthy, made, plan, status, verified };
-}
-
-function aRestore(type: "Running" | "Complete"): Restore {
-  const condition = { status: "True" as const, reason: "", message: "", lastTransitionTime: "" };
-  return {
-    apiVersion: "mysql.oracle.com/v1alpha1",
-    kind: "Restore",
-    metadata: { name: "undo", namespace: "db" },
-    spec: { cluster: { name: "main" }, backup: { name: "nightly-20260108030000" } },
-    status: { conditions: [{ type, ...condition }] },
-  };
-}
+const needing = archiving("NoBackup");
 
 /** As the schedule makes it when that backup is the newest. */
 function drillOf(day: string, end: End): Job {
@@ -107,6 +36,10 @@ const retention = { spec: { retention: { keepLast: 2 } } };
 const removal = (end: Parameters<typeof aJob>[1]): Job =>
   aJob("nightly-20260108030000-removal", end);
 
+const justStarted = (job: Job): Job => (
+  { ...job, metadata: { ...job.metadata, creationTimestamp: "2026-01-10T11:59:00Z" } }
+);
+
 t.test("planSchedule() and what the status says", async (t) => {
   const rows: [string, Given, string[], string][] = [
     ["nothing is due", { backups: three }, [], "Stored"],
@@ -115,13 +48,13 @@ t.test("planSchedule() and what the status says", async (t) => {
     ], "Stored"],
     [
       "the archive needs one",
-      { backups: three, clusters: [needing] },
+      { backups: three, cluster: needing },
       ["create nightly-20260110120000"],
       "Stored",
     ],
     [
       "it needs one, and has just got one",
-      { last: "2026-01-10T11:55:00Z", backups: three, clusters: [needing] },
+      { last: "2026-01-10T11:55:00Z", backups: three, cluster: needing },
       [],
       "Stored",
     ],
@@ -200,7 +133,7 @@ t.test("planSchedule() and what the status says", async (t) => {
     ],
     [
       "its files are being removed",
-      { ...retention, backups: three, jobs: [removal("running")] },
+      { ...retention, backups: three, jobs: [justStarted(removal("running"))] },
       [],
       "Stored",
     ],
@@ -210,8 +143,8 @@ t.test("planSchedule() and what the status says", async (t) => {
     [
       "its files could not be removed",
       { ...retention, backups: three, jobs: [removal("failed")] },
-      [],
-      "Stored",
+      ["create retry-1-nightly-20260108030000-removal"],
+      "RemovalFailed",
     ],
     [
       "it is too old, and a new Cluster starts from it",
@@ -268,9 +201,7 @@ t.test("planSchedule() and what the status says", async (t) => {
 
 t.test("the first backup is made at once, under the time of the schedule's own creation", async (t) => {
   const schedule = aSchedule({});
-  const parsed = parseScheduleSpec(schedule.spec);
-  const base = { backups: [], jobs: [], pods: [], clusters: [cluster], restores: [], statefulSet };
-  const { actions, begun } = planSchedule({ schedule, parsed, ...base }, NOW);
+  const { actions, begun } = pass({ schedule }).plan;
   t.match(actions, [{ object: { metadata: { name: "nightly-20260101100000" } } }]);
   t.strictSame(begun, { lastBackup: "2026-01-01T10:00:00Z" });
 });
@@ -305,5 +236,5 @@ t.test("a removal knows the storage's keys, and can do without one for encryptio
   const secretOf = (name: string) => volumes.find((volume) => volume.name === name)?.secret;
   t.match(secretOf("operator-storage-keys"), { secretName: "keys" });
   t.match(secretOf("operator-encryption"), { secretName: "gone", optional: true });
-  t.match(containers[0]?.args?.slice(0, 4), ["backup", "remove", "--path", "p-08"]);
+  t.match(containers[0]?.args?.slice(0, 4), ["backup", "remove", "--path", `${ROOT}/backups/p-08`]);
 });

@@ -5,6 +5,7 @@ import t from "tap";
 import type { Backup } from "../../../../src/api/backup.ts";
 import { isTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
+import { OUT_OF_TURN_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { findExpired } from "../../../../src/controllers/schedule/retention.ts";
 import { Chance } from "../../../model/chance.ts";
 
@@ -26,9 +27,14 @@ function aBackup(name: string, days: number, state: State = "Complete"): Backup 
   };
 }
 
-const isUsed = ({ metadata }: Backup) => metadata.name.startsWith("used");
+function outOfTurn(days: number): Backup {
+  const backup = aBackup("extra", days);
+  const annotations = { [OUT_OF_TURN_ANNOTATION]: "g-0" };
+  return { ...backup, metadata: { ...backup.metadata, annotations } };
+}
+
 const expired = (backups: Backup[], keepLast: number, keepDays?: number, now = NOW) =>
-  findExpired(backups, { retention: { keepLast, keepDays }, isUsed, now })
+  findExpired(backups, { retention: { keepLast, keepDays }, now })
     .map(({ metadata }) => metadata.name).sort();
 
 t.test("findExpired()", async (t) => {
@@ -49,7 +55,13 @@ t.test("findExpired()", async (t) => {
     ]],
     ["failed ones never count", expired([...five, aBackup("f", 0, "Failed")], 5), []],
     ["one that runs is left alone", expired([...five, aBackup("r", 9, "Running")], 5), []],
-    ["one that somebody restores stays", expired([aBackup("a", 1), aBackup("used", 9)], 1), []],
+    ["one out of turn pushes out no regular one", expired([outOfTurn(0), ...five.slice(1)], 4), []],
+    [
+      "one out of turn goes after keepLast regular ones",
+      expired([...five.slice(0, 2), outOfTurn(2)], 2),
+      ["extra"],
+    ],
+    ["with none but those out of turn, all stay", expired([outOfTurn(0), outOfTurn(1)], 1), []],
     ["a clock ten years ahead leaves the last ones", expired(five, 2, 3, NOW + 3650 * DAY), [
       "d2",
       "d3",
@@ -58,7 +70,7 @@ t.test("findExpired()", async (t) => {
     ["a clock ten years behind removes nothing", expired(five, 1, 1, NOW - 3650 * DAY), []],
   ];
   for (const [name, seen, names] of rows) t.strictSame(seen, names, name);
-  const options = { retention: undefined, isUsed, now: NOW };
+  const options = { retention: undefined, now: NOW };
   t.strictSame(findExpired(five, options), [], "without retention all stay");
 });
 

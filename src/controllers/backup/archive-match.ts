@@ -1,0 +1,74 @@
+// Whether backups fit the Cluster's archive of binary logs. Pure.
+//
+// A restore reads the archive beside its backup, so point-in-time recovery needs both in one storage.
+
+import { type Backup, isDump } from "../../api/backup.ts";
+import type { Cluster } from "../../api/cluster.ts";
+
+type Template = NonNullable<Backup["spec"]>;
+type Provider = Template["storageProvider"];
+
+export type ArchiveMismatch = {
+  readonly reason: "ArchiveElsewhere" | "ArchiveNotEncrypted";
+  readonly message: string;
+};
+
+/** The gravest first. None for a dump, which is never replayed, or without an archive. */
+export function findMismatches(
+  backup: Template | undefined,
+  cluster: Cluster | undefined,
+): ArchiveMismatch[] {
+  const archive = cluster?.spec?.archive;
+  if (backup === undefined || archive === undefined || isDump(backup)) return [];
+  const found: ArchiveMismatch[] = [];
+  if (!isSameStorage(backup.storageProvider, archive.storageProvider)) {
+    found.push({
+      reason: "ArchiveElsewhere",
+      message:
+        `Point-in-time recovery cannot start from a backup in ${
+          describe(backup.storageProvider)
+        }, ` +
+        `because the Cluster archives to ${describe(archive.storageProvider)}. ` +
+        "Unless this is an additional copy, use the same storageProvider for both",
+    });
+  }
+  if (backup.encryptionKeySecret !== undefined && archive.encryptionKeySecret === undefined) {
+    found.push({
+      reason: "ArchiveNotEncrypted",
+      message:
+        "The backup is encrypted, but the archived binary logs, which contain every written row, are not. " +
+        "Set spec.archive.encryptionKeySecret in the Cluster",
+    });
+  }
+  return found;
+}
+
+/** Credentials, region, addressing style and the spelling of the endpoint do not matter. */
+export function isSameStorage(a: Provider, b: Provider): boolean {
+  return describe(a) === describe(b);
+}
+
+/** Also true if only the endpoints differ: they may be two names of one service. */
+export function mayBeSameStorage(a: Provider, b: Provider): boolean {
+  return folderOf(a) === folderOf(b);
+}
+
+function describe(provider: Provider): string {
+  const service = serviceOf(provider.s3?.endpoint);
+  return service === undefined ? folderOf(provider) : `${folderOf(provider)} at ${service}`;
+}
+
+function folderOf({ persistentVolumeClaim: claim, s3 }: Provider): string {
+  const root = s3 === undefined ? `volume claim ${claim?.claimName}` : `bucket ${s3.bucket}`;
+  const prefix = s3?.prefix ?? claim?.path;
+  return prefix === undefined ? root : `${root}/${prefix}`;
+}
+
+/** Undefined for AWS, where a bucket's name is unique. */
+function serviceOf(endpoint: string | undefined): string | undefined {
+  if (endpoint === undefined) return undefined;
+  const url = URL.parse(/^https?:/.test(endpoint) ? endpoint : `https://${endpoint}`);
+  if (url === null) return endpoint;
+  const service = url.host + url.pathname.replace(/\/+$/, "");
+  return service.endsWith(".amazonaws.com") ? undefined : service;
+}

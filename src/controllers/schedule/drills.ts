@@ -1,0 +1,123 @@
+// Which backup a drill restores, and what the drills have shown. Pure.
+//
+// The newest backup proves only the end of the recovery window: its replay skips the older logs. So
+// drills alternate between it and the oldest backup of the window, whose replay reads every log.
+// After a failure the same end is tried again, so that the other one cannot hide it.
+
+import type { Backup } from "../../api/backup.ts";
+import type { ScheduleStatus } from "../../api/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster.ts";
+import { findCondition, isTrue } from "../../api/conditions.ts";
+import type { Job } from "../../api/kinds.ts";
+import { archiveRoot, rootOf } from "../../api/log-archive.ts";
+import { isDrill } from "../../api/names.ts";
+import { parseRecoveryPoint } from "../../api/recovery-point.ts";
+import { parseTime } from "../../base/clock.ts";
+import { isSameStorage } from "../backup/archive-match.ts";
+import { describeDelay, jobOutcome } from "../storage-job.ts";
+import { isOfCurrentHistory } from "./history.ts";
+import { type Drill, DRILL_ANNOTATIONS, drillContainer } from "./render-jobs.ts";
+import { completedAt } from "./retention.ts";
+import type { ScheduleSnapshot } from "./snapshot.ts";
+import type { Verdict } from "./verdict.ts";
+
+/** Undefined while there is no complete backup, or another drill runs. */
+export function chooseDrill(
+  snapshot: ScheduleSnapshot,
+  leaving: readonly Backup[],
+): Drill | undefined {
+  const { backups, cluster, jobs } = snapshot;
+  if (lastDrills(jobs).running !== undefined) return undefined;
+  const complete = backups
+    .filter((backup) => isTrue(backup.status?.conditions, "Complete") && !leaving.includes(backup))
+    .toSorted((a, b) => completedAt(a) - completedAt(b));
+  const newest = complete.at(-1);
+  if (newest === undefined) return undefined;
+  const earliest = parseTime(cluster?.status?.recoveryWindow?.earliest) ?? Infinity;
+  const oldest = complete.find((one) => completedAt(one) >= earliest && canReplay(one, cluster));
+  const isOldestNext = judgeDrills(snapshot).lastVerifiedFrom === "Newest";
+  return isOldestNext && oldest !== undefined && oldest !== newest
+    ? { backup: oldest, from: "Oldest", replays: true }
+    : { backup: newest, from: "Newest", replays: canReplay(newest, cluster) };
+}
+
+/** Whether the Cluster's current archive lies beside the backup and continues its history. */
+function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
+  const archive = cluster?.spec?.archive;
+  if (cluster === undefined || archive === undefined || backup.spec === undefined) return false;
+  return isSameStorage(backup.spec.storageProvider, archive.storageProvider) &&
+    rootOf(backup.status?.path ?? "").endsWith(archiveRoot("", cluster.metadata)) &&
+    isOfCurrentHistory(backup, cluster);
+}
+
+export function lastDrills(
+  jobs: readonly Job[],
+): { readonly finished: Job | undefined; readonly running: Job | undefined } {
+  const drills = jobs.filter(({ metadata }) => isDrill(metadata.name))
+    .toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
+  const isRunning = (job: Job): boolean => jobOutcome(job, [], "").state === "running";
+  return {
+    finished: drills.findLast((job) => !isRunning(job)),
+    running: drills.findLast(isRunning),
+  };
+}
+
+export type DrillResult = Pick<ScheduleStatus, "lastVerified" | "lastVerifiedFrom"> & {
+  /** The condition Verified. */
+  readonly verdict: Verdict;
+};
+
+/** A result outlasts its Job, and stands until the next drill ends or runs into trouble. */
+export function judgeDrills(snapshot: ScheduleSnapshot): DrillResult {
+  const { jobs, pods, schedule: { spec, status } } = snapshot;
+  const { finished, running } = lastDrills(jobs);
+  const hasPassed = finished !== undefined && jobOutcome(finished, [], "").state === "succeeded";
+  const from = finished?.metadata.annotations?.[DRILL_ANNOTATIONS.from];
+  const passed: Omit<DrillResult, "verdict"> = hasPassed
+    ? {
+      lastVerified: finished.status?.completionTime ?? status?.lastVerified,
+      lastVerifiedFrom: from === "Oldest" ? from : "Newest",
+    }
+    : { lastVerified: status?.lastVerified, lastVerifiedFrom: status?.lastVerifiedFrom };
+  const stored = spec?.drill === undefined ? undefined : storedVerdict(snapshot);
+  const result = finished === undefined ? stored : judgeFinished(snapshot, finished);
+  const outcome = running && jobOutcome(running, pods, drillContainer(running));
+  if (outcome?.state === "running" && (result === undefined || describeDelay(outcome) !== "")) {
+    const message = `Job ${running?.metadata.name} runs${describeDelay(outcome)}`;
+    return { ...passed, verdict: { status: "False", reason: "Running", message } };
+  }
+  const none: Verdict = { status: "False", reason: "NoDrill", message: "No drill was made lately" };
+  return { ...passed, verdict: result ?? none };
+}
+
+/** Whether the status already has this drill's result, so that its Pod need not be read again. */
+export function isRecorded({ metadata }: Job, status: ScheduleStatus | undefined): boolean {
+  const { message = "", reason } = findCondition(status?.conditions, "Verified") ?? {};
+  return (reason === "DrillPassed" || reason === "DrillFailed") &&
+    new RegExp(`^Job ${metadata.name}[ :]`).test(message);
+}
+
+function storedVerdict({ schedule: { status } }: ScheduleSnapshot): Verdict | undefined {
+  const { message = "", reason } = findCondition(status?.conditions, "Verified") ?? {};
+  if (reason === "DrillPassed") return { status: "True", reason, message };
+  return reason === "DrillFailed" ? { status: "False", reason, message } : undefined;
+}
+
+function judgeFinished(snapshot: ScheduleSnapshot, job: Job): Verdict {
+  const stored = storedVerdict(snapshot);
+  if (stored !== undefined && isRecorded(job, snapshot.schedule.status)) return stored;
+  const { annotations = {}, name } = job.metadata;
+  const backupName = annotations[DRILL_ANNOTATIONS.backup];
+  const backup = backupName === undefined ? "a backup" : `Backup ${backupName}`;
+  const outcome = jobOutcome(job, snapshot.pods, drillContainer(job));
+  if (outcome.state !== "succeeded") {
+    const message = `Job ${name} could not restore ${backup}: ${outcome.failure}`;
+    return { status: "False", reason: "DrillFailed", message };
+  }
+  const reached = parseRecoveryPoint(outcome.message)?.time;
+  const rest = annotations[DRILL_ANNOTATIONS.replays] === "true"
+    ? `replayed the archive to ${reached ?? "its end"}`
+    : "started a server on it, without replaying an archive";
+  const message = `Job ${name} restored ${backup} and ${rest}`;
+  return { status: "True", reason: "DrillPassed", message };
+}

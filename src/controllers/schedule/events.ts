@@ -1,0 +1,37 @@
+// The Events of a BackupSchedule: one whenever a condition gets a new reason or message. Pure.
+
+import type { ScheduleStatus } from "../../api/backup-schedule.ts";
+import {
+  findCondition,
+  type ScheduleConditionType,
+  type ScheduleReason,
+} from "../../api/conditions.ts";
+import type { EventContent } from "../recorder.ts";
+
+type EventTypes = Partial<Record<ScheduleReason, EventContent["type"]>>;
+
+/** Other reasons say that nothing has happened, or repeat another condition. */
+const EVENT_TYPES: Record<ScheduleConditionType, EventTypes> = {
+  Healthy: {
+    Stored: "Normal",
+    Suspended: "Normal",
+    BackupFailed: "Warning",
+    BackupLate: "Warning",
+    InvalidSpec: "Warning",
+  },
+  Verified: { DrillPassed: "Normal", DrillFailed: "Warning" },
+  Pruned: { HistoryKept: "Normal", RemovalDeferred: "Normal", RemovalFailed: "Warning" },
+  MatchesArchive: { ArchiveElsewhere: "Warning", ArchiveNotEncrypted: "Warning" },
+};
+
+export function eventsOf(
+  before: ScheduleStatus | undefined,
+  after: ScheduleStatus,
+): EventContent[] {
+  return (Object.keys(EVENT_TYPES) as ScheduleConditionType[]).flatMap((condition) => {
+    const [was, is] = [before, after].map((one) => findCondition(one?.conditions, condition));
+    if (is === undefined || was?.reason === is.reason && was.message === is.message) return [];
+    const type = EVENT_TYPES[condition][is.reason as ScheduleReason];
+    return type === undefined ? [] : [{ type, reason: is.reason, message: is.message }];
+  });
+}

@@ -1,0 +1,43 @@
+// Which history of its Cluster a Backup belongs to, and why a schedule made it. Pure.
+//
+// A history starts when a group is created (a new Cluster, a Restore) or restarted by an approved
+// recovery plan. Backups are assigned by time, which also works for dumps and older Backups.
+
+import type { Backup } from "../../api/backup.ts";
+import type { Cluster } from "../../api/cluster.ts";
+import { parseTime } from "../../base/clock.ts";
+
+/** On a scheduled Backup: when the history that was current at its creation started. */
+export const HISTORY_ANNOTATION = "mysql.oracle.com/history-since";
+/** On a Backup that was made out of turn: the epoch whose archive needed it. */
+export const OUT_OF_TURN_ANNOTATION = "mysql.oracle.com/out-of-turn";
+
+/** Of the current history; undefined while there is no group. Times are milliseconds since 1970. */
+export function historyStart(cluster: Cluster | undefined): number | undefined {
+  const { bootstrap, recovery } = cluster?.status ?? {};
+  const created = parseTime(bootstrap?.at);
+  const restarted = parseTime(recovery?.restarts?.at(-1)?.at) ?? 0;
+  return created === undefined ? undefined : Math.max(created, restarted);
+}
+
+/** A copy that was under way when a history started counts as one from before. */
+export function startedAt({ metadata, status }: Backup): number {
+  return parseTime(status?.timeStarted ?? metadata.creationTimestamp) ?? 0;
+}
+
+export function isOfCurrentHistory(backup: Backup, cluster: Cluster | undefined): boolean {
+  return startedAt(backup) >= (historyStart(cluster) ?? Infinity);
+}
+
+/** The starts of all histories that are still known, oldest first. */
+export function historyStarts(backups: readonly Backup[], cluster: Cluster | undefined): number[] {
+  const noted = backups.map(({ metadata }) =>
+    parseTime(metadata.annotations?.[HISTORY_ANNOTATION])
+  );
+  return [...new Set([...noted, historyStart(cluster)])]
+    .filter((start) => start !== undefined).toSorted((a, b) => a - b);
+}
+
+export function isOutOfTurn({ metadata }: Backup): boolean {
+  return metadata.annotations?.[OUT_OF_TURN_ANNOTATION] !== undefined;
+}

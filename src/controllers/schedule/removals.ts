@@ -1,0 +1,210 @@
+// Carries out retention, and says how far that is. Pure.
+//
+// A Job removes what an expired Backup has stored; the Backup goes when that Job has succeeded. The
+// operator may not delete Jobs, so a retry is a further Job, and Kubernetes removes each after a day.
+
+import type { Backup } from "../../api/backup.ts";
+import type { ScheduleSpec } from "../../api/backup-schedule.ts";
+import { backups as backupType } from "../../api/group.ts";
+import { type Job, jobs as jobType } from "../../api/kinds.ts";
+import { removalJobName } from "../../api/names.ts";
+import { formatTime, parseTime } from "../../base/clock.ts";
+import type { Action } from "../apply.ts";
+import { isOver } from "../once.ts";
+import { jobOutcome } from "../storage-job.ts";
+import { historyStart, historyStarts } from "./history.ts";
+import { isDrillOf, REMOVAL_CONTAINER, renderRemoval } from "./render-jobs.ts";
+import { findExpired, keptUntil } from "./retention.ts";
+import type { ScheduleSnapshot } from "./snapshot.ts";
+import type { Verdict } from "./verdict.ts";
+
+export type RemovalPlan = {
+  readonly actions: readonly Action[];
+  /** Backups that are being removed, or will be as soon as nothing reads them. */
+  readonly leaving: readonly Backup[];
+  /** The condition Pruned. */
+  readonly verdict: Verdict;
+};
+
+/** The wait after the first failed Job. It triples with each further one that still exists. */
+const FIRST_RETRY_MS = 600_000;
+/** More Jobs than this cannot exist for one Backup, given those waits. */
+const MAX_JOBS = 8;
+const STALLED_MS = 3_600_000;
+const REASON = "it is older than spec.retention keeps it";
+
+export function planRemovals(
+  snapshot: ScheduleSnapshot,
+  { retention }: ScheduleSpec,
+  now: number,
+): RemovalPlan {
+  const { backups, cluster } = snapshot;
+  const starts = historyStarts(backups, cluster);
+  const expired = findExpired(backups, { retention, now });
+  const jobsByName = new Map(snapshot.jobs.map((job) => [job.metadata.name, job]));
+  const jobsOf = (backup: Backup): Job[] =>
+    jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(byCreation);
+  // Once its removal has started, a backup is no longer complete in the storage.
+  const kept = expired.filter((one) => keptUntil(one, starts) > now && jobsOf(one).length === 0);
+  const leaving = expired.filter((backup) => !kept.includes(backup));
+  const inUse = findInUse(snapshot);
+  const due = leaving.filter((backup) => !inUse(backup));
+  const obstacle = findObstacle(snapshot);
+  const actions = due.flatMap((backup) =>
+    planRemoval(snapshot, { backup, jobs: jobsOf(backup), mayStart: obstacle === undefined, now })
+  );
+  const failures = due.flatMap((backup) => describeFailure(snapshot, jobsOf(backup), now) ?? []);
+  const verdict = judge({
+    failures,
+    obstacle: due.length > 0 ? obstacle : undefined,
+    keptUntil: kept.map((backup) => keptUntil(backup, starts)),
+  });
+  return { actions, leaving, verdict };
+}
+
+function jobNames({ metadata: { name, uid } }: Backup): string[] {
+  return Array.from(
+    { length: MAX_JOBS },
+    (_, retry) => removalJobName({ name: retry === 0 ? name : `retry-${retry}-${name}`, uid }),
+  );
+}
+
+function planRemoval(
+  snapshot: ScheduleSnapshot,
+  { backup, jobs, mayStart, now }: {
+    readonly backup: Backup;
+    /** Oldest first. */
+    readonly jobs: readonly Job[];
+    readonly mayStart: boolean;
+    readonly now: number;
+  },
+): Action[] {
+  const states = jobs.map((job) => jobOutcome(job, [], REMOVAL_CONTAINER).state);
+  if (states.includes("succeeded") || backup.status?.path === undefined) {
+    return [{ type: "delete", resource: backupType, object: backup, reason: REASON }];
+  }
+  const { statefulSet } = snapshot;
+  if (!mayStart || statefulSet === undefined || states.includes("running")) return [];
+  const last = jobs.at(-1);
+  if (last !== undefined && now < endedAt(last) + FIRST_RETRY_MS * 3 ** (jobs.length - 1)) {
+    return [];
+  }
+  const name = jobNames(backup).find((one) => jobs.every(({ metadata }) => metadata.name !== one));
+  if (name === undefined) return [];
+  const object = renderRemoval(snapshot, {
+    backup,
+    statefulSet,
+    name,
+    isRetry: last !== undefined,
+  });
+  return [{ type: "create", resource: jobType, object, reason: REASON, mayExist: true }];
+}
+
+/** Why no removal may start now. */
+function findObstacle(
+  { cluster, seesRestores, statefulSet }: ScheduleSnapshot,
+): string | undefined {
+  if (!seesRestores) {
+    return "the operator has listed all Restores; check its permissions and CRDs if this lasts";
+  }
+  if (statefulSet === undefined || historyStart(cluster) === undefined) {
+    return "the Cluster exists and has a group";
+  }
+  // The advertised window would go on naming a backup that is gone.
+  const { primary, recoveryWindow } = cluster?.status ?? {};
+  return recoveryWindow !== undefined && primary === undefined
+    ? "the Cluster has a primary, which keeps its recovery window up to date"
+    : undefined;
+}
+
+/**
+ * Whether a new Cluster, a Restore or a drill needs a backup, also one that has yet to start. Other
+ * namespaces reach it by its location, directly or through a Backup object of their own.
+ */
+function findInUse(snapshot: ScheduleSnapshot): (backup: Backup) => boolean {
+  const { allBackups, clusters, jobs, restores } = snapshot;
+  const starting = clusters.filter(({ status }) => status?.bootstrap?.at === undefined);
+  const names = new Set([
+    ...starting.map(({ metadata, spec }) =>
+      `${metadata.namespace}/${spec?.initFrom?.backup?.name}`
+    ),
+    ...restores.filter((restore) => !isOver(restore))
+      .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.backup.name}`),
+  ]);
+  const locations = new Set([
+    ...starting.map(({ spec }) => spec?.initFrom?.location?.path),
+    ...allBackups.filter(({ metadata }) => names.has(`${metadata.namespace}/${metadata.name}`))
+      .map(({ status }) => status?.outcome?.location),
+  ].flatMap((location) => location === undefined ? [] : lastSegment(location)));
+  const running = jobs.filter((job) => jobOutcome(job, [], "").state === "running");
+  return ({ metadata, status }) => {
+    if (names.has(`${metadata.namespace}/${metadata.name}`)) return true;
+    const location = status?.outcome?.location;
+    return location !== undefined &&
+      (locations.has(lastSegment(location)) || running.some((job) => isDrillOf(job, location)));
+  };
+}
+
+/** Identifies a backup even if another mount of the storage puts it under another prefix. */
+function lastSegment(location: string): string {
+  return location.slice(location.lastIndexOf("/") + 1);
+}
+
+type Failure = { readonly at: number; readonly message: string };
+
+/** A failure stays reported while its retry runs. */
+function describeFailure(
+  { pods }: ScheduleSnapshot,
+  jobs: readonly Job[],
+  now: number,
+): Failure | undefined {
+  for (const job of jobs.toReversed()) {
+    const outcome = jobOutcome(job, pods, REMOVAL_CONTAINER);
+    if (outcome.state === "succeeded") return undefined;
+    const isStalled = outcome.state === "running" && now - createdAt(job) > STALLED_MS;
+    const cause = outcome.failure ??
+      (isStalled ? outcome.obstacle ?? "it has not finished within an hour" : undefined);
+    if (cause !== undefined) {
+      return { at: createdAt(job), message: `Job ${job.metadata.name}: ${cause}` };
+    }
+  }
+  return undefined;
+}
+
+function judge({ failures, keptUntil, obstacle }: {
+  readonly failures: readonly Failure[];
+  readonly obstacle: string | undefined;
+  readonly keptUntil: readonly number[];
+}): Verdict {
+  const last = failures.toSorted((a, b) => a.at - b.at).at(-1);
+  if (last !== undefined) {
+    const message = `Expired backups cannot be removed (${failures.length}). ${last.message}. ` +
+      "The removal is retried; to retry at once, delete the failed Jobs";
+    return { status: "False", reason: "RemovalFailed", message };
+  }
+  if (obstacle !== undefined) {
+    const message = `Expired backups stay until ${obstacle}`;
+    return { status: "False", reason: "RemovalDeferred", message };
+  }
+  if (keptUntil.length > 0) {
+    const message = "Backups from before a Restore, a recovery plan or the Cluster's creation " +
+      `are kept beyond spec.retention; their removal starts at ${
+        formatTime(Math.min(...keptUntil))
+      }`;
+    return { status: "True", reason: "HistoryKept", message };
+  }
+  return { status: "True", reason: "AsExpected", message: "No removal is overdue" };
+}
+
+export function byCreation(a: Job, b: Job): number {
+  return createdAt(a) - createdAt(b);
+}
+
+function createdAt({ metadata }: Job): number {
+  return parseTime(metadata.creationTimestamp) ?? 0;
+}
+
+function endedAt(job: Job): number {
+  const failed = job.status?.conditions?.find(({ type }) => type === "Failed");
+  return parseTime(failed?.lastTransitionTime) ?? createdAt(job);
+}

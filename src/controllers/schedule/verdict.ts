@@ -1,0 +1,9 @@
+// One condition of a BackupSchedule, without its type and times.
+
+import type { ScheduleReason } from "../../api/conditions.ts";
+
+export type Verdict = {
+  readonly status: "True" | "False";
+  readonly reason: ScheduleReason;
+  readonly message: string;
+};

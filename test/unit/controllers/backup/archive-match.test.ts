@@ -1,0 +1,69 @@
+// Whether a Backup fits its Cluster's archive, and how a single Backup says that it does not.
+
+import t from "tap";
+import { parseBackupSpec, renderBackupResult } from "../../../../src/api/backup.ts";
+import { isSameStorage } from "../../../../src/controllers/backup/archive-match.ts";
+import { withArchiveWarnings } from "../../../../src/controllers/backup/controller.ts";
+import { planBackup } from "../../../../src/controllers/backup/plan.ts";
+import type { EventContent } from "../../../../src/controllers/recorder.ts";
+import { aJob, aTry } from "../jobs.ts";
+import { aBackup, archiving } from "../schedule/builders.ts";
+
+t.test("isSameStorage()", async (t) => {
+  const s3 = (more: object = {}) => ({ s3: { bucket: "b", ...more } });
+  const at = (endpoint: string) => s3({ endpoint });
+  const claim = (path?: string) => ({ persistentVolumeClaim: { claimName: "b", path } });
+  const rows: [string, object, object, boolean][] = [
+    ["other credentials", s3(), s3({ credentialsSecret: { name: "k" }, region: "x" }), true],
+    ["another spelling", at("Store.example"), at("https://store.example:443/"), true],
+    ["AWS by name", s3(), at("s3.eu-central-1.amazonaws.com"), true],
+    ["an endpoint that is no URL", at("[:"), at("[:"), true],
+    ["one folder of a claim", claim("x"), claim("x"), true],
+    ["another bucket", s3(), s3({ bucket: "c" }), false],
+    ["another prefix", s3(), s3({ prefix: "x" }), false],
+    ["another port", at("store.example"), at("store.example:9000"), false],
+    ["another folder", claim(), claim("x"), false],
+    ["a claim named like the bucket", s3(), claim(), false],
+  ];
+  for (const [name, a, b, expected] of rows) t.equal(isSameStorage(a, b), expected, name);
+});
+
+const backup = aBackup("10");
+const cluster = archiving("NoBackup", {}, {
+  storageProvider: { s3: { bucket: "logs" } },
+  encryptionKeySecret: undefined,
+});
+
+t.test("a stored Backup names each mismatch in its condition", async (t) => {
+  const result = {
+    location: "p",
+    instance: "",
+    version: "",
+    bytes: 1,
+    storedBytes: 1,
+    completedAt: "",
+  };
+  const plan = planBackup({
+    ...{ backup, cluster, parsed: parseBackupSpec(backup.spec), missing: [] },
+    jobs: [aJob("nightly-backup", "complete")],
+    pods: [aTry("backup", 1, [0, renderBackupResult(result)])],
+  });
+  t.match(plan, {
+    reason: "Stored",
+    message: /archives to bucket logs\..* The backup is encrypted, but/,
+  });
+});
+
+t.test("a single Backup gets a Warning for each, a scheduled one leaves that to its schedule", async (t) => {
+  const seen: string[] = [];
+  const emit = (_: unknown, { reason, type }: EventContent) => void seen.push(`${type} ${reason}`);
+  const stores = { of: () => new Map([["db/main", cluster]]) };
+  const recorder = withArchiveWarnings({ recorder: { emit }, stores: stores as never });
+  const stored = { type: "Normal", reason: "Stored", message: "" } as const;
+  const labels = { "backup-schedule": "nightly" };
+  recorder.emit(backup, { ...stored, reason: "Running" });
+  recorder.emit({ ...backup, metadata: { ...backup.metadata, labels } }, stored);
+  t.strictSame(seen.splice(0), ["Normal Running", "Normal Stored"]);
+  recorder.emit(backup, stored);
+  t.strictSame(seen, ["Normal Stored", "Warning ArchiveElsewhere", "Warning ArchiveNotEncrypted"]);
+});
