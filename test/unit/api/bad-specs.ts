@@ -14,6 +14,8 @@ export type BadSpec = {
   path: string;
   /** The API server cannot see it; only parseClusterSpec refuses it. */
   onlyOperator?: true;
+  /** A stored spec with it stays valid; only the API server refuses it. */
+  onlyApiServer?: true;
 };
 
 type Node = {
@@ -174,6 +176,9 @@ const combinations: BadSpec[] = [
   row("a setting of two lines", ["mysqld", "max_connections"], "5\nskip-grant-tables"),
   row("both sources", ["initFrom", "clone"], { name: "other" }, "spec.initFrom"),
   row("no source", ["initFrom"], {}),
+  ...["2026-02-30T10:00:00Z", "2026-01-02T24:00:00Z"].map((time): BadSpec => (
+    { ...row(time, ["initFrom", "until", "time"], time), onlyApiServer: true }
+  )),
   ...["volumeClaimTemplate", "backupVolumeClaimTemplate"].flatMap((template) => [
     row("a volume name of ours", [template, "metadata", "name"], "tmp"),
     row("a read-only volume", [template, "spec", "accessModes"], ["ReadOnlyMany"]),

@@ -56,8 +56,12 @@ t.test("parseClusterSpec() refuses every row of the table and names the path", a
   t.ok(badSpecs.length > 300, `${badSpecs.length} rows`);
   const names = badSpecs.map(({ name }) => name);
   t.strictSame(names.filter((name, index) => names.indexOf(name) !== index), [], "no row twice");
-  for (const { name, spec, path } of badSpecs) {
+  for (const { name, onlyApiServer, spec, path } of badSpecs) {
     const result = parseClusterSpec(spec);
+    if (onlyApiServer) {
+      t.ok(result.ok, `${name}: a stored Cluster keeps running`);
+      continue;
+    }
     const paths = result.ok ? [] : result.issues.map((issue) => issue.path);
     t.ok(paths.includes(path), name, { paths, spec });
     if (!result.ok) t.ok(result.issues.every((issue) => issue.message && issue.remedy), name);
