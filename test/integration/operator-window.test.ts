@@ -1,0 +1,105 @@
+// The recovery window, retention and drills on a real API server, with the shipped permissions. The
+// test writes what agents and finished Backups would report; no Job runs.
+
+import t from "tap";
+import type { Backup } from "../../src/api/backup.ts";
+import type { BackupSchedule } from "../../src/api/backup-schedule.ts";
+import { findCondition } from "../../src/api/conditions.ts";
+import { backups, backupSchedules, clusters } from "../../src/api/group.ts";
+import { jobs, pods } from "../../src/api/kinds.ts";
+import { SCHEDULE_LABEL } from "../../src/api/labels.ts";
+import { archiveRoot } from "../../src/api/log-archive.ts";
+import { formatTime } from "../../src/base/clock.ts";
+import { LIMIT, waitFor, World } from "./operator-world.ts";
+
+const LIMIT_MS = 60_000;
+const apiVersion = "mysql.oracle.com/v1alpha1";
+const storageProvider = { s3: { bucket: "b" } };
+const backupTemplate = { cluster: { name: "main" }, storageProvider };
+const volumeClaimTemplate = { spec: { resources: { requests: { storage: "1Gi" } } } };
+
+t.test("the window is published, and a schedule protects it", async (t) => {
+  const world = await World.start(t);
+  const { client } = world;
+  const namespace = await world.namespace("window");
+  world.operator(t);
+  const spec = { members: 1, volumeClaimTemplate, archive: { storageProvider } };
+  const root = archiveRoot("", (await world.create(namespace, spec)).metadata);
+  await waitFor(
+    "a Pod",
+    LIMIT_MS,
+    async () => (await world.list(pods, namespace)).length > 0 || "none",
+  );
+  await world.pretendBootstrapped(namespace);
+  const now = Date.now();
+  const restoredTo = { time: formatTime(now) };
+  const patch = { body: { status: { restoredTo } }, subresource: "status" };
+  await client.of(clusters).patch({ namespace, name: "main" }, patch, LIMIT);
+  const archived = { epoch: "g-0", earliest: formatTime(now), latest: formatTime(now) };
+  await world.pretendOnline(namespace, "main-0", { role: "primary", archived });
+  await world.untilCondition(namespace, "Archiving", "True Archived");
+  await world.pretendOnline(namespace, "main-0", { role: "primary", archive: "503" });
+  await world.untilCondition(namespace, "Archiving", "False ArchiveLate");
+  t.match((await world.cluster(namespace)).status, { recoveryWindow: archived, restoredTo });
+
+  const names = ["used", "expired", "newest"];
+  for (const [index, name] of names.entries()) {
+    const metadata = { namespace, name, labels: { [SCHEDULE_LABEL]: "nightly" } };
+    // Of a Cluster that does not exist, so that the operator starts no Job for it.
+    const backup: Backup = {
+      apiVersion,
+      kind: "Backup",
+      metadata,
+      spec: { ...backupTemplate, cluster: { name: "none" } },
+    };
+    await client.of(backups).create(backup, LIMIT);
+    await waitFor(
+      `the operator's status of ${name}`,
+      LIMIT_MS,
+      async () => (await client.of(backups).get(metadata, LIMIT))?.status !== undefined || "none",
+    );
+    const time = formatTime(now + (index + 1) * 1000 - 5_000);
+    const complete = {
+      type: "Complete",
+      status: "True",
+      reason: "Stored",
+      message: "",
+      lastTransitionTime: time,
+    };
+    const path = `${root}/backups/${name}`;
+    const status = {
+      conditions: [complete],
+      path,
+      outcome: { location: `${path}-1` },
+      timeCompleted: time,
+    };
+    await client.of(backups).patch(metadata, { body: { status }, subresource: "status" }, LIMIT);
+  }
+  const other = await world.namespace("other");
+  const location = { storageProvider, path: `${root}/backups/used-1` };
+  await world.create(other, { volumeClaimTemplate, initFrom: { location } });
+  await world.untilCondition(other, "Ready", "False Restoring");
+
+  const metadata = { namespace, name: "nightly" };
+  const schedule: BackupSchedule = {
+    ...{ apiVersion, kind: "BackupSchedule", metadata },
+    spec: { schedule: "@yearly", drill: "* * * * *", retention: { keepLast: 1 }, backupTemplate },
+  };
+  await client.of(backupSchedules).create(schedule, LIMIT);
+  await waitFor("the schedule's status", LIMIT_MS, async () => {
+    const { status } = await client.of(backupSchedules).get(metadata, LIMIT) ?? {};
+    return findCondition(status?.conditions, "MatchesArchive")?.status === "True" &&
+        status?.lastDrill !== undefined ||
+      JSON.stringify(status);
+  });
+  const made = await world.list(jobs, namespace);
+  const removals = made.map(({ metadata }) => metadata.name).filter((name) =>
+    name.endsWith("-removal")
+  );
+  t.strictSame(removals, ["expired-removal"], "what another namespace restores stays");
+  const drill = made.find(({ metadata }) => metadata.name.startsWith("nightly-drill-"));
+  t.match(
+    drill?.spec.template?.spec?.containers[0]?.args?.join(" "),
+    /^backup replay .*newest-1 --until latest/,
+  );
+});
