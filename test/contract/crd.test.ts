@@ -269,7 +269,12 @@ t.test("kubectl's columns say members, status, primary, version and age", async 
     version: "9.7.4",
     image: "r:9.7.4",
     bootstrap: { groupName: "g" },
-    conditions: [condition],
+    recoveryWindow: {
+      epoch: "g-0",
+      earliest: "2026-01-01T03:00:00Z",
+      latest: "2026-01-02T03:04:00Z",
+    },
+    conditions: [condition, { ...condition, type: "Archiving", reason: "Archived" }],
   };
   const merge = { "content-type": "application/merge-patch+json" };
   await send("PATCH", pathOf("columns", "status"), { headers: merge, body: { status } });
@@ -288,6 +293,9 @@ t.test("kubectl's columns say members, status, primary, version and age", async 
     "Age 0",
     "Image 1",
     "Group 1",
+    "Archive 1",
+    "Earliest 1",
+    "Latest 1",
   ];
   t.strictSame(names, wanted);
   const cells = [
@@ -299,6 +307,9 @@ t.test("kubectl's columns say members, status, primary, version and age", async 
     /^\d+s$/,
     "r:9.7.4",
     "g",
+    "Archived",
+    "2026-01-01T03:00:00Z",
+    "2026-01-02T03:04:00Z",
   ];
   t.match(table.rows[0]?.cells, cells);
 });
