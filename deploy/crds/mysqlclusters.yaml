@@ -114,8 +114,8 @@ spec:
                 - rule: has(self.backupVolumeClaimTemplate) == has(oldSelf.backupVolumeClaimTemplate)
                   message: the Pods' volumes are fixed after creation; put the old value back, or make a new Cluster and copy the data
                   fieldPath: .backupVolumeClaimTemplate
-                - rule: has(self.initFrom) == has(oldSelf.initFrom)
-                  message: a Cluster starts only once; put the old value back, or make a new Cluster
+                - rule: "!has(self.initFrom) || has(oldSelf.initFrom)"
+                  message: a Cluster starts only once; use a Restore to replace its data, or make a new Cluster
                   fieldPath: .initFrom
               properties:
                 version:
@@ -898,12 +898,10 @@ spec:
                   default: false
                 initFrom:
                   type: object
-                  description: "Where the data of a new Cluster comes from. Its passwords and settings are those of the new Cluster. Default: empty. Fixed after creation."
+                  description: "Where the data of a new Cluster comes from. Its passwords and settings are those of the new Cluster. Default: empty. It can be corrected until the data is restored, and removed at any time. A Cluster that is deleted and applied again with the same value uses its kept volumes."
                   x-kubernetes-validations:
                     - rule: "[has(self.backup), has(self.location), has(self.clone)].filter(x, x).size() == 1"
                       message: a Cluster starts from exactly one source; set either backup or location
-                    - rule: self == oldSelf
-                      message: a Cluster starts only once; put the old value back, or make a new Cluster
                   properties:
                     backup:
                       type: object

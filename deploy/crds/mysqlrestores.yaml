@@ -125,7 +125,7 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 previousData:
                   type: string
-                  description: "For a physical backup: whether the members' volumes keep the data of before, beside the new. Delete: it goes when the new data is there, or before if both have no room. Default: Keep."
+                  description: "For a physical backup: whether the members' volumes keep the data of before, beside the new. Delete: it is deleted once a server has run on the restored data. If the first member's volume has no room for both, it is deleted there earlier, after the backup, the settings and until have been checked. Default: Keep."
                   default: Keep
                   enum:
                     - Keep

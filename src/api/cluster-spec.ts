@@ -138,9 +138,8 @@ const initFromSchema = withRules(
     message: "a Cluster starts from exactly one source",
     remedy: "set either backup or location",
   }],
-  [immutable("a Cluster starts only once", "put the old value back, or make a new Cluster")],
 ).describe(
-  "Where the data of a new Cluster comes from. Its passwords and settings are those of the new Cluster. Default: empty. Fixed after creation.",
+  "Where the data of a new Cluster comes from. Its passwords and settings are those of the new Cluster. Default: empty. It can be corrected until the data is restored, and removed at any time. A Cluster that is deleted and applied again with the same value uses its kept volumes.",
 );
 
 const metricsSchema = z.object({
@@ -316,10 +315,10 @@ const transitions: Transition[] = [{
   message: "the Pods' volumes are fixed after creation",
   remedy: NEW_CLUSTER,
 }, {
-  cel: "has(self.initFrom) == has(oldSelf.initFrom)",
+  cel: "!has(self.initFrom) || has(oldSelf.initFrom)",
   at: "initFrom",
   message: "a Cluster starts only once",
-  remedy: "put the old value back, or make a new Cluster",
+  remedy: "use a Restore to replace its data, or make a new Cluster",
 }];
 
 export const clusterSpecSchema = withRules(z.object(fields), rules, transitions)

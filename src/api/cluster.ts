@@ -69,6 +69,15 @@ export const NAME_RULES = [{
   remedy: "start with a letter and use only a-z, 0-9 and -",
 }];
 
+/** On the whole object, because it depends on the status. */
+export const INIT_FROM_RULE = {
+  cel: "!has(self.spec) || !has(self.spec.initFrom) || !has(oldSelf.spec) || " +
+    "!has(oldSelf.spec.initFrom) || self.spec.initFrom == oldSelf.spec.initFrom || " +
+    "!has(oldSelf.status) || !(has(oldSelf.status.restoredTo) || has(oldSelf.status.bootstrap))",
+  message: "spec.initFrom cannot change, because the Cluster has its data already",
+  remedy: "put the old value back or remove the field; a Restore replaces the data",
+};
+
 function modernise(spec: Parsed): ClusterSpec {
   const { multiMaster, imagePullSecret, ...rest } = spec;
   return {

@@ -28,6 +28,12 @@ export const dataDirectoryOn = (volume: string): string => `${volume}/data`;
 /** On the volume of a member that starts from a backup: what was restored, for the agent (JSON). */
 export const RESTORED = "restored.json";
 
+/** Beside it: the backup and the recovery target that were last downloaded (JSON). */
+export const RESTORE_REQUEST = "restore-request.json";
+
+/** The data of a backup while it is downloaded. */
+export const unpackingDirectory = (volume: string): string => `${volume}/data.restoring`;
+
 /** There the data of a backup is until the member takes it up. */
 export const restoredDirectory = (volume: string): string => `${volume}/data.restored`;
 
@@ -40,6 +46,11 @@ export const replayingDirectory = (volume: string): string => `${volume}/data.re
 
 /** In the folder `run` of a Pod that makes a backup: the exit code of its throw-away server. */
 export const SCRATCH_ENDED = "scratch-ended";
+/** Beside it: the first errors that this server logged. */
+export const SCRATCH_ERRORS = "scratch-errors";
+
+/** Exit code of a backup command whose failure is permanent, so that its Job does not retry. */
+export const PERMANENT_FAILURE = 3;
 
 export const MYSQL_PORT = 3306;
 /** Probes, metrics and the hook before mysqld stops. */

@@ -14,6 +14,9 @@ import { untilSchema } from "./until.ts";
 export const PREVIOUS_DATA = ["Keep", "Delete"] as const;
 export type PreviousData = typeof PREVIOUS_DATA[number];
 
+/** First line of the termination message of `backup restore` once it has made room. */
+export const PREVIOUS_DATA_DELETED = "the previous data was deleted";
+
 export const restoreSpecSchema = withRules(
   z.object({
     cluster: localReference("The Cluster that gets the data."),
@@ -22,7 +25,7 @@ export const restoreSpecSchema = withRules(
     ),
     until: untilSchema.optional(),
     previousData: z.enum(PREVIOUS_DATA).describe(
-      "For a physical backup: whether the members' volumes keep the data of before, beside the new. Delete: it goes when the new data is there, or before if both have no room. Default: Keep.",
+      "For a physical backup: whether the members' volumes keep the data of before, beside the new. Delete: it is deleted once a server has run on the restored data. If the first member's volume has no room for both, it is deleted there earlier, after the backup, the settings and until have been checked. Default: Keep.",
     ).default("Keep"),
     scheduledMember: z.string().max(253).describe(
       "The original operator wrote here who restores. With it nothing is done.",

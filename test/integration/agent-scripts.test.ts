@@ -167,6 +167,7 @@ for (const [previousData, isKept] of SET_ASIDE) {
     writeFileSync(volume("instance"), renderMark(MARK));
     writeFileSync(join(root, "ends"), "137\n0\n");
     t.match(await script(restore), { code: 1, stderr: /could not take over/ });
+    t.ok(existsSync(volume("data.before-1a2b3c4d/before")), "no server has run on the backup yet");
     t.match(await script(restore), { code: 0 }, "it goes on after an interruption");
     t.ok(existsSync(volume("data/shop")));
     t.equal(existsSync(volume("data.before-1a2b3c4d/before")), isKept);
@@ -191,6 +192,44 @@ t.test("initialize.sh gives a member without restored data an empty directory", 
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.notOk(existsSync(join(root, "volume/data/before")));
   t.ok(existsSync(join(root, "volume/data.before-1a2b3c4d/before")));
+});
+
+t.test("initialize.sh with previousData: Delete", async (t) => {
+  const rows: [name: string, mark: object, hasBackup: boolean, left: string[]][] = [
+    ["the first member has lost the backup", {}, false, ["data.before-1a2b3c4d/before"]],
+    ["another member makes room for its clone", { pod: "main-1" }, false, []],
+    ["the ended group is not known", { pod: "main-1", endedGroup: "" }, false, []],
+    ["the backup replaces data of any group", { endedGroup: "other" }, true, ["data/shop"]],
+  ];
+  for (const [name, more, hasBackup, left] of rows) {
+    await t.test(name, async (t) => {
+      const { root, run } = place(t);
+      const volume = (path: string) => join(root, "volume", path);
+      const places = { volumeDirectory: volume(""), runDirectory: join(root, "run") };
+      const restoreUid = "1a2b3c4d-5e6f";
+      const mark = {
+        ...MARK,
+        restoreUid,
+        endedGroup: "old",
+        previousData: "Delete" as const,
+        ...more,
+      };
+      writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, mark));
+      writeFileSync(join(root, "ends"), "0\n");
+      mkdirSync(volume("data/before"), { recursive: true });
+      mkdirSync(volume("data.replaying"));
+      writeFileSync(volume("data/mysqld-auto.cnf"), persisted("old"));
+      writeFileSync(volume("instance"), renderMark({ ...MARK, pod: mark.pod }));
+      writeFileSync(volume("restored.json"), JSON.stringify({ beside: restoreUid }));
+      if (hasBackup) mkdirSync(volume("data.restored/shop"), { recursive: true });
+      t.match(await run("initialize.sh").ended, { code: 0 });
+      const paths = ["data/before", "data/shop", "data.before-1a2b3c4d/before"];
+      t.strictSame(paths.filter((path) => existsSync(volume(path))), left);
+      if (hasBackup) return;
+      t.notOk(existsSync(volume("data.replaying")), "a failed restore's files are removed");
+      t.notOk(existsSync(volume("restored.json")), "and so is its record");
+    });
+  }
 });
 
 const VERSIONS: readonly [ran: string, runs: string, code: number][] = [

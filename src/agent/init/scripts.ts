@@ -9,11 +9,15 @@
 //                  at the end of a clone) or was killed by a signal, five times in ten minutes. Every other
 //                  end is the kubelet's business.
 
+import { ordinalOf } from "../../api/names.ts";
 import {
   dataDirectoryOn,
   previousDirectory,
   replayingDirectory,
+  RESTORE_REQUEST,
+  RESTORED,
   restoredDirectory,
+  unpackingDirectory,
 } from "../../api/places.ts";
 import type { PreviousData } from "../../api/restore.ts";
 
@@ -53,28 +57,40 @@ export function renderMark(mark: InstanceMark): string {
 }
 
 /**
- * After a Restore the group before must not start again, on no volume. Its data is known by what MySQL Shell has persisted in
- * it. Data of any other group stays: the agent judges it.
+ * After a Restore the previous group must not start again on any volume. Its data is recognised by
+ * the group name that MySQL Shell has persisted in it. Data of any other group stays, for the agent
+ * to judge, unless the name of the ended group is unknown or the backup was restored to this volume.
  */
-function renderSetAside(
-  { volumeDirectory }: ScriptPlaces,
-  { endedGroup = "", previousData = "Keep", restoreUid = "" }: InstanceMark,
-): string {
+function renderSetAside({ volumeDirectory }: ScriptPlaces, mark: InstanceMark): string {
+  const { endedGroup = "", restoreUid = "" } = mark;
   if (restoreUid === "") return "";
   const before = previousDirectory(volumeDirectory, restoreUid);
-  const setAside = previousData === "Delete"
-    ? 'rm -rf "$data" || refuse "cannot remove $data"'
-    : `mv "$data" ${before} || refuse "cannot rename $data to ${before}"`;
+  const isFirst = ordinalOf(mark.pod) === 0;
   return `
 if [ -d "$data" ] && ! grep -qx 'restore=${restoreUid}' "$mark"; then
   group=$(sed -n 's/.*"group_replication_group_name": *{"Value": *"\\([^"]*\\)".*/\\1/p' "$data/mysqld-auto.cnf" 2>/dev/null)
-  if [ -z "$group" ] || [ "$group" = '${endedGroup}' ]; then
-    echo "initialize: a backup takes the place of the data: ${previousData}" >&2
-    ${setAside}
+  if [ -z "$group" ] || [ -z '${endedGroup}' ] || [ "$group" = '${endedGroup}' ] ||
+    { [ -d "$restored" ] && grep -qs '"${restoreUid}"' ${volumeDirectory}/${RESTORED}; }; then
+    echo "initialize: a backup takes the place of the data: ${mark.previousData ?? "Keep"}" >&2
+    mv "$data" ${before} || refuse "cannot rename $data to ${before}"
     sync
   fi
 fi
+${isFirst ? "" : renderDeletePrevious({ volumeDirectory }, mark)}
 `;
+}
+
+/**
+ * The first member deletes after its server has run on the restored data. The others delete at
+ * once, to make room for their clone: the operator starts them only after that server is up.
+ */
+function renderDeletePrevious(
+  { volumeDirectory }: Pick<ScriptPlaces, "volumeDirectory">,
+  { previousData, restoreUid = "" }: InstanceMark,
+): string {
+  if (restoreUid === "" || previousData !== "Delete") return "";
+  const before = previousDirectory(volumeDirectory, restoreUid);
+  return `rm -rf ${before} || refuse "cannot remove ${before}"`;
 }
 
 const HEADER = `#!/bin/sh
@@ -142,14 +158,18 @@ ${renderSetAside(places, mark)}
 if [ -d "$restored" ] && [ ! -d "$data" ]; then
   check_version "$restored"
   take_over "$restored" "a backup"
+  ${renderDeletePrevious(places, mark)}
   mv "$restored" "$data" || refuse "cannot rename $restored to $data"
   sync
   exit 0
 fi
 
+# Left by a restore that failed or was cancelled.
+rm -rf "$restored" ${replayingDirectory(places.volumeDirectory)} ${
+    unpackingDirectory(places.volumeDirectory)
+  }
+
 if [ -d "$data" ]; then
-  # Of a Restore that was ended before its data was needed.
-  rm -rf "$restored" ${replayingDirectory(places.volumeDirectory)} "$data.restoring"
   check_version "$data"
   # Of an earlier Cluster of this name, which was deleted and made again with other passwords.
   if ! grep -qx 'uid=${mark.clusterUid}' "$mark"; then
@@ -158,6 +178,7 @@ if [ -d "$data" ]; then
   exit 0
 fi
 
+rm -f ${places.volumeDirectory}/${RESTORED} ${places.volumeDirectory}/${RESTORE_REQUEST}
 rm -rf "$new" || refuse "cannot remove the remains of an earlier attempt in $new"
 [ -w ${places.volumeDirectory} ] || refuse "${places.volumeDirectory} is not writable for user $(id -u)"
 # Time zones by their names, where the image knows them. Here they are in no binary log: each member has its own.

@@ -1,14 +1,15 @@
-// Reads what restore.ts decides by. Neither Jobs nor Backups are needed for anything else here, so they are asked for by name:
+// Reads what restore.ts decides by. Neither Jobs nor Backups are needed for anything else here, so they are requested here:
 // a Cluster without spec.initFrom works also where the operator may not read them.
 
 import type { Cluster, ClusterSpec } from "../../api/cluster.ts";
 import { backups } from "../../api/group.ts";
 import { jobs, persistentVolumeClaims } from "../../api/kinds.ts";
-import { dataClaimName, podName, restoreJobName } from "../../api/names.ts";
+import { formatSelector, selectorLabels } from "../../api/labels.ts";
+import { dataClaimName, podName } from "../../api/names.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../storage-job.ts";
-import { sourceOf } from "./restore.ts";
+import { restoreJobNumber, sourceOf } from "./restore.ts";
 import type { RestoreFacts } from "./snapshot.ts";
 
 export async function observeRestore(
@@ -19,18 +20,20 @@ export async function observeRestore(
 ): Promise<RestoreFacts> {
   const { initFrom, members, volumeClaimTemplate } = spec;
   const of = (name: string) => ({ name, namespace });
-  const job = restoreJobName(name);
+  const labelSelector = formatSelector(selectorLabels(name));
   const claims = Array.from(
     { length: members },
     (_, ordinal) => dataClaimName(volumeClaimTemplate?.metadata.name, podName(name, ordinal)),
   );
-  const [backup, live, ...found] = await Promise.all([
+  const [backup, { items }, ...found] = await Promise.all([
     initFrom?.backup && client.of(backups).get(of(initFrom.backup.name), signal),
-    client.of(jobs).get(of(job), signal),
+    client.of(jobs).list({ namespace, labelSelector }, signal),
     ...claims.map((claim) => client.of(persistentVolumeClaims).get(of(claim), signal)),
   ]);
+  const live = items.filter((job) => restoreJobNumber(name, job) > 0)
+    .toSorted((a, b) => restoreJobNumber(name, a) - restoreJobNumber(name, b)).at(-1);
   const source = sourceOf(spec, backup);
-  const references = source === undefined || live !== undefined ? [] : [
+  const references = source === undefined ? [] : [
     ...storageReferences(
       source,
       initFrom?.location ? "spec.initFrom.location" : "its Backup's spec",

@@ -1,6 +1,7 @@
 // The members are stopped while a Restore brings other data to the first one's volume (../restore/in-place.ts). Pure.
 
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
+import { podName } from "../../api/names.ts";
 import type { Action } from "../apply.ts";
 import { isOver } from "../once.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
@@ -13,6 +14,19 @@ export function restoreUnderWay({ cluster, restoring }: Facts): string | undefin
   if (restoring === undefined || isOver(restoring)) return undefined;
   const { name, uid } = restoring.metadata;
   return cluster.status?.bootstrap?.restore?.uid === uid ? undefined : name;
+}
+
+/**
+ * After a Restore with `previousData: Delete` each member deletes its previous data when it starts.
+ * So the first member starts alone, until its agent reports a server on the restored data.
+ */
+export function startsFirstMemberAlone(
+  { cluster, reports }: Pick<ClusterSnapshot, "cluster" | "reports">,
+  replicas: number,
+): boolean {
+  const { restore, serverUuid } = cluster.status?.bootstrap ?? {};
+  if (restore?.previousData !== "Delete" || serverUuid !== undefined || replicas > 1) return false;
+  return reports.get(podName(cluster.metadata.name, 0))?.hasData !== true;
 }
 
 /** The write that lets the members start again. */

@@ -13,6 +13,7 @@ import { membersWhileLeaving } from "./leaving.ts";
 import { DOMAIN_VARIABLE } from "./render/containers.ts";
 import { renderStatefulSet } from "./render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "./render/context.ts";
+import { startsFirstMemberAlone } from "./restoring.ts";
 import { planShutdown, type Stop } from "./shutdown.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 import { upgradeObstacles, versionsOf, whyNotTo } from "./upgrade.ts";
@@ -62,11 +63,12 @@ export function settleSpec(
     settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },
   };
   const rendered = renderStatefulSet(context);
+  const limit = stop?.replicas ?? (startsFirstMemberAlone(snapshot, replicas) ? 1 : undefined);
   const settled = {
     context,
-    statefulSet: stop === undefined
+    statefulSet: limit === undefined
       ? rendered
-      : { ...rendered, spec: { ...rendered.spec, replicas: stop.replicas } },
+      : { ...rendered, spec: { ...rendered.spec, replicas: limit } },
     refusals,
     ...(leaving !== undefined && stop === undefined && { leaving }),
     ...(stop !== undefined && { stopping: stop }),

@@ -2,6 +2,7 @@
 
 import t from "tap";
 import type { Backup } from "../../../../src/api/backup.ts";
+import type { ClusterStatus } from "../../../../src/api/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { Job, PersistentVolumeClaim } from "../../../../src/api/kinds.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
@@ -32,15 +33,16 @@ const claim = (name: string, creationTimestamp: string): PersistentVolumeClaim =
   apiVersion: "v1",
   kind: "PersistentVolumeClaim",
   metadata: { name, creationTimestamp },
-  spec: {},
+  spec: DATA_VOLUME.volumeClaimTemplate.spec,
 });
 
 /** One pass over a Cluster without members. */
 function pass(
   facts: Partial<RestoreFacts>,
   initFrom: object = { location: { storageProvider, path } },
+  { spec, status }: { spec?: object; status?: ClusterStatus } = {},
 ) {
-  const cluster = aCluster({ ...DATA_VOLUME, initFrom } as never);
+  const cluster = aCluster({ ...DATA_VOLUME, initFrom, ...spec } as never, status);
   cluster.metadata.creationTimestamp = "2026-01-02T00:00:00Z";
   const restore = { pods: [], claims: [], missing: [], ...facts };
   const snapshot = aSnapshot({ cluster, restore });
@@ -57,6 +59,108 @@ const fromBackup = { backup: { name: "nightly" } };
 const JOB = "Job main-restore";
 const CLAIM = "PersistentVolumeClaim data-main-0";
 const failed = aTry("restore", 1, [1, "there is no backup at x"]);
+
+const MEMBERS = "StatefulSet main";
+const OLD = "2025-01-01T00:00:00Z";
+const NEW = "2026-01-02T00:00:01Z";
+const point = { time: "2026-01-01T00:00:00Z", gtidExecuted: "u:1-5" };
+const done = {
+  job: aJob("main-restore", "complete"),
+  pods: [aTry("restore", 1, [0, JSON.stringify(point)])],
+  claims: [claim("data-main-0", NEW)],
+};
+
+/** The first claim as the operator leaves it after a restore. */
+function restoredClaim(created: string, more: object = {}): PersistentVolumeClaim {
+  const made = claim("data-main-0", created);
+  const patch = pass(done).plan.actions.at(-1)?.body;
+  return { ...made, metadata: { ...made.metadata, ...patch?.metadata, ...more } };
+}
+
+t.test("the point is recorded before members are made, and outlives the Job", async (t) => {
+  const [record, mark] = pass(done).plan.actions.slice(-2);
+  t.match(record, { subresource: "status", body: { status: { restoredTo: point } } });
+  t.match(mark, { object: { kind: "PersistentVolumeClaim" }, needsAll: true });
+  const later = pass({ claims: done.claims }, undefined, { status: { restoredTo: point } });
+  t.strictSame(later.made, [CLAIM], "no second Job");
+  t.match(later.message, /^Restored to 2026/);
+});
+
+t.test("a restored Cluster that is applied again uses its kept volumes", async (t) => {
+  const second = claim("data-main-1", OLD);
+  const claims = [restoredClaim(OLD), second];
+  const other = { location: { storageProvider, path }, until: { latest: true } };
+  const owner = { apiVersion: "", kind: "Cluster", name: "main", uid: "earlier" };
+  const rows: [string, ReturnType<typeof pass>, string[], RegExp][] = [
+    ["the same manifest", pass({ claims }), [MEMBERS], /./],
+    ["the storage's Secret is gone", pass({ claims, missing: ["Secret"] }), [MEMBERS], /./],
+    ["another initFrom", pass({ claims: claims.slice(0, 1) }, other), [], /remove spec\.initFrom/],
+    [
+      "no record",
+      pass({ claims: [claim("data-main-0", OLD), second] }),
+      [],
+      /remove spec\.initFrom/,
+    ],
+    [
+      "only a failed restore's claim",
+      pass({ claims: [claim("data-main-0", OLD)] }),
+      [JOB],
+      /restores/,
+    ],
+    [
+      "it is being deleted",
+      pass({ claims: [restoredClaim(OLD, { deletionTimestamp: NEW })] }),
+      [],
+      /^Waiting/,
+    ],
+    [
+      "it goes with its owner",
+      pass({ claims: [restoredClaim(OLD, { ownerReferences: [owner] })] }),
+      [],
+      /^Waiting/,
+    ],
+  ];
+  for (const [name, { made, message }, expected, said] of rows) {
+    t.strictSame(made, expected, name);
+    t.match(message, said, name);
+    t.notMatch(message, /\bdelete\b/i, `${name}: no advice to delete data`);
+  }
+});
+
+t.test("a corrected spec starts a new Job", async (t) => {
+  const { metadata } = pass({}).plan.actions.at(-1)?.object as Job;
+  const first = (end: "running" | "failed" | "complete") => ({
+    job: { ...aJob("main-restore", end), metadata },
+    claims: [claim("data-main-0", NEW)],
+  });
+  const location = { storageProvider, path };
+  const until = { location, until: { latest: true } };
+  const larger = { volumeClaimTemplate: { spec: { resources: { requests: { storage: "2Gi" } } } } };
+  const withSpec = (spec: object) => pass(first("failed"), undefined, { spec });
+  const NEXT = "Job main-restore-2";
+  const rows: [string, ReturnType<typeof pass>, string[]][] = [
+    ["nothing has changed", pass(first("failed")), []],
+    ["more members", withSpec({ members: 5 }), []],
+    ["until", pass(first("failed"), until), [NEXT]],
+    ["the path", pass(first("failed"), { location: { ...location, path: "y" } }), [NEXT]],
+    [
+      "the key",
+      pass(first("failed"), { location: { ...location, encryptionKeySecret: { name: "k" } } }),
+      [NEXT],
+    ],
+    ["a setting", withSpec({ mysqld: { lower_case_table_names: 1 } }), [NEXT]],
+    ["the version", withSpec({ version: "8.4" }), [NEXT]],
+    ["the volume's size", withSpec(larger), [CLAIM, NEXT]],
+    ["the first Job still writes to the volume", pass(first("running"), until), []],
+    ["the first Job has restored something else", pass(first("complete"), until), [NEXT]],
+    [
+      "to a time that does not exist",
+      pass(first("failed"), { location, until: { time: "2026-02-30T10:00:00Z" } }),
+      [],
+    ],
+  ];
+  for (const [name, { made }, expected] of rows) t.strictSame(made, expected, name);
+});
 
 t.test("the StatefulSet waits until the data is there", async (t) => {
   const rows: [string, ReturnType<typeof pass>, string, RegExp, string[]][] = [
@@ -75,7 +179,7 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
       "volumes of an earlier Cluster",
       pass({ claims: [claim("data-main-1", "2025-01-01T00:00:00Z")] }),
       "RestoreFailed",
-      /data-main-1 are of an earlier Cluster .*Delete them/,
+      /data-main-1 are of an earlier Cluster .*To start with their data, remove spec\.initFrom/,
       [],
     ],
     [
@@ -97,12 +201,11 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
       "the Job has given up",
       pass({ job: aJob("main-restore", "failed"), pods: [failed] }),
       "RestoreFailed",
-      /has given up: there is no backup at x\. Put that right and delete the Job/,
+      /has given up: there is no backup at x\. Correct the Cluster's spec.*delete Job main-restore/,
       [],
     ],
-    ["the Job is done", pass({ job: aJob("main-restore", "complete") }), "Creating", /./, [
-      "StatefulSet main",
-    ]],
+    ["the Job is done", pass(done), "Restoring", /^Restored to 2026.*GTID set u:1-5/, [CLAIM]],
+    ["the claim says so", pass({ claims: [restoredClaim(NEW)] }), "Creating", /./, [MEMBERS]],
     ["no such Backup", pass({}, fromBackup), "ReferenceMissing", /Backup db\/nightly.*make it/, []],
     [
       "the Backup is under way",
@@ -157,7 +260,7 @@ t.test("to a later moment a server goes on with the archived logs, under the new
   t.ok(names.includes("data") && names.includes("root-password"));
 });
 
-t.test("the Job has the first member's volume, and nobody's password", async (t) => {
+t.test("the Job has the first member's volume", async (t) => {
   const { plan } = pass({});
   const [claim, job] = plan.actions.slice(-2).map(({ object }) => object);
   t.match(claim, {
@@ -165,5 +268,8 @@ t.test("the Job has the first member's volume, and nobody's password", async (t)
     spec: { resources: { requests: { storage: "1Gi" } } },
   });
   const volumes = (job as Job).spec.template?.spec?.volumes ?? [];
-  t.strictSame(volumes.map(({ name }) => name), ["tmp", "operator-storage", "data"]);
+  t.strictSame(volumes.at(-1), {
+    name: "data",
+    persistentVolumeClaim: { claimName: "data-main-0" },
+  });
 });
