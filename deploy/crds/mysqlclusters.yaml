@@ -1377,11 +1377,11 @@ spec:
                   properties:
                     time:
                       type: string
-                      description: The data includes every write that was acknowledged up to this time.
+                      description: "With until: the data includes every write that was acknowledged up to this time. Otherwise: when the backup's copy ended."
                       format: date-time
                     gtidExecuted:
                       type: string
-                      description: gtid_executed of the restored server; absent if it is longer than 3000 characters.
+                      description: gtid_executed of the restored server; absent if it is longer than 1900 characters.
                 plans:
                   type: array
                   description: Plans that wait for approval, one for each failure.

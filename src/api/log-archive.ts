@@ -1,18 +1,23 @@
-// Where the archive of a Cluster's binary logs is, and what it says of each log. The agent of the primary writes it; a
-// restore to a point in time reads it.
+// The layout and the records of a Cluster's binary log archive. The primary's agent writes it, and point-in-time
+// recovery reads it. deploy/backup-format.md describes the format for users.
 //
-//   PREFIX/NAMESPACE.CLUSTER.UID/logs/EPOCH/
-//     alive                       until when the archive has everything: an object that is written again and again
-//     gap                         until when something is missing: a backup from before cannot go on here
-//     backup                      until when the newest backup that can go on here has everything
-//     TIME-SERVER.NUMBER/         one binary log of one server, since when it is archived
-//       begin.json                what its server had before it
-//       000000000000-000000004711 its bytes from … to …, sealed
-//       end.json                  what the server had after it; only of a log that is closed
+//   PREFIX/NAMESPACE.CLUSTER.UID/
+//     catalog/BACKUP                the epoch, time and GTID set of one stored backup
+//     logs/EPOCH/
+//       alive                       the newest checkpoint; rewritten as the archive grows
+//       gap                         the newest break: only a backup that contains its GTID set can be replayed past it
+//       pruned                      the GTID set up to which retention has removed logs
+//       backup                      the time of the newest backup, for agents that do not read the catalog
+//       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
+//         begin.json                the GTID set before it, and the newest checkpoint at that time
+//         000000000000-000000004711 a range of its bytes, sealed
+//         end.json                  the GTID set after it; only for a closed log
 //
-// EPOCH changes when the group was restarted by a plan that gave transactions up: their GTIDs are then given again.
+// EPOCH changes with a Restore, and with a recovery plan that gives up transactions, whose GTIDs are then reused.
+// Optional fields are absent from archives of operator 0.1.0.
 
 import { z } from "zod";
+import { parseJson } from "../base/json.ts";
 
 const FORMAT = 1;
 
@@ -47,21 +52,70 @@ export const rootOf = (path: string): string => path.split("/backups/")[0] ?? ""
 
 export const logsFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
 
-const beginSchema = z.object({ format: z.literal(FORMAT), previous: z.string() });
-const endSchema = z.object({ after: z.string(), bytes: z.int().nonnegative() });
-const momentSchema = z.object({ until: z.string() });
+export const catalogFolder = (root: string): string => `${root}/catalog`;
 
-export const renderBegin = (previous: string): string =>
-  JSON.stringify({ format: FORMAT, previous });
-export const renderEnd = (end: z.infer<typeof endSchema>): string => JSON.stringify(end);
-export const renderMoment = (until: string): string => JSON.stringify({ until });
+/** The catalog entry of the backup in this folder. */
+export const catalogKey = (folder: string): string => folder.replace("/backups/", "/catalog/");
 
-/** @throws when a newer version has written it */
-export const parseBegin = (text: string) => beginSchema.parse(JSON.parse(text));
-export const parseEnd = (text: string) => endSchema.parse(JSON.parse(text));
-/** Milliseconds since 1970, of alive, gap and backup. */
-export const parseMoment = (text: string): number =>
-  Date.parse(momentSchema.parse(JSON.parse(text)).until);
+/** The folder of the backup that a catalog entry describes. */
+export const backupFolderOf = (key: string): string =>
+  key.replace(/\/catalog\/([^/]+)$/, "/backups/$1");
+
+/** EPOCH/NAME. Records carry it, so that a record in the wrong folder is noticed. */
+export const logId = (folder: string): string => folder.split("/").slice(-2).join("/");
+
+const time = z.iso.datetime();
+const gtids = z.string().regex(/^[\w:,-]*$/);
+
+const markerSchema = z.object({ until: time, gtids: gtids.optional() });
+const checkpointSchema = z.object({
+  until: time,
+  gtids,
+  log: z.string(),
+  bytes: z.int().nonnegative(),
+});
+const beginSchema = z.object({
+  format: z.literal(FORMAT),
+  previous: gtids,
+  log: z.string().optional(),
+  checkpoint: checkpointSchema.optional(),
+});
+const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
+const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
+
+/** `gap`, `pruned`, `backup`, and `alive` as operator 0.1.0 wrote it. */
+export type Marker = z.infer<typeof markerSchema>;
+/**
+ * `gtids` holds every transaction that was acknowledged up to `until`. It is the source's full executed set when `log` had
+ * `bytes`, and is stored only after those bytes.
+ */
+export type Checkpoint = z.infer<typeof checkpointSchema>;
+export type LogBegin = z.infer<typeof beginSchema>;
+export type LogEnd = z.infer<typeof endSchema>;
+export type CatalogEntry = z.infer<typeof catalogSchema>;
+export type ArchiveRecord = Marker | Checkpoint | LogBegin | LogEnd | CatalogEntry;
+
+export const beginOf = (fields: Omit<LogBegin, "format">): LogBegin => (
+  { format: FORMAT, ...fields }
+);
+
+/** The parsers return undefined for a record that is missing or damaged. */
+const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | undefined =>
+  schema.safeParse(parseJson(text ?? "")).data;
+
+export const parseMarker = parser(markerSchema);
+export const parseCheckpoint = parser(checkpointSchema);
+export const parseEnd = parser(endSchema);
+export const parseCatalogEntry = parser(catalogSchema);
+
+/** @throws if a newer operator wrote it */
+export function parseBegin(text: string | undefined): LogBegin | undefined {
+  const { format = FORMAT } = parser(z.object({ format: z.int() }))(text) ?? {};
+  if (format <= FORMAT) return parser(beginSchema)(text);
+  throw new Error(
+    `the archive has format ${format}, and this operator reads format ${FORMAT}: use a newer operator`,
+  );
+}
 
 /** One archived log; `time` is RFC 3339, `number` that of the file. */
 export type LogName = { readonly time: string; readonly server: string; readonly number: number };

@@ -5,9 +5,11 @@ import { parseJson } from "../base/json.ts";
 import { time } from "./conditions.ts";
 
 export const recoveryPointSchema = z.object({
-  time: time("The data includes every write that was acknowledged up to this time."),
+  time: time(
+    "With until: the data includes every write that was acknowledged up to this time. Otherwise: when the backup's copy ended.",
+  ),
   gtidExecuted: z.string().describe(
-    "gtid_executed of the restored server; absent if it is longer than 3000 characters.",
+    "gtid_executed of the restored server; absent if it is longer than 1900 characters.",
   ).optional(),
 }).describe("The point that the restore reached, as read back from the restored server.");
 
@@ -25,8 +27,8 @@ export const recoveryWindowSchema = z.object({
 
 export type RecoveryWindow = z.infer<typeof recoveryWindowSchema>;
 
-/** Kubernetes keeps 4096 bytes of a termination message. */
-const MAX_SET_LENGTH = 3_000;
+/** The kubelet divides 12 KiB of termination messages among the containers of a Pod, which may have six. */
+const MAX_SET_LENGTH = 1_900;
 
 /** The termination message of a restore Job. */
 export function renderRecoveryPoint({ time, gtidExecuted }: RecoveryPoint): string {

@@ -3,9 +3,9 @@
 // next try has a folder of its own; whoever dies after it leaves a whole one, which the next try finds and reports.
 
 import { type BackupResult } from "../api/backup.ts";
-import { logsFolder, renderMoment, rootOf } from "../api/log-archive.ts";
 import { formatTime } from "../base/clock.ts";
 import { bodyOf, deleteKeys, listKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import { registerBackup } from "./catalog.ts";
 import { cloneMember, type CloneOptions } from "./clone.ts";
 import { type Manifest, manifestKey, readManifest, writeManifest } from "./manifest.ts";
 import { pack } from "./pack.ts";
@@ -65,10 +65,7 @@ export async function createBackup(
     const { folder, manifest } = await findWhole(store, path, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
     await removeOthers(store, { path, folder }, signal);
-    if (manifest.epoch !== undefined) {
-      const moment = bodyOf(Buffer.from(renderMoment(manifest.copiedAt)));
-      await store.put(`${logsFolder(rootOf(path), manifest.epoch)}/backup`, moment, signal);
-    }
+    await registerBackup({ store, key }, { folder, manifest }, signal);
     return resultOf(folder, manifest);
   } finally {
     await store.close();

@@ -1,156 +1,105 @@
-// Archived binary logs, for a restore that goes on after its backup: which ones are needed, and their bytes up to the moment.
+// Downloads the archived logs that a recovery needs, in the order that recovery-chain.ts asks for them.
 
-import { open } from "node:fs/promises";
-import {
-  type ArchivedLog,
-  logsFolder,
-  parseBegin,
-  parseEnd,
-  parseMoment,
-  readListing,
-} from "../api/log-archive.ts";
-import { executedGtids, isSubset } from "../mysql/binary-logs.ts";
-import {
-  GTID_BYTES,
-  HEADER_BYTES,
-  MAGIC_BYTES,
-  readHeader,
-  readTransaction,
-  type Transaction,
-} from "../mysql/binlog-file.ts";
-import type { Session } from "../mysql/session.ts";
-import { listKeys } from "../objectstore/object-store.ts";
-import { unseal } from "../objectstore/seal.ts";
-import type { Place } from "./pack.ts";
-import { isBeyond, type Until } from "./until.ts";
+import { open, rm } from "node:fs/promises";
+import type { ArchivedLog } from "../api/log-archive.ts";
+import type { Clock } from "../base/clock.ts";
+import type { Logger } from "../base/log.ts";
+import { prefetch } from "../base/prefetch.ts";
+import { startProgress } from "../base/progress.ts";
+import type { ObjectStore } from "../objectstore/object-store.ts";
+import { isEncrypted, type SealKey, unsealWithAny } from "../objectstore/seal.ts";
+import { readArchiveIndex } from "./archive-index.ts";
+import type { LogContent } from "./log-content.ts";
+import { type ChainStart, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
+import type { Until } from "./until.ts";
 
-export type NeededLogs = {
-  readonly logs: readonly ArchivedLog[];
-  /** Milliseconds since 1970; undefined if nothing was ever archived. */
-  readonly archivedUntil: number | undefined;
+export type FetchOptions = {
+  readonly store: ObjectStore;
+  readonly root: string;
+  readonly keys: readonly SealKey[];
+  readonly backup: ChainStart & { readonly epoch?: string | undefined };
+  readonly until: Until;
+  /** The path for the log with this number, counted from 1. Without it nothing is written. */
+  readonly fileOf?: (number: number) => string;
+  readonly clock: Clock;
+  readonly log: Logger;
 };
 
-/**
- * The logs with what comes after the transactions that the server has, in their order. Sets are compared by the server.
- * @throws when one is missing in between
- */
-export async function findLogs(
-  session: Session,
-  { root, epoch, store }: Pick<Place, "store"> & { readonly root: string; readonly epoch: string },
-  signal: AbortSignal,
-): Promise<NeededLogs> {
-  const folder = logsFolder(root, epoch);
-  const keys = await listKeys(store, `${folder}/`, signal);
-  const text = async (key: string) => (await store.get(key, signal))?.toString();
-  let covered = await executedGtids(session);
-  const logs: ArchivedLog[] = [];
-  for (const log of readListing(folder, keys)) {
-    const end = log.isClosed ? await text(`${log.folder}/end.json`) : undefined;
-    const after = end && parseEnd(end).after;
-    if (after && await isSubset(session, after, covered)) continue;
-    const begin = await text(`${log.folder}/begin.json`);
-    // One that was begun and not more.
-    if (begin === undefined || log.chunks.length === 0) continue;
-    if (!await isSubset(session, parseBegin(begin).previous, covered)) {
-      throw new Error(
-        `the archive has a gap before ${log.folder}: take a later backup, or a moment before that`,
-      );
+export type FetchedLogs = RecoveryPlan & {
+  readonly count: number;
+  readonly bytes: number;
+};
+
+/** Most chunks are small, and the storage's latency would dominate. */
+const PREFETCH_BYTES = 24 << 20;
+const MIN_CHUNK_WEIGHT = 1 << 20;
+
+/** Each file ends with its last needed transaction. @throws StoreError, or a refusal of the target */
+export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Promise<FetchedLogs> {
+  const { backup, clock, fileOf, log: logger, root, store, until } = options;
+  const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
+  const chain = new RecoveryChain(index, backup, until);
+  const report = startProgress({
+    clock,
+    log: logger,
+    activity: "reading archived binary logs",
+    unit: "bytes",
+    total: chain.unread.reduce((sum, { chunks }) => sum + (chunks.at(-1)?.to ?? 0), 0),
+  });
+  let downloaded = 0;
+  let count = 0;
+  let bytes = 0;
+  for (let next = chain.next(); next !== undefined; next = chain.next()) {
+    const { content, log } = next;
+    const path = fileOf?.(count + 1);
+    const file = path === undefined ? undefined : await open(path, "w", 0o640);
+    let needed: number;
+    try {
+      // Also past the cut: only the whole log can be compared with its records.
+      for await (const { data, key } of readChunks(log, content, options, signal)) {
+        if (!content.isCut) await file?.writeFile(data);
+        content.push(data, key);
+        report(downloaded += data.length);
+      }
+      needed = chain.extend(log, content);
+      await file?.truncate(needed);
+    } finally {
+      await file?.close();
     }
-    logs.push(log);
-    if (after) covered = `${covered},${after}`;
+    bytes += needed;
+    if (needed > 0) count++;
+    else if (path !== undefined) await rm(path);
   }
-  const alive = await text(`${folder}/alive`);
-  return { logs, archivedUntil: alive ? parseMoment(alive) : undefined };
+  return { ...chain.finish(), count, bytes };
 }
 
-/** Writes a log's bytes to a file. @throws when some are missing or damaged */
-export async function fetchLog(
-  file: string,
+type Chunk = ArchivedLog["chunks"][number];
+
+/** Yields a log's bytes without overlaps. Stops at the first unusable chunk, and records it as the content's damage. */
+async function* readChunks(
   log: ArchivedLog,
-  { key, store }: Pick<Place, "store" | "key">,
+  content: LogContent,
+  { keys, store }: Pick<FetchOptions, "keys" | "store">,
   signal: AbortSignal,
-): Promise<void> {
-  const handle = await open(file, "w", 0o640);
-  try {
-    let at = 0;
-    for (const chunk of log.chunks) {
-      // Two agents of one server may have sent the same bytes.
-      if (chunk.from > at) throw new Error(`${log.folder} lacks its bytes from ${at} on`);
-      const sealed = await store.get(chunk.key, signal);
-      if (sealed === undefined) throw new Error(`${chunk.key} is missing in the storage`);
-      const data = await unseal(sealed, chunk.key.split("/").at(-1) ?? "", key);
-      await handle.write(data, 0, data.length, chunk.from);
-      at = Math.max(at, chunk.to);
-    }
-  } finally {
-    await handle.close();
-  }
-}
-
-export type CutLog = {
-  /** The first transaction that is left out; undefined if the log has none, and then it stays whole. */
-  readonly cut: Transaction | undefined;
-  /** Set of those before it, but for tagged ones. */
-  readonly gtids: string;
-};
-
-/** Cuts a log where the moment is. */
-export async function cutLog(file: string, until: Until): Promise<CutLog> {
-  const handle = await open(file, "r+");
-  const gtids = new GtidRanges();
-  try {
-    const { size } = await handle.stat();
-    const head = Buffer.alloc(GTID_BYTES);
-    for (let at = MAGIC_BYTES; at < size;) {
-      const { bytesRead } = await handle.read(head, 0, GTID_BYTES, at);
-      const { isTransaction, length } = readHeader(head);
-      const transaction = isTransaction && bytesRead === GTID_BYTES
-        ? readTransaction(head, at)
-        : undefined;
-      if (transaction !== undefined && isBeyond(until, transaction)) {
-        await handle.truncate(at);
-        return { cut: transaction, gtids: String(gtids) };
-      }
-      const end = at + (transaction?.bytes ?? length);
-      const isWhole = bytesRead >= HEADER_BYTES && isTransaction === (transaction !== undefined);
-      if (!isWhole || length < HEADER_BYTES || end > size) {
-        // Its server was cut off here. What was acknowledged is whole in the next primary's log.
-        await handle.truncate(at);
-        break;
-      }
-      if (transaction?.gtid !== undefined) gtids.add(transaction.gtid);
-      at += length;
-    }
-    return { cut: undefined, gtids: String(gtids) };
-  } finally {
-    await handle.close();
-  }
-}
-
-/** Most follow on each other. */
-class GtidRanges {
-  readonly #ranges: string[] = [];
-  #last: { uuid: string; from: number; to: number } | undefined;
-
-  add(gtid: string): void {
-    const [uuid = "", number = ""] = gtid.split(":");
-    const to = Number(number);
-    if (this.#last?.uuid === uuid && this.#last.to + 1 === to) this.#last.to = to;
-    else {
-      this.#close();
-      this.#last = { uuid, from: to, to };
-    }
-  }
-
-  toString(): string {
-    this.#close();
-    this.#last = undefined;
-    return this.#ranges.join(",");
-  }
-
-  #close(): void {
-    if (this.#last === undefined) return;
-    const { from, to, uuid } = this.#last;
-    this.#ranges.push(`${uuid}:${from}-${to}`);
+): AsyncGenerator<{ data: Buffer; key: string }> {
+  const load = async (chunk: Chunk): Promise<Chunk & { data?: Buffer; problem?: string }> => {
+    const sealed = await store.get(chunk.key, signal);
+    if (sealed === undefined) return { ...chunk, problem: "is missing in the storage" };
+    const data = await unsealWithAny(sealed, chunk.key.split("/").at(-1) ?? "", keys);
+    if (data?.length === chunk.to - chunk.from) return { ...chunk, data };
+    const wrongKey = "is damaged, or encrypted with a key that was not given: " +
+      "name the archive's Secret as until.encryptionKeySecret";
+    return { ...chunk, problem: !data && isEncrypted(sealed) ? wrongKey : "is damaged" };
+  };
+  const weigh = ({ from, to }: Chunk): number => Math.max(to - from, MIN_CHUNK_WEIGHT);
+  for await (const chunk of prefetch(log.chunks, load, { limit: PREFETCH_BYTES, weigh })) {
+    const { data, from, key, problem, to } = chunk;
+    const at = content.readBytes;
+    // A retried upload may have stored the same bytes under another range.
+    if (to <= at) continue;
+    if (from > at) content.damage = `${log.folder} lacks its bytes from ${at} to ${from}`;
+    else if (data === undefined) content.damage = `${key} ${problem}`;
+    else yield { data: data.subarray(at - from), key };
+    if (content.damage !== undefined) return;
   }
 }

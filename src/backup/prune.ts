@@ -1,23 +1,22 @@
-// Archived binary logs that no stored backup needs any more go with the backups. Which ones, the backups themselves say:
-// whoever else makes some of the same Cluster in the same place is not asked.
+// Removes archived binary logs that no stored backup needs. The backups in the storage decide, whichever schedule made them.
 
-import { type ArchivedLog, logsFolder, parseEnd, readListing } from "../api/log-archive.ts";
-import { describeError } from "../base/errors.ts";
-import { isSubset } from "../mysql/binary-logs.ts";
-import { deleteKeys, listKeys, type ObjectStore } from "../objectstore/object-store.ts";
-import type { SealKey } from "../objectstore/seal.ts";
-import { chooseDonor } from "./donor.ts";
-import { findMember, type Group, withMember } from "./group.ts";
-import { readManifest } from "./manifest.ts";
+import { type ArchivedLog, logsFolder } from "../api/log-archive.ts";
+import { type Clock, formatTime } from "../base/clock.ts";
+import type { Logger } from "../base/log.ts";
+import { GtidSet } from "../mysql/gtid-set.ts";
+import { deleteKeys } from "../objectstore/object-store.ts";
+import { putRecord } from "../objectstore/records.ts";
+import { listEpochs, readLogRecords } from "./archive-index.ts";
+import { type CatalogPlace, syncCatalog } from "./catalog.ts";
 
 type Judged = Pick<ArchivedLog, "isClosed"> & {
-  /** Whether every backup has all that its server had at its end. */
+  /** Whether every backup contains all that the log's server had at its end. */
   readonly isContained: boolean;
 };
 
 /**
- * Pure; in the order in which they were begun. The newest closed one stays, because the archive goes on by it. One that was
- * never closed is of a primary that died: the next one's logs have all that counts.
+ * Pure; logs are in the order of their upload. The newest closed log stays, because the next primary continues from it. An open
+ * log is from a former primary, and goes with a later closed log, which overlaps it.
  */
 export function findUnneeded<T extends Judged>(logs: readonly T[]): T[] {
   const newest = logs.findLastIndex(({ isClosed }) => isClosed);
@@ -27,53 +26,46 @@ export function findUnneeded<T extends Judged>(logs: readonly T[]): T[] {
   );
 }
 
-/** Returns how many logs it has removed. In doubt, such as with a backup that it cannot read, it removes none. */
+/** Returns how many logs it removed. While a backup cannot be read it removes none. @throws StoreError */
 export async function pruneLogs(
-  group: Group,
-  { key, root, store }: {
-    /** Of the Cluster in the store. */
-    readonly root: string;
-    readonly store: ObjectStore;
-    readonly key: SealKey | undefined;
-  },
+  place: CatalogPlace & { readonly clock: Clock; readonly log: Logger },
   signal: AbortSignal,
 ): Promise<number> {
-  const { log } = group;
-  try {
-    const backups = new Map<string, string[]>();
-    for await (const found of store.list(`${root}/backups/`, signal)) {
-      if (!found.key.endsWith("/manifest.json")) continue;
-      const data = await store.get(found.key, signal);
-      if (data === undefined) continue;
-      const { epoch, gtidExecuted } = await readManifest(data, key);
-      if (epoch !== undefined) backups.set(epoch, [...backups.get(epoch) ?? [], gtidExecuted]);
-    }
-    let count = 0;
-    for (const [epoch, sets] of backups) {
-      const folder = logsFolder(root, epoch);
-      const keys = await listKeys(store, `${folder}/`, signal);
-      const { member } = await findMember(group, (rows) => chooseDonor(rows));
-      const judged = await withMember(group, member, async (session) => {
-        const all = [];
-        for (const log of readListing(folder, keys)) {
-          const end = log.isClosed && await store.get(`${log.folder}/end.json`, signal);
-          const after = end ? parseEnd(end.toString()).after : undefined;
-          let isContained = after !== undefined;
-          for (const set of sets) isContained &&= await isSubset(session, after ?? "", set);
-          all.push({ ...log, isContained });
-        }
-        return all;
-      });
-      for (const log of findUnneeded(judged)) {
-        const own = keys.filter((one) => one.startsWith(`${log.folder}/`));
-        await deleteKeys(store, { keys: own, first: "/begin.json" }, signal);
-        count++;
-      }
-    }
-    return count;
-  } catch (error) {
-    signal.throwIfAborted();
-    log.warn("archived logs are kept for now", { err: describeError(error) });
+  const { clock, log, root, store } = place;
+  const epochs = await listEpochs(store, root, signal);
+  const { entries, unknown } = await syncCatalog(place, signal);
+  if (unknown.length > 0) {
+    log.warn("archived logs are kept: the key of these backups is missing", { backups: unknown });
     return 0;
   }
+  let count = 0;
+  for (const { epoch, keys, logs } of epochs) {
+    const backups = entries.filter((one) => one.epoch === epoch)
+      .map(({ gtids }) => new GtidSet(gtids));
+    if (backups.length === 0) {
+      // The newest epoch may be about to get its first backup. A former one gets none.
+      if (epoch === epochs.at(-1)?.epoch) continue;
+      await deleteKeys(store, { keys, first: "/alive" }, signal);
+      count += logs.length;
+      continue;
+    }
+    const judged = (await readLogRecords(store, logs, signal)).map((one) => ({
+      ...one,
+      isContained: backups.every((set) => one.end && set.contains(new GtidSet(one.end.after))),
+    }));
+    const unneeded = findUnneeded(judged);
+    const gtids = unneeded.at(-1)?.end?.after;
+    if (gtids !== undefined) {
+      // A slow backup that completes after this must not widen the recovery window.
+      const record = { until: formatTime(clock.now()), gtids };
+      await putRecord(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
+    }
+    for (const { chunks, folder } of unneeded) {
+      // end.json goes last: it shows a restore, and the next try of this Job, that the rest is not needed.
+      const own = [`${folder}/begin.json`, ...chunks.map(({ key }) => key), `${folder}/end.json`];
+      for (const key of own) await store.delete(key, signal);
+      count++;
+    }
+  }
+  return count;
 }

@@ -1,13 +1,15 @@
-// The moment to which a restore goes on after the backup. Pure.
+// Pure: the target of a point-in-time recovery.
 
 import { LATEST } from "../api/until.ts";
 import { parseTime } from "../base/clock.ts";
-import type { Transaction } from "../mysql/binlog-file.ts";
+import { TerminalError } from "../base/errors.ts";
+import type { GtidEvent } from "../mysql/binlog-events.ts";
+import { formatGtid } from "../mysql/gtid-set.ts";
 
-/** The last moment that is in it (Infinity: the last that there is), or the first transaction that is not. */
+/** The last time that is included (Infinity: all of the archive), or the first transaction that is not. */
 export type Until = { readonly time: number } | { readonly gtid: string };
 
-const GTID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}:[1-9]\d*$/i;
+const GTID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:[1-9]\d*$/i;
 
 /** @throws when the text is neither a time nor a GTID */
 export function parseUntil(text: string): Until {
@@ -15,12 +17,17 @@ export function parseUntil(text: string): Until {
   if (text === LATEST) return { time: Infinity };
   const time = parseTime(text);
   if (time !== undefined) return { time };
-  throw new Error(
+  throw new TerminalError(
     `"${text}" is neither a time such as 2026-01-02T03:04:05Z nor a GTID such as UUID:5`,
   );
 }
 
 /** Whether a transaction, and so everything after it, is left out. */
-export function isBeyond(until: Until, { committedAt, gtid }: Transaction): boolean {
-  return "time" in until ? committedAt > until.time : gtid === until.gtid;
+export function isBeyond(until: Until, { committedAt, gtid }: GtidEvent): boolean {
+  return "time" in until ? committedAt > until.time : formatGtid(gtid) === until.gtid;
+}
+
+/** RFC 3339, with milliseconds if there are any: a rounded time would name other transactions. */
+export function formatExactTime(at: number): string {
+  return new Date(at).toISOString().replace(".000Z", "Z");
 }

@@ -1,6 +1,6 @@
-// What a server says of its binary logs. Sets of GTIDs are only compared by a server: groups leave holes in them, and tags.
+// What a server says of its binary logs.
 
-import { normaliseGtidSet } from "./gtid.ts";
+import { normaliseGtidSet, unionGtidSets } from "./gtid.ts";
 import type { Session } from "./session.ts";
 
 export type LogPosition = {
@@ -14,7 +14,7 @@ export type LogPosition = {
 };
 
 const numberOf = (name: unknown): number => Number(String(name).split(".").at(-1));
-const fileOf = (number: number): string => `binlog.${String(number).padStart(6, "0")}`;
+export const fileOf = (number: number): string => `binlog.${String(number).padStart(6, "0")}`;
 
 /** @throws SqlError */
 export async function readLogPosition(session: Session): Promise<LogPosition> {
@@ -32,12 +32,16 @@ export async function readLogPosition(session: Session): Promise<LogPosition> {
   };
 }
 
-/** All transactions that the server had when it began a log. @throws SqlError */
+/**
+ * All transactions that the server had when it began a log. The log's Previous_gtids event lacks those that came by clone or
+ * by a restore; gtid_purged has them. @throws SqlError
+ */
 export async function previousGtids(session: Session, number: number): Promise<string> {
   const events = await session.query(`SHOW BINLOG EVENTS IN '${fileOf(number)}' LIMIT 2`);
   const event = events.find(({ Event_type: type }) => type === "Previous_gtids");
   if (event === undefined) throw new Error(`${fileOf(number)} does not say what was before it`);
-  return normaliseGtidSet(String(event.Info));
+  const [{ purged } = {}] = await session.query("SELECT @@GLOBAL.gtid_purged purged");
+  return unionGtidSets(String(event.Info), String(purged));
 }
 
 /** All transactions that the server has. @throws SqlError */
@@ -46,8 +50,16 @@ export async function executedGtids(session: Session): Promise<string> {
   return normaliseGtidSet(String(row?.executed));
 }
 
-/** @throws SqlError */
-export async function isSubset(session: Session, part: string, whole: string): Promise<boolean> {
-  const [row] = await session.query("SELECT GTID_SUBSET(?, ?) isSo", [part, whole]);
-  return Number(row?.isSo) === 1;
+const BACKLOG_WAIT_SECONDS = 1;
+const BACKLOG_SQL = `
+  SELECT WAIT_FOR_EXECUTED_GTID_SET(IFNULL(MAX(RECEIVED_TRANSACTION_SET), ''), ${BACKLOG_WAIT_SECONDS}) timedOut
+    FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = 'group_replication_applier'`;
+
+/**
+ * The executed set, once it includes everything that the server has received from its group. Undefined while the server has
+ * a backlog: other members may have acknowledged those transactions already. @throws SqlError
+ */
+export async function settledGtids(session: Session): Promise<string | undefined> {
+  const [{ timedOut } = {}] = await session.query(BACKLOG_SQL);
+  return Number(timedOut) === 0 ? await executedGtids(session) : undefined;
 }

@@ -1,56 +1,112 @@
-// Pure: what a restore to a moment has to know of a binary log's bytes: where each transaction begins, and when it was
-// committed. Everything else in them is the server's business.
+// Pure: splits the bytes of a binary log into transactions, piece by piece and in constant memory. It checks the structure;
+// the server that applies the log checks the checksums.
 
-export type Transaction = {
-  /** Byte at which its GTID stands. */
+import {
+  EVENT_TYPES,
+  type EventHeader,
+  type GtidEvent,
+  HEADER_BYTES,
+  readChecksumBytes,
+  readGtidEvent,
+  readHeader,
+  readStatement,
+  type Statement,
+} from "./binlog-events.ts";
+
+export const MAGIC = Buffer.from([0xfe, 0x62, 0x69, 0x6e]);
+
+/** Only the start of a longer statement is read. */
+const MAX_EVENT_BYTES = 128 * 1024;
+
+export type Transaction = GtidEvent & {
+  /** Offset of its first byte. */
   readonly at: number;
-  /** Undefined if it has a tag, as MySQL Shell's own have: these are coded in another way. */
-  readonly gtid: string | undefined;
-  /** Milliseconds since 1970; of a tagged one the whole second. */
-  readonly committedAt: number;
-  /** Of all its events; of a tagged one only as many as are known to be there. */
-  readonly bytes: number;
+  /** Its first statement: DDL, or BEGIN. Absent if the transaction is compressed, which DDL never is. */
+  statement?: Statement;
 };
 
-/** Bytes before the first event. */
-export const MAGIC_BYTES = 4;
-export const HEADER_BYTES = 19;
-/** So much of a GTID event is read. */
-export const GTID_BYTES = HEADER_BYTES + 65;
+export class BinlogScanner {
+  readonly #onTransaction: (transaction: Transaction) => void;
+  /** Offset of the event that is being read; 0 for the magic number. */
+  #at = 0;
+  #header: EventHeader | undefined;
+  /** The first bytes of that event. */
+  #held: Buffer = EMPTY;
+  /** How many of its bytes have arrived. */
+  #seen = 0;
+  #checksumBytes = 0;
+  #open: Transaction | undefined;
 
-const GTID_EVENT = 33;
-const TAGGED_EVENT = 42;
-
-/** Type and length of the event that begins with these bytes. */
-export function readHeader(bytes: Buffer): { isTransaction: boolean; length: number } {
-  const type = bytes.readUInt8(4);
-  const length = bytes.readUInt32LE(9);
-  return { isTransaction: type === GTID_EVENT || type === TAGGED_EVENT, length };
-}
-
-/** Of the first GTID_BYTES of an event that begins a transaction. */
-export function readTransaction(event: Buffer, at: number): Transaction {
-  const second = event.readUInt32LE(0) * 1000;
-  if (event.readUInt8(4) !== GTID_EVENT) {
-    return { at, gtid: undefined, committedAt: second, bytes: readHeader(event).length };
+  /** The callback gets each transaction when its last byte has arrived. */
+  constructor(onTransaction: (transaction: Transaction) => void) {
+    this.#onTransaction = onTransaction;
   }
-  // flags 1, UUID 16, number 8, two logical times 17, then the time of the commit here and, if it was elsewhere, there, then the length.
-  const body = event.subarray(HEADER_BYTES);
-  const uuid = body.subarray(1, 17).toString("hex")
-    .replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5");
-  const gtid = `${uuid}:${body.readBigInt64LE(17)}`;
-  const here = body.readUIntLE(42, 6) + (body.readUInt8(48) & 0x7f) * 2 ** 48;
-  const isElsewhere = (body.readUInt8(48) & 0x80) !== 0;
-  const micros = isElsewhere
-    ? body.readUIntLE(49, 6) + (body.readUInt8(55) & 0x7f) * 2 ** 48
-    : here;
-  const bytes = readPacked(body.subarray(isElsewhere ? 56 : 49));
-  return { at, gtid, committedAt: micros / 1000, bytes };
+
+  /** Takes the next bytes of the log. @throws if they cannot be that */
+  push(bytes: Buffer): void {
+    for (let offset = 0; offset < bytes.length;) {
+      const needed = this.#at === 0 ? MAGIC.length : this.#header?.length ?? HEADER_BYTES;
+      const piece = bytes.subarray(offset, offset + needed - this.#seen);
+      offset += piece.length;
+      this.#seen += piece.length;
+      this.#hold(piece);
+      if (this.#seen < needed) return;
+      if (this.#at === 0) this.#readMagic();
+      else {
+        this.#header ??= this.#readHeader();
+        if (this.#seen === this.#header.length) this.#readEvent(this.#header);
+      }
+    }
+  }
+
+  #hold(piece: Buffer): void {
+    if (this.#header !== undefined && !this.#needsBody(this.#header)) return;
+    const kept = piece.subarray(0, MAX_EVENT_BYTES - this.#held.length);
+    this.#held = this.#held.length === 0 ? kept : Buffer.concat([this.#held, kept]);
+  }
+
+  #needsBody({ type }: EventHeader): boolean {
+    if (type === EVENT_TYPES.query) return this.#open?.statement === undefined;
+    return isGtidEvent(type) || type === EVENT_TYPES.formatDescription;
+  }
+
+  #readMagic(): void {
+    if (!this.#held.equals(MAGIC)) throw new Error("it does not start as a binary log does");
+    this.#advance(MAGIC.length);
+  }
+
+  #readHeader(): EventHeader {
+    const header = readHeader(this.#held);
+    if (header.length < HEADER_BYTES || header.end !== (this.#at + header.length) % 2 ** 32) {
+      throw new Error(`the event at byte ${this.#at} does not belong there`);
+    }
+    return header;
+  }
+
+  #readEvent({ length, type }: EventHeader): void {
+    if (type === EVENT_TYPES.formatDescription) this.#checksumBytes = readChecksumBytes(this.#held);
+    else if (isGtidEvent(type)) {
+      if (this.#open) throw new Error(`the transaction at byte ${this.#open.at} has no end`);
+      this.#open = { ...readGtidEvent(this.#held), at: this.#at };
+    } else if (type === EVENT_TYPES.query && this.#open !== undefined) {
+      this.#open.statement ??= readStatement(this.#held.subarray(0, length - this.#checksumBytes));
+    }
+    this.#advance(length);
+    if (this.#open === undefined || this.#open.at + this.#open.bytes !== this.#at) return;
+    const transaction = this.#open;
+    this.#open = undefined;
+    this.#onTransaction(transaction);
+  }
+
+  #advance(length: number): void {
+    this.#at += length;
+    this.#header = undefined;
+    this.#held = EMPTY;
+    this.#seen = 0;
+  }
 }
 
-/** MySQL's integers of one to nine bytes. */
-function readPacked(bytes: Buffer): number {
-  const first = bytes.readUInt8(0);
-  if (first < 251) return first;
-  return first === 254 ? Number(bytes.readBigUInt64LE(1)) : bytes.readUIntLE(1, first - 250);
-}
+const EMPTY = Buffer.alloc(0);
+
+const isGtidEvent = (type: number): boolean =>
+  type === EVENT_TYPES.gtid || type === EVENT_TYPES.taggedGtid;

@@ -1,6 +1,6 @@
 // Pure: GTID sets as text. Reads them, with tags (`uuid:1-5:tag:1-3`, servers from 8.3), and joins them.
-// Which set contains which is never computed here but asked of a server (GTID_SUBTRACT, GTID_SUBSET),
-// which knows every form it writes.
+// The agent's decisions ask a server which set contains which (GTID_SUBTRACT, GTID_SUBSET). The archive
+// must be readable without a server, and uses gtid-set.ts.
 
 export type GtidInterval = {
   readonly source: string;

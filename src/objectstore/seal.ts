@@ -10,7 +10,7 @@ export type SealKey = { readonly bytes: Buffer; /** Tells keys apart. */ readonl
 const CIPHER = "aes-256-gcm";
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-const SHORTEST_KEY = 32;
+export const SHORTEST_KEY = 32;
 /** Other levels cost four times as much and save nothing of files that a database writes. */
 const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
@@ -36,6 +36,27 @@ export async function seal(data: Buffer, name: string, key?: SealKey): Promise<B
   const cipher = createCipheriv(CIPHER, key.bytes, nonce).setAAD(Buffer.from(name));
   return Buffer.concat([nonce, cipher.update(packed), cipher.final(), cipher.getAuthTag()]);
 }
+
+const ZSTD_MAGIC = 0xfd2fb528;
+
+/**
+ * For the archive, whose key may have been set, changed or removed at any time. Returns undefined if the data is damaged or
+ * none of the keys fits.
+ */
+export async function unsealWithAny(
+  data: Buffer,
+  name: string,
+  keys: readonly SealKey[],
+): Promise<Buffer | undefined> {
+  for (const key of isEncrypted(data) ? keys : [undefined, ...keys]) {
+    const opened = await unseal(data, name, key).catch(() => undefined);
+    if (opened !== undefined) return opened;
+  }
+  return undefined;
+}
+
+export const isEncrypted = (data: Buffer): boolean =>
+  data.length >= NONCE_BYTES + TAG_BYTES && data.readUInt32LE(0) !== ZSTD_MAGIC;
 
 /** @throws when it was not sealed so */
 export async function unseal(data: Buffer, name: string, key?: SealKey): Promise<Buffer> {

@@ -5,17 +5,12 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { LogArchive } from "../../src/agent/act/archive.ts";
-import { parseEnd, parseMoment, readListing, renderMoment } from "../../src/api/log-archive.ts";
+import { parseCheckpoint, parseEnd, parseMarker, readListing } from "../../src/api/log-archive.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import {
-  GTID_BYTES,
-  MAGIC_BYTES,
-  readHeader,
-  readTransaction,
-  type Transaction,
-} from "../../src/mysql/binlog-file.ts";
-import { previousGtids, readLogPosition } from "../../src/mysql/binary-logs.ts";
+import { BinlogScanner, type Transaction } from "../../src/mysql/binlog-file.ts";
+import { formatGtid } from "../../src/mysql/gtid-set.ts";
+import { executedGtids, previousGtids, readLogPosition } from "../../src/mysql/binary-logs.ts";
 import { bodyOf } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { sealKey, unseal } from "../../src/objectstore/seal.ts";
@@ -30,11 +25,7 @@ const key = sealKey("a text that has more than 32 characters");
 
 function transactionsOf(bytes: Buffer): Transaction[] {
   const found: Transaction[] = [];
-  for (let at = MAGIC_BYTES; at < bytes.length;) {
-    const { isTransaction, length } = readHeader(bytes.subarray(at));
-    if (isTransaction) found.push(readTransaction(bytes.subarray(at, at + GTID_BYTES), at));
-    at += length;
-  }
+  new BinlogScanner((transaction) => found.push(transaction)).push(bytes);
   return found;
 }
 
@@ -95,7 +86,8 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   const folder = "c/logs/aaaaaaaa-0";
   const keys: string[] = [];
   for await (const { key } of store.list(`${folder}/`)) keys.push(key);
-  t.ok(parseMoment(String(await store.get(`${folder}/alive`, signal))) > 0);
+  const newest = parseCheckpoint(String(await store.get(`${folder}/alive`, signal)));
+  t.equal(newest?.gtids, await withSession(second, executedGtids), "the checkpoint");
   const logs = readListing(folder, keys);
   const servers = new Map<string, Mysqld>();
   for (const server of [first, second]) {
@@ -125,12 +117,12 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
       );
     t.strictSame(seen.map(({ at }) => at), told.map(({ Pos }) => Number(Pos)), "each transaction");
     for (const [index, { committedAt, gtid }] of seen.entries()) {
-      if (gtid !== undefined) t.match(told[index]?.Info, `'${gtid}'`);
+      t.match(told[index]?.Info, `'${formatGtid(gtid)}'`);
       const age = Date.now() - committedAt;
       if (age < 0 || age > 250_000) t.fail(`committed ${age} ms ago`);
     }
     if (!isClosed) continue;
-    const { after } = parseEnd(String(await store.get(`${folder}/end.json`, signal)));
+    const { after } = parseEnd(String(await store.get(`${folder}/end.json`, signal))) ?? {};
     t.equal(after, await withSession(server, (session) => previousGtids(session, number + 1)));
   }
 
@@ -138,7 +130,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   const later = { bootstrap: { ...status.bootstrap, groupName: "bbbbbbbb-1111" } };
   const read = async (name: string) => {
     const text = await store.get(`c/logs/bbbbbbbb-0/${name}`, signal);
-    return text && parseMoment(text.toString());
+    return parseMarker(text?.toString())?.until;
   };
   const three = archiveOf(second, later);
   await three.until(await write(second, "INSERT INTO app.t VALUES (10)"));
@@ -147,7 +139,8 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   await write(second, "INSERT INTO app.t VALUES (11)");
   await first.query("FLUSH BINARY LOGS");
   await stage.shell(4102, "cluster", "set-primary-instance", "127.0.0.1:4101");
-  const backup = Buffer.from(renderMoment(new Date().toISOString()));
+  // As operator 0.1.0 announces a backup.
+  const backup = Buffer.from(JSON.stringify({ until: gap }));
   await store.put("c/logs/bbbbbbbb-0/backup", bodyOf(backup), signal);
   const four = archiveOf(first, later);
   await four.until(await write(first, "INSERT INTO app.t VALUES (12)"));

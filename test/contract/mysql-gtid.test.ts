@@ -2,6 +2,8 @@
 
 import t from "tap";
 import { unionGtidSets } from "../../src/mysql/gtid.ts";
+import { GtidSet } from "../../src/mysql/gtid-set.ts";
+import { Chance } from "../model/chance.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
@@ -27,4 +29,19 @@ await t.test("unionGtidSets() writes as the server does", async (t) => {
     );
     t.equal(unionGtidSets(...sets), String(row?.all_).replaceAll("\n", ""), sets.join(" and "));
   }
+  const chance = new Chance(1);
+  const draw = () =>
+    Array.from({ length: chance.below(8) }, () => {
+      const first = 1 + chance.below(30);
+      return `${chance.of([A, B, `${A}:tag`])}:${first}-${first + chance.below(8)}`;
+    }).join(",");
+  const pairs = Array.from({ length: 200 }, () => [draw(), draw()] as const);
+  const [row = {}] = await stage.server(4101).query(
+    `SELECT ${pairs.map(([a, b], at) => `GTID_SUBTRACT('${a}', '${b}') d${at}`).join()}`,
+  );
+  t.strictSame(
+    pairs.map(([a, b]) => String(new GtidSet(a).minus(new GtidSet(b)))),
+    Object.values(row).map((text) => String(text).replaceAll("\n", "")),
+    "GtidSet subtracts as the server does",
+  );
 });

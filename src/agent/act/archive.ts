@@ -1,313 +1,204 @@
-// The binary logs of the primary, to a storage, as they grow: whoever restores a backup can go on from there to any moment.
-// At most one interval of writes is not there yet when everything is lost.
+// Archives the primary's binary logs in the background, for point-in-time recovery, and reports the recovery window. At most
+// one interval of writes is not in the storage yet.
 //
-// The agent reads the files beside it and asks its server only how far they go. It sends what the look before had seen: what
-// the server has not synced yet may never have been. A new primary begins with the log in which its own history leaves what
-// the archive has whole, so that the two overlap; what is there twice is applied once, by its GTIDs.
+// Each round uploads what the previous round saw: bytes that the server has not synced yet could still be lost in a crash.
 
-import { open, stat } from "node:fs/promises";
-import {
-  type ArchivedLog,
-  chunkName,
-  epochOf,
-  type History,
-  logName,
-  logsFolder,
-  parseBegin,
-  parseEnd,
-  parseMoment,
-  readListing,
-  renderBegin,
-  renderEnd,
-  renderMoment,
-} from "../../api/log-archive.ts";
 import type { Role } from "../../api/labels.ts";
+import { epochOf, type History } from "../../api/log-archive.ts";
+import type { RecoveryWindow } from "../../api/recovery-point.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { Rounds } from "../../base/rounds.ts";
-import { isSubset, previousGtids, readLogPosition } from "../../mysql/binary-logs.ts";
+import { readLogPosition, settledGtids } from "../../mysql/binary-logs.ts";
 import type { Session } from "../../mysql/session.ts";
-import { bodyOf, listKeys, type ObjectStore } from "../../objectstore/object-store.ts";
-import { seal, type SealKey } from "../../objectstore/seal.ts";
 import type { Uses } from "../context.ts";
+import { BackupFinder } from "./archive-window.ts";
+import { type ArchivePlace, ArchiveWriter, type Sample } from "./archive-writer.ts";
 
-export type ArchivePlace = {
-  readonly store: ObjectStore;
-  readonly key?: SealKey | undefined;
-  /** Of this Cluster, in the store. */
-  readonly root: string;
-  readonly intervalMs: number;
-};
+export type { ArchivePlace } from "./archive-writer.ts";
 
 type ArchiveOptions = Uses<"clock" | "log"> & {
-  /** Undefined: there is to be no archive. @throws when it cannot be used */
+  /** Undefined if the spec has no archive. @throws when it cannot be used */
   readonly place: () => Promise<ArchivePlace | undefined>;
   readonly openSession: () => Promise<Session>;
-  /** Whether the server's process is there. */
+  /** Whether the server's process exists. */
   readonly isRunning: () => Promise<boolean>;
   readonly dataDirectory: string;
-  /** Called when everything until then (milliseconds since 1970) is there. */
+  /** Called with the time of each stored checkpoint, in milliseconds since 1970. */
   readonly reached: (until: number) => void;
 };
 
-type Stream = {
-  readonly folder: string;
-  readonly epoch: string;
-  readonly number: number;
-  /** Bytes that are there. */
-  at: number;
-};
-
-const CHUNK_BYTES = 8 << 20;
 const RETRY_MS = 5_000;
-const ALIVE_MS = 30_000;
-const LOOK_MS = 500;
-/** Kubernetes gives an agent that ends some seconds more than its server. */
+const POLL_MS = 500;
+/** Each change of the window is a write to the API server. */
+const PUBLISH_MS = 60_000;
+/** Beyond one interval, before an archive without an error counts as lagging. */
+const LAG_MS = 30_000;
+/** Kubernetes gives a terminating agent some seconds more than its server. */
 const LAST_MS = 5_000;
 
 export class LogArchive {
   readonly #options: ArchiveOptions;
   readonly #rounds: Rounds;
   readonly #stop = new AbortController();
+  readonly #backups = new BackupFinder();
+  #isPrimary = false;
   #place: ArchivePlace | undefined;
   #session: Session | undefined;
-  #stream: Stream | undefined;
-  /** Of the current log, as the look before found it. */
-  #seen: { number: number; position: number; at: number } | undefined;
-  /** Of a primary that went away: what it wrote last may be nowhere else. */
-  #last: { readonly stream: Stream; readonly at: number } | undefined;
-  #aliveAt = -Infinity;
-  #failure = "";
-  #lacksBackup: boolean | undefined;
-  /** Everything until then is there. */
+  #writer: ArchiveWriter | undefined;
+  /** Whether the server has been out of the primary role, and perhaps cloned, since the writer started. */
+  #isWriterStale = false;
+  #sample: Sample | undefined;
+  #error = "";
+  /** Monotonic time by which the next checkpoint must be stored. */
+  #lagsAt = Infinity;
   #reachedAt: number | undefined;
+  #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
+  #window: RecoveryWindow | undefined;
 
   constructor(options: ArchiveOptions) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
   }
 
-  /** Why nothing is archived; "" while it is, or need not be. */
+  /** Why archiving fails or lags; "" while it works, or is not this agent's job. */
   get failure(): string {
-    return this.#failure;
+    if (!this.#isPrimary) return "";
+    const lags = this.#options.clock.monotonic() > this.#lagsAt;
+    const cause = this.#error ||
+      (lags ? "the storage is slow or does not answer, or the primary has a backlog" : "");
+    if (cause === "" || this.#reachedAt === undefined) return cause;
+    return `${cause}; the last restorable time is ${formatTime(this.#reachedAt)}`;
   }
 
-  /** Whether there is no backup that could go on by what is archived. */
+  /** Whether no stored backup can be replayed up to now. */
   get lacksBackup(): boolean {
-    return this.#lacksBackup === true;
+    return this.#isPrimary && this.#oldestBackup !== undefined && !this.#oldestBackup.time;
   }
 
-  /** Begins a round if it is time. Waits for nothing. */
+  get window(): RecoveryWindow | undefined {
+    return this.#isPrimary ? this.#window : undefined;
+  }
+
+  /** Starts a round if one is due. Does not wait. */
   look(role: Role | undefined, history: History | undefined): void {
+    if (role === "primary" && !this.#isPrimary) this.#forgetStatus();
+    this.#isPrimary = role === "primary";
+    this.#isWriterStale ||= !this.#isPrimary;
     this.#rounds.begin(() => {
       if (role === "primary") return this.#round(history);
-      if (role === undefined) return this.#sendLast();
-      this.#last = undefined; // the next primary has it
-      return this.#rest();
+      // A secondary is in a group whose new primary has all of its transactions.
+      return role === undefined ? this.#sendLast() : this.#release();
     });
   }
 
-  /** Sends what is left if the server has ended, and stops. */
+  /** Uploads the rest if the server has exited, and stops. */
   async close(): Promise<void> {
-    const { clock } = this.#options;
-    const limit = startDeadline(clock, LAST_MS);
+    const limit = startDeadline(this.#options.clock, LAST_MS);
     limit.signal.addEventListener("abort", () => this.#stop.abort());
     await this.#sendLast();
     limit.clear();
     this.#stop.abort();
-    await this.#rest();
+    await this.#release();
   }
 
+  /** Another primary may have archived meanwhile. */
+  #forgetStatus(): void {
+    this.#error = "";
+    this.#lagsAt = Infinity;
+    this.#reachedAt = undefined;
+    this.#oldestBackup = undefined;
+    this.#window = undefined;
+  }
+
+  /** The last writes of a primary that has exited may exist nowhere else. */
   async #sendLast(): Promise<number> {
-    const { isRunning, log, place } = this.#options;
-    if (this.#last === undefined || await isRunning()) return LOOK_MS;
-    const { at, stream } = this.#last;
-    this.#last = undefined;
+    const { isRunning, log } = this.#options;
+    const writer = this.#writer;
+    if (writer === undefined || await isRunning()) return POLL_MS;
     try {
-      this.#place ??= await place();
-      if (this.#place === undefined) return RETRY_MS;
-      await this.#send(this.#place, stream, (await stat(this.#pathOf(stream.number))).size);
-      const told = await this.#read(this.#place, stream.epoch, "alive");
-      if ((told ?? 0) < at) await this.#tell(this.#place, stream.epoch, ["alive", at]);
+      await writer.finish(this.#sample);
     } catch (error) {
       log.warn("the last writes are not archived", { err: describeError(error) });
     }
-    return await this.#rest();
+    return await this.#release();
   }
 
-  async #rest(): Promise<number> {
-    this.#stream = undefined;
-    this.#seen = undefined;
-    this.#failure = "";
+  async #release(): Promise<number> {
+    const place = this.#place;
+    this.#writer = undefined;
+    this.#sample = undefined;
+    this.#place = undefined;
     this.#session?.close();
     this.#session = undefined;
-    await this.#place?.store.close();
-    this.#place = undefined;
-    return RETRY_MS;
+    await place?.store.close();
+    return POLL_MS;
   }
 
   async #round(history: History | undefined): Promise<number> {
-    const { log, openSession, place } = this.#options;
+    const { clock, log, openSession, place } = this.#options;
     const epoch = epochOf(history);
     if (epoch === undefined) return RETRY_MS;
     try {
+      // A writer that has failed is kept until now for #sendLast. Opening the place again rereads its keys.
+      if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
+      this.#isWriterStale = false;
       this.#place ??= await place();
       if (this.#place === undefined) return 60_000;
+      this.#lagsAt = Math.min(this.#lagsAt, clock.monotonic() + this.#place.intervalMs + LAG_MS);
       if (this.#session?.broken !== false) this.#session = await openSession();
       await this.#archive(this.#place, this.#session, epoch);
-      if (this.#failure !== "") log.info("binary logs are archived again");
-      this.#failure = "";
-      return this.#place.intervalMs * 0.4; // what one look has seen, the next one sends
+      return this.#place.intervalMs * 0.4; // two rounds fit into one interval
     } catch (error) {
-      const [before, why] = [this.#failure, describeError(error)];
-      await this.#rest();
-      // The first one: the next may differ in which bytes it is about, and each change is a write to the API server.
-      if (before === "") log.warn("binary logs not archived", { err: why });
-      const until = this.#reachedAt === undefined
-        ? ""
-        : `; the archive goes until ${formatTime(this.#reachedAt)}`;
-      this.#failure = before || why + until;
+      this.#isWriterStale = true;
+      // Only the first error is reported: later ones differ in detail, and each change is a write to the API server.
+      if (this.#error !== "") return RETRY_MS;
+      this.#error = describeError(error);
+      log.warn("binary logs not archived", { err: this.#error });
+      this.#publishWindow(epoch, { isUrgent: true });
       return RETRY_MS;
     }
   }
 
   async #archive(place: ArchivePlace, session: Session, epoch: string): Promise<void> {
-    const { clock, reached } = this.#options;
-    const now = clock.now();
-    const current = await readLogPosition(session);
-    const before = this.#seen;
-    this.#seen = { number: current.number, position: current.position, at: now };
-    if (this.#stream?.epoch !== epoch) this.#stream = await this.#begin(place, session, epoch);
-    while (this.#stream.number < current.number) {
-      this.#stream = await this.#finish(place, session, this.#stream);
+    const { clock, log, reached } = this.#options;
+    const signal = this.#stop.signal;
+    if (this.#writer === undefined) {
+      const writer = new ArchiveWriter({ ...this.#options, place, epoch, signal });
+      await writer.start(session);
+      this.#writer = writer;
+      this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity }; // it may have found a gap
     }
-    this.#last = { stream: this.#stream, at: now };
-    if (before === undefined) return;
-    if (before.number === this.#stream.number) {
-      await this.#send(place, this.#stream, before.position);
+    const at = clock.now();
+    const gtids = await settledGtids(session);
+    const { number, position } = await readLogPosition(session);
+    await this.#writer.closeLogsBefore(session, number);
+    const previous = this.#sample;
+    this.#sample = { at, gtids, number, position };
+    if (previous === undefined) return;
+    await this.#writer.store(previous);
+    if (previous.gtids === undefined || this.#writer.checkpoint === undefined) return;
+    if (clock.monotonic() - (this.#oldestBackup?.readAt ?? -Infinity) >= place.intervalMs) {
+      const time = await this.#backups.findOldest(place, epoch, signal);
+      this.#oldestBackup = { time, readAt: clock.monotonic() };
     }
-    this.#reachedAt = before.at;
-    reached(before.at);
-    if (now - this.#aliveAt < ALIVE_MS) return;
-    this.#aliveAt = now;
-    await this.#tell(place, epoch, ["alive", before.at]);
-    if (this.#lacksBackup === false) return;
-    const [gap, backup] = [
-      await this.#read(place, epoch, "gap"),
-      await this.#read(place, epoch, "backup"),
-    ];
-    this.#lacksBackup = gap !== undefined && (backup ?? 0) < gap;
+    this.#reachedAt = Date.parse(this.#writer.checkpoint.until);
+    this.#lagsAt = clock.monotonic() + place.intervalMs + LAG_MS;
+    this.#publishWindow(epoch, { isUrgent: this.#error !== "" });
+    if (this.#error !== "") log.info("binary logs are archived again");
+    this.#error = "";
+    reached(this.#reachedAt);
   }
 
-  async #tell(
-    { root, store }: ArchivePlace,
-    epoch: string,
-    [name, until]: readonly ["alive" | "gap", number],
-  ): Promise<void> {
-    const body = bodyOf(Buffer.from(renderMoment(formatTime(until))));
-    await store.put(`${logsFolder(root, epoch)}/${name}`, body, this.#stop.signal);
+  #publishWindow(epoch: string, { isUrgent }: { readonly isUrgent: boolean }): void {
+    if (this.#reachedAt === undefined) return;
+    const before = this.#window;
+    const latest = formatTime(this.#reachedAt);
+    const oldest = this.#oldestBackup?.time;
+    const earliest = oldest !== undefined && oldest <= latest ? oldest : undefined;
+    const isCurrent = before?.epoch === epoch && before.earliest === earliest &&
+      Math.abs(this.#reachedAt - Date.parse(before.latest)) < PUBLISH_MS;
+    if (isCurrent && !isUrgent) return;
+    this.#window = { epoch, latest, ...(earliest !== undefined && { earliest }) };
   }
-
-  async #read(
-    { root, store }: ArchivePlace,
-    epoch: string,
-    name: "alive" | "gap" | "backup",
-  ): Promise<number | undefined> {
-    const text = await store.get(`${logsFolder(root, epoch)}/${name}`, this.#stop.signal);
-    return text && parseMoment(text.toString());
-  }
-
-  /** Where the archive ends, or as near to it as this server can begin. */
-  async #begin(place: ArchivePlace, session: Session, epoch: string): Promise<Stream> {
-    const { clock, log } = this.#options;
-    const { store, root } = place;
-    const folder = logsFolder(root, epoch);
-    const archived = readListing(folder, await listKeys(store, `${folder}/`, this.#stop.signal));
-    const own = await readLogPosition(session);
-    const last = archived.at(-1);
-    if (last !== undefined && own.server.startsWith(last.server) && !last.isClosed) {
-      // An agent of this server was here before, and nobody else since.
-      if (own.numbers.includes(last.number)) {
-        return { folder: last.folder, epoch, number: last.number, at: last.chunks.at(-1)?.to ?? 0 };
-      }
-    }
-    const covered = await this.#covered(place, archived);
-    const goesOn = covered === undefined ? undefined : await findLastAsync(
-      own.numbers,
-      async (number) => isSubset(session, await previousGtids(session, number), covered),
-    );
-    this.#lacksBackup = undefined;
-    if (goesOn === undefined) {
-      log.info("a backup is needed, because the archive begins anew", { epoch });
-      await this.#tell(place, epoch, ["gap", clock.now()]);
-    }
-    return await this.#open(place, session, { epoch, number: goesOn ?? own.numbers.at(-1) ?? 0 });
-  }
-
-  /** What the archive has for certain: what a log that was never closed had beyond its beginning is not known. */
-  async #covered(
-    { store }: ArchivePlace,
-    archived: readonly ArchivedLog[],
-  ): Promise<string | undefined> {
-    const closed = archived.findLast(({ isClosed }) => isClosed);
-    if (closed !== undefined) {
-      const end = await store.get(`${closed.folder}/end.json`, this.#stop.signal);
-      return end && parseEnd(end.toString()).after;
-    }
-    const begin = archived[0] &&
-      await store.get(`${archived[0].folder}/begin.json`, this.#stop.signal);
-    return begin && parseBegin(begin.toString()).previous;
-  }
-
-  async #open(
-    place: ArchivePlace,
-    session: Session,
-    { epoch, number }: Pick<Stream, "epoch" | "number">,
-  ): Promise<Stream> {
-    const { clock, log } = this.#options;
-    const { server } = await readLogPosition(session);
-    const name = logName({ time: formatTime(clock.now()), server, number });
-    const folder = `${logsFolder(place.root, epoch)}/${name}`;
-    const begin = renderBegin(await previousGtids(session, number));
-    await place.store.put(`${folder}/begin.json`, bodyOf(Buffer.from(begin)), this.#stop.signal);
-    log.info("archiving a binary log", { folder });
-    return { folder, epoch, number, at: 0 };
-  }
-
-  /** The rest of a log that its server has closed; resolves to the next one. */
-  async #finish(place: ArchivePlace, session: Session, stream: Stream): Promise<Stream> {
-    const { size } = await stat(this.#pathOf(stream.number));
-    await this.#send(place, stream, size);
-    const after = await previousGtids(session, stream.number + 1);
-    const end = bodyOf(Buffer.from(renderEnd({ after, bytes: size })));
-    await place.store.put(`${stream.folder}/end.json`, end, this.#stop.signal);
-    return await this.#open(place, session, { epoch: stream.epoch, number: stream.number + 1 });
-  }
-
-  async #send({ key, store }: ArchivePlace, stream: Stream, until: number): Promise<void> {
-    while (stream.at < until) {
-      const to = Math.min(until, stream.at + CHUNK_BYTES);
-      const data = Buffer.allocUnsafe(to - stream.at);
-      const file = await open(this.#pathOf(stream.number));
-      const { bytesRead } = await file.read(data, 0, data.length, stream.at)
-        .finally(() => file.close());
-      if (bytesRead !== data.length) throw new Error(`binary log ${stream.number} became shorter`);
-      const name = chunkName(stream.at, to);
-      const body = bodyOf(await seal(data, name, key));
-      await store.put(`${stream.folder}/${name}`, body, this.#stop.signal);
-      stream.at = to;
-    }
-  }
-
-  #pathOf(number: number): string {
-    return `${this.#options.dataDirectory}/binlog.${String(number).padStart(6, "0")}`;
-  }
-}
-
-async function findLastAsync<T>(
-  items: readonly T[],
-  fits: (item: T) => Promise<boolean>,
-): Promise<T | undefined> {
-  for (const item of items.toReversed()) if (await fits(item)) return item;
-  return undefined;
 }

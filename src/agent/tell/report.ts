@@ -37,6 +37,7 @@ export type ReportInput = {
   readonly archive?: string;
   /** No backup could go on by what is archived. */
   readonly lacksBackup?: boolean;
+  readonly archived?: InstanceReport["archived"];
   /** The Lease is somebody else's. */
   readonly leaseHolder?: string | undefined;
   readonly mysqldRestarts: number;
@@ -68,6 +69,7 @@ export function renderReport(input: ReportInput): InstanceReport {
     ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
     ...(input.archive ? { archive: input.archive } : {}),
     ...(input.lacksBackup ? { lacksBackup: true } : {}),
+    ...(input.archived && { archived: input.archived }),
     ...(waiting === undefined ? {} : { waiting: sinceBefore(waiting, input) }),
     ...planOf(input),
   };

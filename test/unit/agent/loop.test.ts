@@ -40,7 +40,7 @@ function looping(local: LocalView, peers: Facts["peers"]) {
     certificates: { look: nothing },
     disk: { look: nothing },
     weight: { look: nothing },
-    archive: { look: nothing, failure: "", lacksBackup: false },
+    archive: { look: nothing, failure: "", lacksBackup: false, window: undefined },
     exporter: { look: nothing },
     groupSettings: { look: nothing },
     ownPassword: { look: nothing },

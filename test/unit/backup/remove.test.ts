@@ -3,7 +3,6 @@
 import t from "tap";
 import { removeBackup } from "../../../src/backup/remove.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
-import { Secret } from "../../../src/base/secret.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { bodyOf } from "../../../src/objectstore/object-store.ts";
 import { FakeClock } from "../base/fake-clock.ts";
@@ -20,7 +19,6 @@ t.test("removeBackup()", async (t) => {
   for (const key of [...keys, other, dump]) await store.put(key, bodyOf(Buffer.from("x")), signal);
   const options = {
     ...{ log, clock: new FakeClock(), env: {}, path: "c/backups/2026-11111111" },
-    ...{ members: [], login: { user: "root", password: new Secret("x") } },
     storage: { persistentVolumeClaim: { claimName: "backups" } },
     ...{ backupsDirectory: root, keysDirectory: "", encryptionDirectory: "" },
   };

@@ -1,0 +1,73 @@
+// Opens a backup and its archive for a point-in-time recovery. It needs no server.
+
+import { readdir, readFile } from "node:fs/promises";
+import { rootOf } from "../api/log-archive.ts";
+import type { Logger } from "../base/log.ts";
+import { GtidSet } from "../mysql/gtid-set.ts";
+import { type SealKey, sealKey, SHORTEST_KEY } from "../objectstore/seal.ts";
+import { type FetchedLogs, fetchLogs, type FetchOptions } from "./logs.ts";
+import { type Manifest, manifestKey, readManifest } from "./manifest.ts";
+import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
+import { parseUntil } from "./until.ts";
+
+export type TargetOptions = StorageOptions & {
+  /** The backup's folder. */
+  readonly path: string;
+  /** A time, a GTID, "latest", or "" for the backup alone. */
+  readonly until: string;
+  /** A mounted Secret with further keys for the archive; it may be missing. */
+  readonly archiveKeyDirectory?: string;
+  readonly log: Logger;
+};
+
+const TIMEOUT_MS = 600_000;
+
+/** Reads every log that the target needs, and writes nothing. @throws StoreError, or a refusal of the target */
+export async function checkRecoveryTarget(
+  options: TargetOptions,
+  signal: AbortSignal,
+): Promise<{ logBytes: number }> {
+  return { logBytes: (await prepareRecovery(options, signal)).bytes };
+}
+
+/** Writes the needed logs to `fileOf`, if that is given. @throws StoreError, or a refusal of the target */
+export async function prepareRecovery(
+  options: TargetOptions & Pick<FetchOptions, "fileOf">,
+  signal: AbortSignal,
+): Promise<FetchedLogs & { readonly backup: Manifest }> {
+  const { archiveKeyDirectory, encryptionDirectory, path } = options;
+  const until = options.until === "" ? undefined : parseUntil(options.until);
+  const store = openStore(options, TIMEOUT_MS);
+  try {
+    const data = await store.get(manifestKey(path), signal);
+    if (data === undefined) throw new Error(`there is no backup at ${path}`);
+    const backup = await readManifest(data, await readSealKey(options));
+    if (until === undefined) {
+      const target = new GtidSet(backup.gtidExecuted);
+      const time = Date.parse(backup.copiedAt);
+      return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
+    }
+    const keys = [...await readKeys(archiveKeyDirectory), ...await readKeys(encryptionDirectory)];
+    const place = { store, root: rootOf(path), keys };
+    return { ...await fetchLogs({ ...options, ...place, backup, until }, signal), backup };
+  } finally {
+    await store.close();
+  }
+}
+
+/** Every entry of a mounted Secret that can be a key, so that a Secret can keep former keys beside the current one. */
+async function readKeys(directory: string | undefined): Promise<SealKey[]> {
+  const names = directory === undefined ? [] : await readdir(directory).catch(emptyIfMissing);
+  const keys: SealKey[] = [];
+  // The kubelet's own entries start with two dots.
+  for (const name of names.filter((one) => !one.startsWith(".."))) {
+    const text = (await readFile(`${directory}/${name}`, "utf8")).trim();
+    if (text.length >= SHORTEST_KEY) keys.push(sealKey(text));
+  }
+  return keys;
+}
+
+function emptyIfMissing(error: unknown): string[] {
+  if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
+  throw error;
+}

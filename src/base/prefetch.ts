@@ -1,0 +1,30 @@
+// Runs several requests at once and yields their results in order.
+
+export type PrefetchOptions<T> = {
+  /** Loads in flight may weigh this much together; one always runs. */
+  readonly limit: number;
+  /** Default: 1. */
+  readonly weigh?: (item: T) => number;
+};
+
+export async function* prefetch<T, R>(
+  items: readonly T[],
+  load: (item: T) => Promise<R>,
+  { limit, weigh = () => 1 }: PrefetchOptions<T>,
+): AsyncGenerator<R> {
+  const running: { result: Promise<R>; weight: number }[] = [];
+  let total = 0;
+  for (const item of items) {
+    const weight = weigh(item);
+    for (let first = running[0]; first && total + weight > limit; first = running[0]) {
+      running.shift();
+      total -= first.weight;
+      yield await first.result;
+    }
+    const result = load(item);
+    result.catch(() => {}); // thrown when its turn comes, if the caller reads that far
+    running.push({ result, weight });
+    total += weight;
+  }
+  for (const { result } of running) yield await result;
+}

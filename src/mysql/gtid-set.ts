@@ -1,0 +1,103 @@
+// Pure: a GTID set that can be compared and extended without a server. test/contract/mysql-gtid.test.ts checks its results
+// against MySQL's.
+
+import { parseGtidSet, unionGtidSets } from "./gtid.ts";
+
+/** `source` is a UUID, or UUID:tag. */
+export type Gtid = { readonly source: string; readonly number: bigint };
+
+type Range = { first: bigint; last: bigint };
+
+export const formatGtid = ({ number, source }: Gtid): string => `${source}:${number}`;
+
+export class GtidSet {
+  /** Sorted; no two ranges of a source touch. */
+  readonly #ranges = new Map<string, Range[]>();
+
+  /** @throws if the text is not a GTID set */
+  constructor(text = "") {
+    const intervals = parseGtidSet(text);
+    if (intervals === undefined) throw new Error(`"${text.slice(0, 100)}" is not a GTID set`);
+    for (const { first, last, source, tag } of intervals) {
+      this.#addRange(tag === "" ? source : `${source}:${tag}`, { first, last });
+    }
+  }
+
+  get size(): number {
+    let count = 0n;
+    for (const ranges of this.#ranges.values()) {
+      for (const { first, last } of ranges) count += last - first + 1n;
+    }
+    return Number(count);
+  }
+
+  has({ number, source }: Gtid): boolean {
+    const ranges = this.#ranges.get(source) ?? [];
+    const range = ranges[firstEndingAtOrAfter(ranges, number)];
+    return range !== undefined && range.first <= number;
+  }
+
+  add({ number, source }: Gtid): void {
+    this.#addRange(source, { first: number, last: number });
+  }
+
+  addAll(other: GtidSet): void {
+    for (const [source, ranges] of other.#ranges) {
+      for (const range of ranges) this.#addRange(source, range);
+    }
+  }
+
+  contains(other: GtidSet): boolean {
+    return other.minus(this).size === 0;
+  }
+
+  /** The transactions of this set that the other lacks. */
+  minus(other: GtidSet): GtidSet {
+    const result = new GtidSet();
+    for (const [source, ranges] of this.#ranges) {
+      const taken = other.#ranges.get(source) ?? [];
+      for (const { first, last } of ranges) {
+        let next = first;
+        for (let index = firstEndingAtOrAfter(taken, first); next <= last; index++) {
+          const range = taken[index];
+          const end = range === undefined || range.first > last ? last : range.first - 1n;
+          if (end >= next) result.#addRange(source, { first: next, last: end });
+          next = (range?.last ?? last) + 1n;
+        }
+      }
+    }
+    return result;
+  }
+
+  /** As MySQL prints it, without line breaks. */
+  toString(): string {
+    const parts = [...this.#ranges].map(([source, ranges]) =>
+      source + ranges.map(({ first, last }) => `:${first}-${last}`).join("")
+    );
+    return unionGtidSets(parts.join(","));
+  }
+
+  #addRange(source: string, { first, last }: Range): void {
+    const ranges = this.#ranges.get(source) ?? [];
+    this.#ranges.set(source, ranges);
+    const from = firstEndingAtOrAfter(ranges, first - 1n);
+    const merged = { first, last };
+    let to = from;
+    for (let range = ranges[to]; range && range.first <= last + 1n; range = ranges[++to]) {
+      if (range.first < merged.first) merged.first = range.first;
+      if (range.last > merged.last) merged.last = range.last;
+    }
+    ranges.splice(from, to - from, merged);
+  }
+}
+
+function firstEndingAtOrAfter(ranges: readonly Range[], number: bigint): number {
+  let low = 0;
+  let high = ranges.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((ranges[middle]?.last ?? 0n) < number) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,181 @@
+// Archives, backups and restores on real servers, by this checkout's programs or by those of the released commit.
+
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { rename, rm } from "node:fs/promises";
+import { resolve } from "node:path";
+import type { Test } from "tap";
+import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
+import { LogArchive } from "../../src/agent/act/archive.ts";
+import { createBackup } from "../../src/backup/create.ts";
+import { replayLogs } from "../../src/backup/replay.ts";
+import { restoreBackup } from "../../src/backup/restore.ts";
+import { systemClock as clock } from "../../src/base/clock.ts";
+import { silentLogger as log } from "../../src/base/log.ts";
+import { REPLAY_SETTINGS } from "../../src/controllers/restore-job.ts";
+import { FolderStore } from "../../src/objectstore/folder.ts";
+import type { SealKey } from "../../src/objectstore/seal.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { login, openTestSession } from "./mysql-session.ts";
+
+export const ROOT = "db.main.0a1b2c3d";
+export const EPOCH = "aaaaaaaa-0";
+export const HISTORY = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" } };
+export const SCRATCH = {
+  "plugin-load-add": "mysql_clone.so",
+  "event-scheduler": "OFF",
+  "skip-log-bin": "",
+  "relay-log": "relay-bin",
+  ...Object.fromEntries(REPLAY_SETTINGS.map((setting) => setting.slice(2).split("="))),
+};
+
+export const CURRENT = { LogArchive, createBackup, restoreBackup, replayLogs };
+const RELEASED = "696730c";
+
+/** The same programs, unpacked from this checkout's history. */
+export async function releasedPrograms(folder: string): Promise<typeof CURRENT> {
+  const project = resolve(import.meta.dirname, "../..");
+  const git = ["-c", `safe.directory=${project}`, "archive", RELEASED, "src", "package.json"];
+  const input = execFileSync("git", git, { cwd: project, maxBuffer: 2 ** 26 });
+  mkdirSync(folder, { recursive: true });
+  execFileSync("tar", ["-x", "-C", folder], { input });
+  symlinkSync(`${project}/node_modules`, `${folder}/node_modules`);
+  const files = ["agent/act/archive", "backup/create", "backup/restore", "backup/replay"];
+  const modules = await Promise.all(files.map((file) => import(`${folder}/src/${file}.ts`)));
+  return Object.assign({}, ...modules);
+}
+
+export async function executed(server: Mysqld): Promise<string> {
+  return String((await server.query("SELECT @@gtid_executed s"))[0]?.s).replace(/\s/g, "");
+}
+
+/** Runs a statement. Resolves with its GTID, and with a whole second that lies between it and the next one. */
+export async function write(server: Mysqld, sql: string): Promise<{ gtid: string; after: string }> {
+  const before = await executed(server);
+  await server.query(sql);
+  const [row] = await server.query(
+    `SELECT GTID_SUBTRACT('${await executed(server)}', '${before}') gtid`,
+  );
+  const second = Math.floor(Date.now() / 1000) + 1;
+  const isPast = async () => Date.now() > second * 1000 + 50 || "not yet";
+  await waitFor("the next second", 5_000, isPast, 50);
+  return { gtid: String(row?.gtid), after: new Date(second * 1000).toISOString() };
+}
+
+type ArchiveOptions = {
+  readonly intervalMs?: number;
+  readonly history?: typeof HISTORY;
+  readonly key?: SealKey;
+  readonly reached?: (until: number) => void;
+};
+
+/** One storage folder. Its throw-away servers listen on `port`, one at a time. */
+export class Recovery {
+  readonly place;
+  readonly #folder: string;
+  readonly #port: number;
+  readonly #programs: typeof CURRENT;
+  readonly #signal = AbortSignal.timeout(1_500_000);
+  #backups = 0;
+
+  constructor(folder: string, port: number, programs = CURRENT) {
+    this.#folder = folder;
+    this.#port = port;
+    this.#programs = programs;
+    this.place = {
+      clock,
+      log,
+      env: {},
+      keysDirectory: "",
+      encryptionDirectory: `${folder}/key`,
+      backupsDirectory: `${folder}/store`,
+      storage: { persistentVolumeClaim: { claimName: "backups" } },
+    };
+    mkdirSync(this.place.backupsDirectory, { recursive: true });
+  }
+
+  /** The caller drives and closes it. */
+  archiver(server: Mysqld, { intervalMs = 200, key, reached }: ArchiveOptions = {}): LogArchive {
+    const store = new FolderStore(this.place.backupsDirectory);
+    return new this.#programs.LogArchive({
+      clock,
+      log,
+      place: () => Promise.resolve({ store, root: ROOT, intervalMs, key }),
+      openSession: () => openTestSession(server, clock),
+      isRunning: () => Promise.resolve(true),
+      dataDirectory: `${server.directory}/data`,
+      reached: reached ?? (() => {}),
+    });
+  }
+
+  /** Archives everything up to now. Resolves with what the agent would report. */
+  async archive(server: Mysqld, options: ArchiveOptions = {}) {
+    const now = Date.now();
+    let reached = 0;
+    const archiver = this.archiver(server, { ...options, reached: (at) => reached = at });
+    try {
+      await waitFor("the archive", 60_000, async () => {
+        if (reached >= now) return true;
+        archiver.look("primary", options.history ?? HISTORY);
+        return archiver.failure || "not yet";
+      }, 100);
+      return { lacksBackup: archiver.lacksBackup, window: archiver.window };
+    } finally {
+      await archiver.close();
+    }
+  }
+
+  /** Resolves with the backup's folder. */
+  async backUp(member: Mysqld): Promise<string> {
+    const scratch = await startMysqld({ port: this.#port, serverId: 98, options: SCRATCH });
+    try {
+      const { location } = await this.#programs.createBackup({
+        ...this.place,
+        ...scratchOf(scratch),
+        checkTables: false,
+        attempt: "a",
+        madeBy: "0.1.0",
+        namespace: "db",
+        clusterName: "main",
+        backupName: "b",
+        epoch: EPOCH,
+        path: `${ROOT}/backups/${++this.#backups}`,
+        members: [{ host: member.host, port: member.port }],
+      }, this.#signal);
+      return location;
+    } finally {
+      await scratch.destroy();
+    }
+  }
+
+  /** A server on the unpacked backup. `replay` ends with that server running on the result. */
+  async unpack(t: Pick<Test, "teardown">, path: string) {
+    const volume = `${this.#folder}/volume`;
+    await rm(volume, { recursive: true, force: true });
+    const options = { ...this.place, path, volumeDirectory: volume };
+    await this.#programs.restoreBackup({ ...options, until: "latest" }, this.#signal);
+    const server = await createMysqld({ port: this.#port, serverId: 3001, options: SCRATCH });
+    t.teardown(() => server.destroy());
+    const data = `${server.directory}/data`;
+    await rm(data, { recursive: true });
+    await rename(`${volume}/data.replaying`, data);
+    await server.start();
+    const replay = async (until: string) => {
+      const all = { ...options, ...scratchOf(server), until };
+      const point = await this.#programs.replayLogs(all, this.#signal);
+      await rename(`${volume}/data.restored`, data);
+      await server.start();
+      return { point, record: JSON.parse(readFileSync(`${volume}/restored.json`, "utf8")) };
+    };
+    return { server, replay };
+  }
+}
+
+function scratchOf(server: Mysqld) {
+  return {
+    login,
+    server: { host: server.host, port: server.port },
+    exitCode: () => Promise.resolve(server.pid === undefined ? "0" : undefined),
+    dataDirectory: `${server.directory}/data`,
+  };
+}
