@@ -1,14 +1,16 @@
 // The one entry point: command line → role, signals → abort, outcome → exit code.
 //
 // Exit codes: 0 done or stopped as asked, 1 failed (start it again), 2 the command line is wrong (starting
-// again does not help). A role is loaded only when it is asked for: the operator never loads mysql2.
+// again does not help), 3 a backup command was refused (a retry does not help either).
+// A role is loaded only when it is asked for: the operator never loads mysql2.
 
 import { readFileSync } from "node:fs";
 import module from "node:module";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
+import { PERMANENT_FAILURE } from "./api/places.ts";
 import { systemClock } from "./base/clock.ts";
-import { abortReason, describeError } from "./base/errors.ts";
+import { abortReason, describeError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
 import { type Command, parseCommandLine, UsageError } from "./config.ts";
 
@@ -38,7 +40,7 @@ async function main(): Promise<number> {
     return 0;
   } catch (error) {
     log.error(`${command.type} failed`, { err: describeError(error) });
-    return FAILED;
+    return command.type === "backup" && error instanceof TerminalError ? PERMANENT_FAILURE : FAILED;
   }
 }
 

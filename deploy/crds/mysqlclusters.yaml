@@ -80,6 +80,8 @@ spec:
               message: metadata.name has more than 52 characters, and Pods carry it in a label of 63 together with the hash of their revision; choose a shorter name
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name is also the name of a Service and must be a DNS-1035 label; start with a letter and use only a-z, 0-9 and -
+            - rule: "!has(self.spec) || !has(self.spec.initFrom) || !has(oldSelf.spec) || !has(oldSelf.spec.initFrom) || self.spec.initFrom == oldSelf.spec.initFrom || !has(oldSelf.status) || !(has(oldSelf.status.restoredTo) || has(oldSelf.status.bootstrap))"
+              message: spec.initFrom cannot change, because the Cluster has its data already; put the old value back or remove the field; a Restore replaces the data
           properties:
             apiVersion:
               type: string

@@ -145,7 +145,7 @@ const OPERATOR_REASONS = {
   Restoring:
     "the data of a backup is brought to the first member's volume, for which the others stop; the message says how",
   RestoreFailed:
-    "the backup could not be restored, and nothing more is tried; the message says why and what to do",
+    "the backup could not be restored, and nothing more is tried until the spec is corrected; the message says why and what to do",
   Archived: "point-in-time recovery is possible; status.recoveryWindow has the times",
   NoArchive: "spec.archive is not set",
   ArchiveUnconfirmed:
@@ -186,7 +186,7 @@ export type BackupReason = keyof typeof BACKUP_REASONS;
 /** Every reason that a condition of a Restore can have, with its meaning. */
 export const RESTORE_REASONS = {
   ClusterNotReady:
-    "the Cluster does not exist, is paused, or has no ONLINE member to load the dump into",
+    "the Cluster does not exist, is paused, has no ONLINE member to load the dump into, or does not start on the restored data; the message has the cause",
   BackupNotReady: "the Backup does not exist, or is not complete yet",
   ReferenceMissing: "a Secret or volume claim that the Backup names, or a key in it, is not there",
   Running: "it is under way; the message says how far",
@@ -195,7 +195,7 @@ export const RESTORE_REASONS = {
     "the Cluster runs with the data of the backup; the message says where that of before is",
   Refused: "nothing was done; the message says why and what to do",
   JobFailed:
-    "a dump was not loaded, or only in part, or the Cluster goes on with the data of before; the message has the cause",
+    "a dump was not loaded, or only in part, or a physical backup was not restored; the message has the cause and says whether the previous data is kept",
   ReconcileFailed: "a request to the API server failed; it is tried again",
 } as const;
 

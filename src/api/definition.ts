@@ -5,7 +5,7 @@
 import type { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
 import type { ResourceType } from "../kube/resource.ts";
-import { clusterSpecSchema, clusterStatusSchema, NAME_RULES } from "./cluster.ts";
+import { clusterSpecSchema, clusterStatusSchema, INIT_FROM_RULE, NAME_RULES } from "./cluster.ts";
 import { backupSpecSchema, backupStatusSchema } from "./backup.ts";
 import { scheduleSpecSchema, scheduleStatusSchema } from "./backup-schedule.ts";
 import { backups, backupSchedules, clusters, restores } from "./group.ts";
@@ -88,7 +88,7 @@ export const clusterDefinition: Definition = {
     statusReplicasPath: ".status.members",
     labelSelectorPath: ".status.labelSelector",
   },
-  rules: NAME_RULES,
+  rules: [...NAME_RULES, INIT_FROM_RULE],
   spec: clusterSpecSchema,
   status: clusterStatusSchema,
 };

@@ -35,6 +35,8 @@ export const SET_PRIMARY_ANNOTATION = "mysql.oracle.com/set-primary";
 export const TAKE_OVER_ANNOTATION = "mysql.oracle.com/take-over";
 /** On a Cluster, written by the operator: the Restore for which its members are stopped. */
 export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
+/** On the first member's volume claim: hash of the `spec.initFrom` that was restored to it. */
+export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
 /** On the primary Service: the group view after which its selector was last moved. */
 export const PRIMARY_VIEW_ANNOTATION = "mysql.oracle.com/primary-view";
 /** On the agents' Lease: the action that its holder is carrying out. */

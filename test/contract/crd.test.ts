@@ -211,6 +211,23 @@ t.test("the API server refuses changes that MySQL or Kubernetes cannot follow", 
   t.strictSame(never, [], "every rule about changes is in the table");
 });
 
+t.test("initFrom cannot change once the Cluster has data, and can be removed", async (t) => {
+  const merge = { "content-type": "application/merge-patch+json" };
+  const statuses = [{ restoredTo: { time: "2026-01-02T03:04:05Z" } }, {
+    bootstrap: { instance: "a-0" },
+  }];
+  for (const [index, status] of statuses.entries()) {
+    const name = `restored-${index}`;
+    await send("POST", collection, { body: object(name, fullSpec) });
+    await send("PATCH", pathOf(name, "status"), { headers: merge, body: { status } });
+    const change = (spec: Json) =>
+      refusal(send("PATCH", pathOf(name), { headers: merge, body: { spec } }));
+    t.match(await change({ initFrom: { location: { path: "other" } } }), /initFrom cannot change/);
+    t.equal(await change({ members: 7 }), undefined);
+    t.equal(await change({ initFrom: null }), undefined);
+  }
+});
+
 t.test("the scale subresource moves spec.members within its limits", async (t) => {
   await send("POST", collection, { body: object("scaled", {}) });
   const status = { status: { members: 3, labelSelector: "a=b" } };

@@ -15,6 +15,7 @@ import { isTrue } from "../../api/conditions.ts";
 import { pendingChanges } from "./applied.ts";
 import { judgeArchiving } from "./archiving.ts";
 import type { Instance } from "./instances.ts";
+import { describePoint } from "../restored-point.ts";
 import type { ClusterPlan } from "./plan.ts";
 import type { Settled } from "./settle.ts";
 import { ignoredSettings } from "./server-settings.ts";
@@ -121,8 +122,10 @@ function ready(facts: Facts): Verdict {
   if (primaries.length === 0) return no("NoPrimary", `${count}. ${NO_PRIMARY}. ${explain(facts)}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
   if (settled?.leaving !== undefined) return no("Leaving", `${count}. ${settled.leaving}`);
-  const waits = explain(facts);
-  return yes("AllMembersOnline", waits === "" ? count : `${count}. ${waits}`);
+  const { restoredTo } = facts.snapshot.cluster.status ?? {};
+  const restored = restoredTo === undefined ? "" : `Restored to ${describePoint(restoredTo)}`;
+  const sentences = [count, explain(facts), restored].filter((sentence) => sentence !== "");
+  return yes("AllMembersOnline", sentences.join(". "));
 }
 
 /** Why fewer members than wanted are ONLINE. */

@@ -5,14 +5,11 @@
 import type { Cluster } from "../../api/cluster.ts";
 import { clusters } from "../../api/group.ts";
 import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../api/kinds.ts";
-import { selectorLabels } from "../../api/labels.ts";
+import { INIT_FROM_ANNOTATION, selectorLabels } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
 import type { Action } from "../apply.ts";
 import { fingerprint } from "../fingerprint.ts";
 import type { Settled } from "./settle.ts";
-
-/** On the first member's claim: hash of the `spec.initFrom` that was restored to it. */
-export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
 
 export type ClaimsVerdict =
   /** They hold what `spec.initFrom` asks for, and whatever was written since. */
