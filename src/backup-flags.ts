@@ -71,6 +71,13 @@ export const backupTable = {
     schema: anyText,
   },
   previousData: agentTable.previousData,
+  nextStep: {
+    name: "next-step",
+    type: "Member|Replay",
+    default: "Member",
+    description: "restore: what uses the data next. With --until it is always the replay.",
+    schema: oneOf(["Member", "Replay"]),
+  },
   verify: {
     name: "verify",
     type: "Start|Check",
@@ -100,6 +107,7 @@ export const backupTable = {
   podUid: agentTable.podUid,
   port: agentTable.port,
   runDirectory: agentTable.runDirectory,
+  configDirectory: agentTable.configDirectory,
   volumeDirectory: agentTable.volumeDirectory,
   rootPasswordFile: agentTable.rootPasswordFile,
   tlsDirectory: agentTable.tlsDirectory,

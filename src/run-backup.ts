@@ -3,22 +3,32 @@
 
 import { readFile, writeFile } from "node:fs/promises";
 import { readPassword } from "./agent/init/init.ts";
+import { parseAgentSettings } from "./agent/settings.ts";
 import { instanceHost, MAX_MEMBERS } from "./api/names.ts";
 import { renderBackupResult } from "./api/backup.ts";
-import { dataDirectoryOn, replayingDirectory, RESTORED, SCRATCH_ENDED } from "./api/places.ts";
+import {
+  dataDirectoryOn,
+  replayingDirectory,
+  RESTORED,
+  SCRATCH_ENDED,
+  SCRATCH_ERRORS,
+} from "./api/places.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "./api/recovery-point.ts";
+import { PREVIOUS_DATA_DELETED } from "./api/restore.ts";
 import { checkStorage, createBackup } from "./backup/create.ts";
 import { dumpDatabases, loadDump } from "./backup/dump.ts";
 import type { Group } from "./backup/group.ts";
+import type { TargetServer } from "./backup/preflight.ts";
 import { replayLogs } from "./backup/replay.ts";
 import { removeBackup } from "./backup/remove.ts";
-import { restoreBackup } from "./backup/restore.ts";
+import { restoreBackup, type RestoreOptions } from "./backup/restore.ts";
 import type { ScratchServer } from "./backup/scratch-server.ts";
 import type { Clock } from "./base/clock.ts";
-import { describeError } from "./base/errors.ts";
+import { describeError, TerminalError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
 import { type BackupConfig, VERSION } from "./config.ts";
+import { causeOf } from "./controllers/pod-problem.ts";
 import { renderOptionFile } from "./mysql/accounts.ts";
 import type { Login } from "./mysql/session.ts";
 
@@ -26,6 +36,9 @@ export type BackupOptions = BackupConfig & {
   readonly env: Readonly<Record<string, string | undefined>>;
 };
 type Deps = { readonly log: Logger; readonly clock: Clock };
+
+/** The kubelet keeps only the end of a longer termination message. */
+const MAX_ERROR_LENGTH = 2_000;
 
 const VERBS = { check, create, restore, replay, remove, dump, load };
 
@@ -36,13 +49,32 @@ export async function runBackup(
   deps: Deps,
   signal: AbortSignal,
 ): Promise<void> {
+  let notice = "";
+  const writeResult = (text: string) => writeFile(options.resultFile, notice + text);
+  // Written at once, so that the operator reads it also if this process is killed.
+  const reportDeletion = (): Promise<void> => {
+    notice = `${PREVIOUS_DATA_DELETED}\n`;
+    return writeResult("");
+  };
   try {
-    const text = await VERBS[verb]({ ...options, ...deps }, signal);
-    await writeFile(options.resultFile, text ?? "");
-  } catch (error) {
-    await writeFile(options.resultFile, describeError(error));
+    await writeResult(await VERBS[verb]({ ...options, ...deps, reportDeletion }, signal) ?? "");
+  } catch (thrown) {
+    const error = await serverFailure(options) ?? thrown;
+    if (error !== thrown) deps.log.warn("the server has exited", { err: describeError(thrown) });
+    await writeResult(describeError(error).slice(0, MAX_ERROR_LENGTH));
     throw error;
   }
+}
+
+/** With mysqld's own reason, if the server beside this program has logged an error and failed. */
+async function serverFailure({ runDirectory }: BackupOptions): Promise<Error | undefined> {
+  const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
+  const code = (await read(SCRATCH_ENDED)).trim();
+  const cause = causeOf(await read(SCRATCH_ERRORS));
+  if (code === "" || code === "0" || cause === "") return undefined;
+  const message = `mysqld cannot run on the backup's data and exited with code ${code}: ${cause}`;
+  // Any other code is a crash or a signal, which may not happen again.
+  return code === "1" ? new TerminalError(message) : new Error(message);
 }
 
 async function check(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
@@ -52,12 +84,25 @@ async function check(options: BackupOptions & Deps, signal: AbortSignal): Promis
 /** Each Pod is a try of its own. */
 const attemptOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
 
-async function restore(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  await restoreBackup(options, signal);
-  return options.until === "" ? await restoredPoint(options) : "";
+async function restore(
+  options: BackupOptions & Deps & Pick<RestoreOptions, "reportDeletion">,
+  signal: AbortSignal,
+): Promise<string> {
+  const target = options.nextStep === "Replay" ? await readTargetServer(options) : undefined;
+  await restoreBackup({ ...options, target }, signal);
+  return options.until === "" && target === undefined ? await restoredPoint(options) : "";
 }
 
-/** From the volume's record, which has no time if an older version wrote it. */
+/** From the files that the members have too. */
+async function readTargetServer(options: BackupOptions): Promise<TargetServer> {
+  const settings = await readFile(`${options.configDirectory}/cluster.json`, "utf8");
+  return {
+    version: parseAgentSettings(settings).serverVersion,
+    optionFile: await readFile(`${options.runDirectory}/my.cnf`, "utf8"),
+  };
+}
+
+/** From the volume's record. */
 async function restoredPoint({ volumeDirectory }: BackupOptions): Promise<string> {
   const point = parseRecoveryPoint(await readFile(`${volumeDirectory}/${RESTORED}`, "utf8"));
   return point === undefined ? "" : renderRecoveryPoint(point);
@@ -65,8 +110,8 @@ async function restoredPoint({ volumeDirectory }: BackupOptions): Promise<string
 
 async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
   const dataDirectory = replayingDirectory(options.volumeDirectory);
-  await replayLogs({ ...options, ...await scratchServer(options), dataDirectory }, signal);
-  return await restoredPoint(options);
+  const server = await scratchServer(options);
+  return renderRecoveryPoint(await replayLogs({ ...options, ...server, dataDirectory }, signal));
 }
 
 async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {

@@ -1,81 +1,162 @@
-// `backup restore`: brings a backup to the empty volume of a new Cluster's first member. The files are whole before they
-// get the name by which that member's `initialize` container takes them up (src/agent/init/scripts.ts).
+// `backup restore`: downloads a backup to the volume of a Cluster's first member. The files are
+// complete before they get the name under which `backup replay`, or the member's `initialize`
+// container (src/agent/init/scripts.ts), looks for them.
+//
+// Existing data is deleted only for `previousData: Delete`, only if the volume has no room for
+// both, and only after every check that needs no server has passed.
 
 import { access, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { type Clock } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
-import { dataDirectoryOn, replayingDirectory, RESTORED, restoredDirectory } from "../api/places.ts";
-import { syncFolder } from "../objectstore/folder.ts";
+import {
+  dataDirectoryOn,
+  replayingDirectory,
+  RESTORE_REQUEST,
+  RESTORED,
+  restoredDirectory,
+  unpackingDirectory,
+} from "../api/places.ts";
 import type { PreviousData } from "../api/restore.ts";
-import { layOut, manifestKey, readManifest } from "./manifest.ts";
-import { roomOn, unpack } from "./pack.ts";
+import { describeError, TerminalError } from "../base/errors.ts";
+import { parseJson, sameJson } from "../base/json.ts";
+import type { Logger } from "../base/log.ts";
+import { startProgress } from "../base/progress.ts";
+import { syncFolder } from "../objectstore/folder.ts";
+import type { SealKey } from "../objectstore/seal.ts";
+import { layOut, type Manifest, manifestKey, readManifest } from "./manifest.ts";
+import { type Place, roomOn, unpack } from "./pack.ts";
+import { describeMismatch, diskUsage, type TargetServer, verifyChunks } from "./preflight.ts";
+import { checkRecoveryTarget } from "./recovery-target.ts";
 import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
 
 export type RestoreOptions = StorageOptions & {
   /** Of the backup: the location in its Backup's status. */
   readonly path: string;
-  /** "", or a moment to which a server that runs on the data goes on (replay.ts). */
+  /** "", or the recovery target of the replay that follows (replay.ts). */
   readonly until: string;
   readonly volumeDirectory: string;
+  readonly archiveKeyDirectory?: string;
   /** "", or the Restore for which the volume may hold other data, of a Cluster that is stopped. */
   readonly beside?: string;
   readonly previousData?: PreviousData;
-  readonly clock: Clock;
+  /** If set, `backup replay` follows also without `until`, and starts this server on the data. */
+  readonly target?: TargetServer | undefined;
+  /** Called before the previous data is deleted, and by later tries that find it gone. */
+  readonly reportDeletion?: () => Promise<void>;
   readonly log: Logger;
 };
 
 const PATIENCE_MS = 600_000;
 const FIRST_MS = 20_000;
+/** For the redo log and the temporary tablespaces of a server that starts on the data. */
+const SERVER_BYTES = 128 << 20;
+
+const exists = (path: string): Promise<boolean> => access(path).then(() => true, () => false);
+const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 
 /** Does nothing if it has been done. @throws with what stood in the way */
 export async function restoreBackup(options: RestoreOptions, signal: AbortSignal): Promise<void> {
-  const { beside = "", log, path: folder, until, volumeDirectory: volume } = options;
-  const whole = restoredDirectory(volume);
-  const record = `${volume}/${RESTORED}`;
-  const has = (path: string) => access(path).then(() => true, () => false);
-  if (await has(whole)) {
-    if (await restoreOf(volume) === beside) return log.info("restored already");
-    await rm(whole, { recursive: true }); // of an earlier Restore, which was given up
-  }
-  if (beside === "" && await has(dataDirectoryOn(volume))) {
-    if (await has(record)) return log.info("restored and taken up already");
-    throw new Error(
-      "the volume of the first member holds other data, and nothing is overwritten: delete its claim, or give the Cluster another name",
+  const { beside = "", log, path: folder, target, until, volumeDirectory: volume } = options;
+  const hasData = await exists(dataDirectoryOn(volume));
+  const mayDelete = beside !== "" && options.previousData === "Delete";
+  if (mayDelete && !hasData) await options.reportDeletion?.();
+  const request = { folder, until, beside };
+  const isRepeated = sameJson(await readRequest(volume), request);
+  if (beside === "" && hasData) {
+    if (isRepeated) return log.info("restored and taken up already");
+    throw new TerminalError(
+      "the first member's volume holds data that is not from this restore, and nothing is " +
+        "overwritten. To keep that data, remove spec.initFrom; a Restore can replace it later. " +
+        "To keep both, give the Cluster another name",
     );
   }
+  if (isRepeated && await exists(restoredDirectory(volume))) return log.info("restored already");
+
   const key = await readSealKey(options);
-  const first = openStore(options, FIRST_MS);
-  const data = await first.get(manifestKey(folder), signal).finally(() => first.close());
-  if (data === undefined) {
-    throw new Error(
-      `there is no backup at ${folder}: correct the path, which ends before /manifest.json`,
-    );
-  }
-  const manifest = await readManifest(data, key).catch((cause: unknown) => {
-    throw new Error(`cannot use the backup at ${folder}`, { cause });
-  });
-  const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
+  const manifest = await fetchManifest(options, key, signal);
+  const { backup, cluster, completedAt, copiedAt: time, gtidExecuted, serverVersion } = manifest;
   log.info("restoring", { backup, cluster, completedAt, serverVersion });
-  await mkdir(volume, { recursive: true });
-  const { total } = layOut(manifest);
-  if (beside !== "" && options.previousData === "Delete" && await roomOn(volume) <= total) {
-    log.info("removing the data before, because there is no room for both");
-    await rm(dataDirectoryOn(volume), { recursive: true, force: true });
+  const mismatch = target && describeMismatch(manifest, target);
+  if (mismatch !== undefined) throw new TerminalError(mismatch);
+
+  // What earlier tries left must not count as used space.
+  const unpacking = unpackingDirectory(volume);
+  for (const path of [restoredDirectory(volume), replayingDirectory(volume), unpacking]) {
+    await remove(path);
   }
-  const store = openStore(options, PATIENCE_MS);
-  const unfinished = `${dataDirectoryOn(volume)}.restoring`;
-  await unpack(unfinished, manifest, { store, folder, key }, signal).finally(() => store.close());
-  await rm(record, { force: true });
-  const restored = { folder, gtidExecuted, time: manifest.copiedAt, beside };
-  await writeFile(record, `${JSON.stringify(restored)}\n`, { flush: true });
-  // A server of an earlier try may have written to it.
-  await rm(replayingDirectory(volume), { recursive: true, force: true });
-  await rename(unfinished, until === "" ? whole : replayingDirectory(volume));
+  await mkdir(unpacking, { recursive: true });
+  const place = { store: openStore(options, PATIENCE_MS), folder, key };
+  try {
+    if (mayDelete && hasData) await makeRoom(options, manifest, place, signal);
+    await unpack(unpacking, manifest, place, signal);
+  } finally {
+    await place.store.close();
+  }
+  await writeRecord(`${volume}/${RESTORED}`, { folder, gtidExecuted, time, beside });
+  await writeRecord(`${volume}/${RESTORE_REQUEST}`, request);
+  const isFinal = until === "" && target === undefined;
+  await rename(unpacking, isFinal ? restoredDirectory(volume) : replayingDirectory(volume));
   await syncFolder(volume);
 }
 
-/** For which one the data that lies there was restored; "" for a new Cluster. */
-async function restoreOf(volume: string): Promise<string> {
-  const text = await readFile(`${volume}/${RESTORED}`, "utf8").catch(() => "{}");
-  return (JSON.parse(text) as { beside?: string }).beside ?? "";
+async function fetchManifest(
+  options: RestoreOptions,
+  key: SealKey | undefined,
+  signal: AbortSignal,
+): Promise<Manifest> {
+  const { path } = options;
+  const store = openStore(options, FIRST_MS);
+  const data = await store.get(manifestKey(path), signal).finally(() => store.close());
+  if (data === undefined) {
+    throw new TerminalError(
+      `there is no backup at ${path}: correct the path, which ends before /manifest.json`,
+    );
+  }
+  return await readManifest(data, key).catch((cause: unknown) => {
+    throw new TerminalError(`cannot use the backup at ${path}`, { cause });
+  });
+}
+
+/** Gives up the previous data if the restore needs its space and is expected to succeed. */
+async function makeRoom(
+  options: RestoreOptions,
+  manifest: Manifest,
+  place: Place,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, log, until, volumeDirectory: volume } = options;
+  const data = dataDirectoryOn(volume);
+  const { logBytes } = until === "" ? { logBytes: 0 } : await checkRecoveryTarget(options, signal);
+  const { total } = layOut(manifest);
+  const needed = total + logBytes + SERVER_BYTES;
+  const free = await roomOn(volume);
+  if (free > needed) return;
+  const available = free + await diskUsage(data);
+  if (available <= needed) {
+    const gib = (bytes: number): string => (bytes / 2 ** 30).toFixed(2);
+    throw new TerminalError(
+      `even without its previous data the volume has room for only ${gib(available)} GiB, and ` +
+        `the restore needs ${gib(needed)} GiB, of which ${gib(logBytes)} GiB are binary logs: ` +
+        "ask for a larger one in volumeClaimTemplate",
+    );
+  }
+  const activity = "verifying the backup";
+  const progress = startProgress({ clock, log, activity, unit: "bytes", total });
+  await verifyChunks(manifest, place, progress, signal);
+  log.info("deleting the previous data, because there is no room for both");
+  await options.reportDeletion?.();
+  // The rename is atomic, and unpack() then empties the directory. A member that has started
+  // meanwhile has removed that directory, so the rename fails and the member keeps its data.
+  await rename(data, `${unpackingDirectory(volume)}/previous`).catch((error: unknown) => {
+    throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
+  });
+  await syncFolder(volume);
+}
+
+/** What the last download to this volume was for; undefined also if an older version made it. */
+async function readRequest(volume: string): Promise<unknown> {
+  return parseJson(await readFile(`${volume}/${RESTORE_REQUEST}`, "utf8").catch(() => ""));
+}
+
+async function writeRecord(file: string, record: object): Promise<void> {
+  await rm(file, { force: true });
+  await writeFile(file, `${JSON.stringify(record)}\n`, { flush: true });
 }

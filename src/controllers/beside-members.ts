@@ -4,7 +4,7 @@
 import { type Cluster, parseClusterSpec } from "../api/cluster.ts";
 import type { Container, PodSpec, PodTemplateSpec, Volume } from "../api/kinds.ts";
 import { podName } from "../api/names.ts";
-import { PLACES, SCRATCH_ENDED } from "../api/places.ts";
+import { PLACES, SCRATCH_ENDED, SCRATCH_ERRORS } from "../api/places.ts";
 
 export type Resources = NonNullable<Container["resources"]>;
 
@@ -91,15 +91,23 @@ const OPTIONS = [
 ];
 
 /**
- * mysqld asks for a restart, with 16, at the end of a clone; only whom it takes for its parent is asked, here the container's
- * first process. Then the container stays, or the kubelet would start the server again while its files are stored.
+ * mysqld exits with 16 to ask for a restart at the end of a clone, if MYSQLD_PARENT_PID names its
+ * parent. Its first errors are copied to a file, because the program beside it cannot read this
+ * container's log. The container then stays, or the kubelet would start the server again while its
+ * files are stored. The script avoids `$$` and `$(`, which Kubernetes expands.
  */
-const scriptOf = (more: readonly string[]): string =>
-  `export MYSQLD_PARENT_PID=1; code=16; while [ $code -eq 16 ]; do ` +
-  `mysqld --defaults-file=${PLACES.run}/my.cnf ${
-    [...OPTIONS, ...more].join(" ")
-  }; code=$?; done; ` +
-  `echo $code > ${PLACES.run}/${SCRATCH_ENDED}; trap 'exit 0' TERM; while :; do sleep 5; done`;
+function scriptOf(more: readonly string[]): string {
+  const ended = `${PLACES.run}/${SCRATCH_ENDED}`;
+  const options = [`--defaults-file=${PLACES.run}/my.cnf`, ...OPTIONS, ...more].join(" ");
+  const serve = "code=16; while [ $code -eq 16 ]; do " +
+    `/bin/sh -c 'export MYSQLD_PARENT_PID=$PPID; exec mysqld "$@"' mysqld ${options}; code=$?; ` +
+    `done; echo $code > ${ended}.new`;
+  const copyErrors = `set --; while IFS= read -r line; do printf '%s\\n' "$line" >&2; ` +
+    `case $line in *'[ERROR]'*) [ $# -lt 20 ] && set -- "$@" x && ` +
+    `printf '%s\\n' "$line" >> ${PLACES.run}/${SCRATCH_ERRORS};; esac; done`;
+  return `{ ${serve}; } 2>&1 | { ${copyErrors}; }; mv ${ended}.new ${ended}; ` +
+    "trap 'exit 0' TERM; while :; do sleep 5; done";
+}
 
 /**
  * A server of the members' version on a volume that is no member's, as a sidecar: it ends with the Pod. `options` are more of

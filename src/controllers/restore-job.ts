@@ -1,11 +1,12 @@
 // Pure: the Job that brings a physical backup to the volume of a Cluster's first member, which takes it up when it starts
 // (src/agent/init/scripts.ts).
 
-import type { Job, PodSpec, PodTemplateSpec } from "../api/kinds.ts";
-import { PLACES, replayingDirectory } from "../api/places.ts";
+import type { Container, Job, PodTemplateSpec } from "../api/kinds.ts";
+import { PERMANENT_FAILURE, PLACES, replayingDirectory } from "../api/places.ts";
+import type { PreviousData } from "../api/restore.ts";
 import { renderUntil, type UntilSpec } from "../api/until.ts";
 import type { ObjectMeta } from "../kube/object.ts";
-import { containerOf, filesContainer, scratchServer } from "./beside-members.ts";
+import { containerOf, filesContainer, scratchServer, serverContainer } from "./beside-members.ts";
 import { PROGRAM_RESOURCES, renderJob, storageContainer } from "./storage-job.ts";
 import type { Storage } from "./storage-volumes.ts";
 
@@ -19,12 +20,14 @@ export type Target = {
   readonly volume: string;
   readonly claimName: string;
   readonly until?: UntilSpec | undefined;
-  /** More for the programs that restore. */
-  readonly args?: readonly string[];
+  /** The Restore, if the volume holds the data of a stopped Cluster. */
+  readonly inPlace?: { readonly uid: string; readonly previousData: PreviousData };
 };
 
 /** The container that says what came of it. */
 export const RESTORE_CONTAINER = "restore";
+/** The container that downloads the backup. */
+export const UNPACK_CONTAINER = "unpack";
 /** Of a server that applies archived logs. */
 export const REPLAY_SETTINGS = [
   // The backup has nothing of the old group.
@@ -35,51 +38,51 @@ export const REPLAY_SETTINGS = [
   "--innodb-flush-log-at-trx-commit=0",
 ];
 
-export function renderRestoreJob(metadata: ObjectMeta, target: Target, source: Source): Job {
-  const { claimName, template, until, volume } = target;
-  const pod = until === undefined ? restoreOnly(target, source) : restoreUntil(target, source);
-  return renderJob(metadata, template, source, {
-    ...pod,
-    volumes: [...pod.volumes ?? [], { name: volume, persistentVolumeClaim: { claimName } }],
-  });
-}
-
-function restoreOnly({ args = [], template, volume }: Target, source: Source): Partial<PodSpec> {
-  const { container, volumes } = storageContainer(template, {
-    name: RESTORE_CONTAINER,
-    args: ["backup", "restore", "--path", source.path, ...args],
-    mounts: [
-      { name: volume, mountPath: PLACES.volume, subPath: "mysql" },
-      { name: "tmp", mountPath: "/tmp" },
-    ],
-  }, source);
-  return { containers: [container], volumes: [{ name: "tmp", emptyDir: {} }, ...volumes] };
-}
-
 /**
- * Then a server has to run on the data, which applies the archived logs. Its accounts get this Cluster's passwords first,
- * because nobody here knows those of the backup.
+ * Its containers write the members' files, download the backup, run a server with the members'
+ * version and settings on it, and replay and verify. The server gets this Cluster's passwords
+ * first, because those of the backup are not known.
  */
-function restoreUntil(
-  { args = [], clusterName, template, until }: Target,
-  source: Source,
-): Partial<PodSpec> {
-  const mounts = containerOf(template, "config").volumeMounts ?? [];
-  const program = (name: string, verb: string) =>
+export function renderRestoreJob(metadata: ObjectMeta, target: Target, source: Source): Job {
+  const { claimName, clusterName, inPlace, template, until, volume } = target;
+  const beside = inPlace === undefined
+    ? []
+    : ["--beside", inPlace.uid, "--previous-data", inPlace.previousData];
+  const args = ["--path", source.path, "--until", renderUntil(until), ...beside];
+  const program = (name: string, command: readonly string[]) =>
     storageContainer(template, {
       name,
-      args: ["backup", verb, "--path", source.path, "--until", renderUntil(until), ...args],
-      mounts,
+      args: ["backup", ...command],
+      mounts: containerOf(template, "config").volumeMounts ?? [],
     }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
-  const { container: unpack, volumes } = program("unpack", "restore");
+  const unpack = program(UNPACK_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
   const server = scratchServer(template, [
     `--datadir=${replayingDirectory(PLACES.volume)}`,
     `--init-file=${PLACES.run}/init.sql`,
     ...REPLAY_SETTINGS,
   ]);
-  return {
-    initContainers: [filesContainer(template, clusterName, PROGRAM_RESOURCES), unpack, server],
-    containers: [program(RESTORE_CONTAINER, "replay").container],
-    volumes: [...template.spec.volumes ?? [], ...volumes],
-  };
+  const job = renderJob(metadata, template, source, {
+    initContainers: [
+      filesContainer(template, clusterName, PROGRAM_RESOURCES),
+      ...inPlace?.previousData === "Delete" ? [validateContainer(template)] : [],
+      unpack.container,
+      server,
+    ],
+    containers: [program(RESTORE_CONTAINER, ["replay", ...args]).container],
+    volumes: [
+      ...template.spec.volumes ?? [],
+      ...unpack.volumes,
+      { name: volume, persistentVolumeClaim: { claimName } },
+    ],
+  });
+  // Another try would download the backup again and be refused again.
+  const onExitCodes = { operator: "In", values: [PERMANENT_FAILURE] };
+  const podFailurePolicy = { rules: [{ action: "FailJob", onExitCodes }] };
+  return { ...job, spec: { ...job.spec, podFailurePolicy } };
+}
+
+/** Finds an image that cannot be pulled, or a refused setting, before any data is deleted. */
+function validateContainer(template: PodTemplateSpec): Container {
+  const script = `exec mysqld --defaults-file=${PLACES.run}/my.cnf --validate-config`;
+  return { ...serverContainer(template, script, PROGRAM_RESOURCES), name: "validate" };
 }

@@ -5,13 +5,13 @@ import t, { type Test } from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { ACCESS_KEY, type S3Server } from "../../fixtures/objectstore/s3-server.ts";
 import type { Backup } from "../../src/api/backup.ts";
-import type { BackupSchedule } from "../../src/api/backup-schedule.ts";
 import { findCondition, isTrue } from "../../src/api/conditions.ts";
+import { safety } from "../safety.ts";
 import { read } from "./api.ts";
 import {
   backup,
   getBackup,
-  often,
+  getClusterStatus,
   s3ForPods,
   secret,
   secretsOf,
@@ -34,6 +34,8 @@ import { killAgent } from "./faults.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { enforcePolicies } from "./network-policies.ts";
 import { killOperator, leader } from "./operator.ts";
+import { correctsAndKeeps, deletesPreviousData, keepsDataOfFailedRestore } from "./restores.ts";
+import { isComplete, lastScheduled, scheduled } from "./scheduled.ts";
 import { findLeakedSecrets } from "./secrets.ts";
 import { undoes } from "./undo.ts";
 import { saysWhatIsWrong } from "./unusable.ts";
@@ -122,40 +124,68 @@ t.test("a Cluster starts from the backup of another", async (t) => {
       pod,
       `SELECT GTID_SUBSET('${status?.gtidExecuted}', @@gtid_executed)`,
     );
-    t.strictSame(same, ["1"], `${pod} has every transaction of the backup`);
+    t.strictSame(same, ["1"], safety(`${pod} has every transaction of the backup`));
     t.strictSame(
       await missingRows(restored, pod, before),
       [],
-      `${pod} has every row from before the mistake`,
+      safety(`${pod} has every row from before the mistake`),
     );
     for (const [name, query] of Object.entries(looks)) {
       t.strictSame(
         await sql(restored, pod, query),
         seen.get(name),
-        `${name} of before the mistake`,
+        safety(`${name} of before the mistake`),
       );
     }
   }
+  const { restoredTo } = await getClusterStatus(restored);
+  t.equal(Date.parse(restoredTo?.time ?? ""), until, "the status gives the time that was reached");
+  const reached = restoredTo?.gtidExecuted;
+  const isBetween =
+    `SELECT GTID_SUBSET('${status?.gtidExecuted}', '${reached}') AND GTID_SUBSET('${reached}', @@gtid_executed)`;
+  t.strictSame(await sql(restored, "again-0", isBetween), ["1"], safety("and its GTID set"));
   await onlyListedConnect(t, restored, database);
   const events = "SELECT EVENT_NAME, STATUS FROM information_schema.EVENTS ORDER BY 1";
-  t.match(await sql(restored, "again-0", events), ["nightly\tENABLED", /^resting\t.*DISABLED$/]);
+  t.match(
+    await sql(restored, "again-0", events),
+    ["nightly\tENABLED", /^resting\t.*DISABLED$/],
+    safety("events keep their status"),
+  );
   await everyRowIsEverywhere(t, database, await writer.stop());
-  // Of two Clusters, so both at once.
-  t.jobs = 2;
+  // Each on a Cluster of its own, so they run side by side.
+  const small = { namespace: database.namespace, name: "small" };
+  const beside = (title: string, test: (t: Test) => Promise<void>) =>
+    t.test(title, { buffered: true }, test);
+  t.jobs = 3;
   await Promise.all([
-    t.test(
+    beside(
       "a schedule tries its backups, and removes what is old",
-      { buffered: true },
-      () => scheduled(database, server),
+      (t) => scheduled(t, database, server),
     ),
-    t.test(
+    beside(
       "somebody's mistake is undone in the Cluster itself",
-      { buffered: true },
       (t) => undoes(t, restored, server),
     ),
+    beside(
+      "initFrom is corrected, and its volumes are used again",
+      (t) => correctsAndKeeps(t, small, "nightly"),
+    ),
   ]);
-  await t.test("the original operator's manifests dump a database and bring it back", (t) =>
-    dumped(t, database, server));
+  const last = await lastScheduled(database);
+  await Promise.all([
+    beside(
+      "the original operator's manifests dump a database and bring it back",
+      (t) => dumped(t, database, server),
+    ),
+    beside(
+      "previousData: Delete replaces the data of every member",
+      (t) => deletesPreviousData(t, restored),
+    ),
+    beside(
+      "the previous data stays if no server starts on the backup",
+      (t) => keepsDataOfFailedRestore(t, small, { backup: last, server }),
+    ),
+  ]);
   await t.test("no secret is in the storage, and nothing that is encrypted can be read", async (t) => {
     t.strictSame(await findLeakedSecrets(database.namespace, storedIn(server)), []);
     const encrypted = [...storedIn(server)].filter(({ where }) =>
@@ -166,16 +196,9 @@ t.test("a Cluster starts from the backup of another", async (t) => {
     t.strictSame(encrypted.filter(isReadable).map(({ where }) => where), []);
   });
   await t.test("a backup that cannot be restored is told within a minute", async (t) => {
-    let made: Backup[] = [];
-    // One more may have begun before the schedule was suspended, and the one before it goes then.
-    await waitFor("the schedule's last backup", 120_000, async () => {
-      made = await ofSchedule(database);
-      return made.every(isComplete) || "it is not complete";
-    });
-    const last = made.toSorted((a, b) => a.metadata.name < b.metadata.name ? 1 : -1)[0];
     await saysWhatIsWrong(t, server, {
       encrypted: status?.outcome?.location ?? "",
-      readable: last?.status?.outcome?.location ?? "",
+      readable: last.status?.outcome?.location ?? "",
     });
   });
   await t.test("everybody may connect once the list of addresses is taken back", async () => {
@@ -272,46 +295,4 @@ spec:
     });
   }
   t.pass("every member has the rows again");
-}
-
-const isComplete = ({ status }: Backup) => isTrue(status?.conditions, "Complete");
-
-/** Those that the schedule of `scheduled` made, and that are there. */
-async function ofSchedule({ namespace }: Database): Promise<Backup[]> {
-  const path = `/apis/mysql.oracle.com/v1alpha1/namespaces/${namespace}/mysqlbackups`;
-  const { items } = await read<{ items: Backup[] }>(path);
-  return items.filter(({ metadata }) => metadata.name.startsWith("often-"));
-}
-
-async function scheduled(database: Database, server: S3Server): Promise<void> {
-  const storageProvider = storage(server, "keys");
-  const schedule = (suspend: boolean) =>
-    apply(often(database, { storageProvider, retention: { keepLast: 1 }, suspend }));
-  const objects = `/apis/mysql.oracle.com/v1alpha1/namespaces/${database.namespace}`;
-  const getSchedule = () => read<BackupSchedule>(`${objects}/mysqlbackupschedules/often`);
-  const theOnly = async (): Promise<string> => {
-    const made = await ofSchedule(database);
-    return made.length === 1 && made.every(isComplete) ? made[0]?.metadata.name ?? "" : "";
-  };
-  await schedule(false);
-  await waitFor("the first backup", 20_000, async () => {
-    const { status } = await getSchedule();
-    return status?.lastBackup !== undefined || "nothing yet";
-  });
-  await schedule(true);
-  let first = "";
-  await waitFor("the first to be complete", 180_000, async () => {
-    first = await theOnly();
-    return first !== "" || "not yet";
-  });
-  await schedule(false);
-  await waitFor("a drill", 240_000, async () => {
-    const seen = findCondition((await getSchedule()).status?.conditions, "Verified");
-    return seen?.status === "True" || `${seen?.reason}: ${seen?.message}`;
-  });
-  await waitFor("the second backup instead of the first", 240_000, async () => {
-    const name = await theOnly();
-    return name !== "" && name !== first || name || "not yet";
-  });
-  await schedule(true);
 }

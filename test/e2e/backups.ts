@@ -1,6 +1,7 @@
 // Backups as users make them, and an S3 server for them.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { zstdDecompressSync } from "node:zlib";
@@ -15,7 +16,9 @@ import {
   startS3Server,
 } from "../../fixtures/objectstore/s3-server.ts";
 import type { Backup } from "../../src/api/backup.ts";
-import { type Condition, findCondition } from "../../src/api/conditions.ts";
+import type { Cluster, ClusterStatus } from "../../src/api/cluster.ts";
+import { type Condition, findCondition, isTrue } from "../../src/api/conditions.ts";
+import type { Restore } from "../../src/api/restore.ts";
 import { read } from "./api.ts";
 import type { Database } from "./database.ts";
 import type { Place } from "./secrets.ts";
@@ -56,6 +59,10 @@ export const backup = ({ name, namespace }: Database, called: string, spec: obje
   spec: { cluster: { name }, ...spec },
 });
 
+export const restore = (database: Database, called: string, spec: object): object => (
+  { ...backup(database, called, spec), kind: "Restore" }
+);
+
 /** Backs up every minute, and tries the newest backup as often. */
 export const often = (
   { name, namespace }: Database,
@@ -75,21 +82,52 @@ export const often = (
 export const getBackup = ({ namespace }: Database, name: string): Promise<Backup> =>
   read(`/apis/mysql.oracle.com/v1alpha1/namespaces/${namespace}/mysqlbackups/${name}`);
 
+export const getRestore = ({ namespace }: Database, name: string): Promise<Restore> =>
+  read(`/apis/mysql.oracle.com/v1alpha1/namespaces/${namespace}/mysqlrestores/${name}`);
+
+export async function getClusterStatus({ name, namespace }: Database): Promise<ClusterStatus> {
+  const path = `/apis/mysql.oracle.com/v1alpha1/namespaces/${namespace}/mysqlclusters/${name}`;
+  return (await read<Cluster>(path)).status ?? {};
+}
+
 type Kind = "mysqlbackups" | "mysqlrestores";
 
-/** Waits until a Backup or a Restore is complete. */
-export async function waitUntilComplete(
+/** Waits until a Backup or a Restore is complete or has failed; returns its condition Complete. */
+export async function waitUntilEnded(
   { namespace }: Database,
   [kind, name]: readonly [Kind, string],
   limitMs: number,
-): Promise<void> {
+): Promise<Condition> {
   const path = `/apis/mysql.oracle.com/v1alpha1/namespaces/${namespace}/${kind}/${name}`;
-  await waitFor(`${kind}/${name} to be complete`, limitMs, async () => {
+  let seen: Condition | undefined;
+  await waitFor(`${kind}/${name} to end`, limitMs, async () => {
     const { status } = await read<{ status?: { conditions?: Condition[] } }>(path);
-    const seen = findCondition(status?.conditions, "Complete");
-    if (seen?.reason === "JobFailed") throw new Error(seen.message);
-    return seen?.status === "True" || `${seen?.reason}: ${seen?.message}`;
+    seen = findCondition(status?.conditions, "Complete");
+    return seen?.status === "True" || isTrue(status?.conditions, "Failed") ||
+      `${seen?.reason}: ${seen?.message}`;
   });
+  return seen as Condition;
+}
+
+/** @throws at once if it fails */
+export async function waitUntilComplete(
+  database: Database,
+  object: readonly [Kind, string],
+  limitMs: number,
+): Promise<void> {
+  const { message, reason, status } = await waitUntilEnded(database, object, limitMs);
+  if (status !== "True") throw new Error(`${object.join("/")} has failed: ${reason}: ${message}`);
+}
+
+/**
+ * Changes an object in the server's own files, because this process cannot reach its network. The
+ * size and the time must stay, or the server does not serve it.
+ */
+export function changeStored(server: S3Server, key: string, how: (data: Buffer) => Buffer): void {
+  const file = `${server.folder}/backups/${key}`;
+  const time = execFileSync("stat", ["--format=%y", file], { encoding: "utf8" }).trim();
+  writeFileSync(file, how(readFileSync(file)));
+  execFileSync("touch", ["--date", time, file]);
 }
 
 const ZSTD = Buffer.from([0x28, 0xb5, 0x2f, 0xfd]);

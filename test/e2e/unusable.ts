@@ -1,11 +1,9 @@
 // Backups that cannot be restored, and a storage that cannot be trusted: each Cluster says why within a minute.
 
-import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
 import type { Test } from "tap";
 import { makeAuthority, makeCertificate } from "../../fixtures/apiserver/certificates.ts";
 import type { S3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { s3ForPods, secretsOf, storage } from "./backups.ts";
+import { changeStored, s3ForPods, secretsOf, storage } from "./backups.ts";
 import { condition, getCluster, manifest } from "./database.ts";
 import { apply } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
@@ -19,20 +17,12 @@ export async function saysWhatIsWrong(t: Test, server: S3Server, spoilt: Spoilt)
   makeAuthority(folder);
   makeCertificate(folder, "s3", { cn: "s3" });
   const strange = await s3ForPods(t, { port: 9443, certificate: folder });
-  // In the server's own files: it stands in a network that this process does not reach. It gives none whose size or time
-  // has changed.
-  const change = (key: string, how: (data: Buffer) => Buffer) => {
-    const file = `${server.folder}/backups/${key}`;
-    const before = `${folder}/before`;
-    execFileSync("cp", ["--preserve=timestamps", file, before]);
-    writeFileSync(file, how(readFileSync(before)));
-    execFileSync("touch", ["--reference", before, file]);
-  };
-  change(`${spoilt.encrypted}/data/000000`, (data) => {
+  changeStored(server, `${spoilt.encrypted}/data/000000`, (data) => {
     data[data.length - 1] = (data.at(-1) ?? 0) ^ 1;
     return data;
   });
-  change(
+  changeStored(
+    server,
     `${spoilt.readable}/manifest.json`,
     (data) => Buffer.from(data.toString().replace('"format":1', '"format":9')),
   );

@@ -2,16 +2,16 @@
 // passwords:
 //
 //   stop       an annotation has the Cluster's controller stop all members
-//   copy       a Job brings the data to the first member's volume, beside what is there
+//   copy       a Job brings the data to the first member's volume, beside what is there, and runs a server on it
 //   end        the group before is ended, by which the members set aside the data of it when they start
 //   begin      they start, and the first one creates a group on the restored data
-// Why this matters: until the data is whole nobody touches what there was. Whatever fails before that, the Cluster goes on
-// with the data it had.
+// Why this matters: the previous data stays until a server has run on the restored data, so after a failure the Cluster
+// starts again with what it had. The one exception is `previousData: Delete` on a volume without room for both.
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster.ts";
-import { isTrue } from "../../api/conditions.ts";
+import { findCondition, isTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
-import type { Job } from "../../api/kinds.ts";
+import type { Job, Pod } from "../../api/kinds.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName, loadJobName, podName } from "../../api/names.ts";
 import { PLACES, previousDirectory } from "../../api/places.ts";
@@ -19,12 +19,14 @@ import { parseRecoveryPoint } from "../../api/recovery-point.ts";
 import type { RestoreSpec } from "../../api/restore.ts";
 import type { UntilSpec } from "../../api/until.ts";
 import type { Action } from "../apply.ts";
+import { podProblem } from "../pod-problem.ts";
 import { renderRestoreJob, RESTORE_CONTAINER, type Source } from "../restore-job.ts";
 import { describePoint, renderPointPatch } from "../restored-point.ts";
 import { describeDelay, jobMetadata, jobOutcome } from "../storage-job.ts";
+import { describePreviousData } from "./previous-data.ts";
 import { AGAIN, RECHECK_MS, type RestorePlan, type RestoreSnapshot } from "./snapshot.ts";
 
-const BEGINS = "The data is there, and the members begin with it: the Cluster says how far";
+const BEGINS = "The data is restored, and the members begin with it";
 
 const running = (message: string, more: Partial<RestorePlan> = {}): RestorePlan => (
   { reason: "Running", message, recheckAfterMs: RECHECK_MS, ...more }
@@ -51,21 +53,53 @@ export function effectiveUntil(
   return encryptionKeySecret === undefined ? until : { ...until, encryptionKeySecret };
 }
 
-export function whenBack({ cluster, restore }: RestoreSnapshot, spec: RestoreSpec): RestorePlan {
-  const { bootstrap, conditions, restoredTo } = cluster?.status ?? {};
-  if (bootstrap?.at === undefined || !isTrue(conditions, "Available")) {
-    return running(BEGINS, { restoredTo });
+export function whenBack(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan {
+  const { cluster, members, restore } = snapshot;
+  const { bootstrap, conditions, instances = [], restoredTo } = cluster?.status ?? {};
+  if (bootstrap?.groupName !== undefined && bootstrap.groupName === bootstrap.restore?.endedGroup) {
+    const message = "The members have restarted the previous group, so the Cluster runs on its " +
+      `previous data and not on the backup: ${AGAIN}`;
+    return { reason: "JobFailed", message };
+  }
+  // Only the first member's volume got the restored data.
+  const isFirstAway = instances.some(({ ordinal, state }) => ordinal === 0 && state !== "Online");
+  if (bootstrap?.at === undefined || !isTrue(conditions, "Available") || isFirstAway) {
+    return { ...whileStarting(cluster, members), restoredTo };
   }
   const folder = previousDirectory(PLACES.volume, restore.metadata.uid ?? "");
   const before = spec.previousData === "Delete"
     ? ""
-    : `. What its members had before is in ${folder} of each, until somebody deletes it`;
+    : `. Each member's previous data stays in ${folder} until you delete it`;
   const point = restoredTo === undefined ? "" : `, restored to ${describePoint(restoredTo)}`;
   return {
     reason: "Restored",
     message: `The Cluster runs with the data of Backup ${spec.backup.name}${point}${before}`,
     restoredTo,
   };
+}
+
+/** Reasons of the Cluster's condition Ready that end without the user. */
+const STARTING: readonly string[] = [
+  "Restoring",
+  "Creating",
+  "Joining",
+  "Rejoining",
+  "AllMembersOnline",
+];
+
+/** Names the cause if the members do not start. The Restore completes once it is removed. */
+function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): RestorePlan {
+  const problems = members.flatMap((pod) => {
+    const problem = podProblem(pod);
+    return problem === undefined ? [] : [`${pod.metadata.name}: ${problem}`];
+  });
+  const ready = findCondition(cluster?.status?.conditions, "Ready");
+  const isBlocked = ready !== undefined && !STARTING.includes(ready.reason);
+  const cause = problems[0] ?? (isBlocked ? ready.message : undefined);
+  if (cause === undefined) return running(ready ? `${BEGINS}. ${ready.message}` : BEGINS);
+  const message = `The data is restored, but the Cluster does not run on it yet: ${cause}. ` +
+    `Remove the cause, or ${AGAIN}`;
+  return { reason: "ClusterNotReady", message, recheckAfterMs: RECHECK_MS };
 }
 
 export function followCopy(
@@ -77,7 +111,7 @@ export function followCopy(
   const outcome = jobOutcome(job, pods, RESTORE_CONTAINER);
   const what = `Job ${job.metadata.name}`;
   const fail = (why: string): RestorePlan => {
-    const message = `${why}. The Cluster goes on with the data of its members`;
+    const message = `${why}. ${describePreviousData(previousData, job, pods)}`;
     return { reason: "JobFailed", message };
   };
   if (outcome.state === "failed") {
@@ -145,7 +179,7 @@ export function beginCopy(
   const job = renderRestoreJob(metadata, {
     ...{ clusterName, template, volume, until: effectiveUntil(spec, cluster) },
     claimName: dataClaimName(volume, podName(clusterName, 0)),
-    args: ["--beside", uid, "--previous-data", spec.previousData],
+    inPlace: { uid, previousData: spec.previousData },
   }, source);
   // It stays, because it is the record that this was tried. And while it is, nobody can write.
   const { ttlSecondsAfterFinished: _, ...kept } = job.spec;

@@ -3,39 +3,26 @@
 
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster.ts";
-import type { Job, Pod, StatefulSet } from "../../../../src/api/kinds.ts";
+import type { StatefulSet } from "../../../../src/api/kinds.ts";
 import { PLACES } from "../../../../src/api/places.ts";
 import type { Restore } from "../../../../src/api/restore.ts";
 import { endRestore, restoreUnderWay } from "../../../../src/controllers/cluster/restoring.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/restore-job.ts";
-import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
-import { aJob, aTry, type End } from "../jobs.ts";
-import { aBackup, aRestore, holds, MADE, snapshot, statefulSet } from "./builders.ts";
-
-const ASKED = { annotations: { "mysql.oracle.com/restore": "back" } };
-const member = { metadata: { name: "main-0" } } as Pod;
-const physical = aBackup(holds("Complete"), { executor: undefined });
-const stopped = { ...statefulSet, spec: { ...statefulSet.spec, replicas: 0 } };
-
-const aClusterWith = (metadata: object, status?: object, spec: object = {}): Cluster => {
-  const cluster = aCluster({ ...DATA_VOLUME, ...spec }, bootstrapped(status));
-  return { ...cluster, metadata: { ...cluster.metadata, ...metadata } };
-};
-const waits = aClusterWith(ASKED);
-const begun = (bootstrap: object = {}, more: object = {}) =>
-  aClusterWith({}, {
-    bootstrap: { ...bootstrap, restore: { uid: "33333333", previousData: "Keep" } },
-    ...more,
-  });
-
-function aCopy(end: End): Job {
-  const containers = [{ name: RESTORE_CONTAINER }];
-  return { ...aJob("back-load", end), spec: { template: { spec: { containers } } } } as Job;
-}
-
-const given = (changes: Partial<RestoreSnapshot>) => snapshot({ backup: physical, ...changes });
+import { liveObjects } from "../cluster/builders.ts";
+import { aTry } from "../jobs.ts";
+import { aRestore, holds, MADE, statefulSet } from "./builders.ts";
+import {
+  aClusterWith,
+  aCopy,
+  ASKED,
+  begun,
+  given,
+  member,
+  stopped,
+  waits,
+} from "./in-place-builders.ts";
 
 t.test("a Cluster begins anew, step by step", async (t) => {
   const rows: [string, RestoreSnapshot, string, RegExp, "Job" | "annotation" | "status" | ""][] = [

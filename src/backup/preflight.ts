@@ -1,0 +1,106 @@
+// Checks of a backup that need no server. A restore runs them before it downloads the backup, or
+// before it deletes the previous data to make room for it.
+
+import { lstat, readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { compareVersions, parseVersion, seriesOf, SUPPORTED_SERIES } from "../api/version.ts";
+import { TerminalError } from "../base/errors.ts";
+import { sha256 } from "../base/hash.ts";
+import { variableOf } from "../mysql/enforced-settings.ts";
+import { parseOptionFile, plainValue } from "../mysql/option-file.ts";
+import { chunkName, layOut, type Manifest } from "./manifest.ts";
+import type { Place } from "./pack.ts";
+
+/** The server that is going to run on the restored data. */
+export type TargetServer = {
+  /** `spec.version`, which may be only a series. */
+  readonly version: string;
+  /** The text of its my.cnf. */
+  readonly optionFile: string;
+};
+
+type Source = Pick<Manifest, "serverVersion" | "lowerCaseTableNames" | "innodbPageSize">;
+
+const SERIES: readonly string[] = SUPPORTED_SERIES;
+const DEFAULT_PAGE_SIZE = 16_384;
+
+/** Pure: why the server cannot open the backup, with the remedy. Unknown values are not compared. */
+export function describeMismatch(source: Source, target: TargetServer): string | undefined {
+  return versionMismatch(source.serverVersion, target.version) ?? settingMismatch(source, target);
+}
+
+function versionMismatch(source: string, target: string): string | undefined {
+  const from = parseVersion(source.split("-")[0] ?? "");
+  const to = parseVersion(target);
+  if (from === undefined || to === undefined) return undefined;
+  const facts = `the backup was made by MySQL ${source} and the Cluster runs ${target}`;
+  // MySQL supports a downgrade between patch releases, from 8.0.34 on.
+  if (seriesOf(from) !== seriesOf(to) && compareVersions(from, to) > 0) {
+    return `${facts}: a downgrade is not possible. Set spec.version to ${seriesOf(from)}`;
+  }
+  const index = SERIES.indexOf(seriesOf(from));
+  if (index < 0 || SERIES.indexOf(seriesOf(to)) <= index + 1) return undefined;
+  return `${facts}: an upgrade cannot skip a series. Restore it to a Cluster of ${
+    SERIES[index + 1]
+  }`;
+}
+
+function settingMismatch(source: Source, { optionFile }: TargetServer): string | undefined {
+  const { options } = parseOptionFile(optionFile, "");
+  const valueOf = (variable: string, fallback: number): number => {
+    const option = options.findLast(({ name }) => variableOf(name) === variable);
+    return option === undefined ? fallback : parseSize(plainValue(option.value ?? "1"));
+  };
+  const settings = [{
+    name: "lower_case_table_names",
+    stored: source.lowerCaseTableNames,
+    // On a case-sensitive file system mysqld replaces 2 with 0.
+    wanted: valueOf("lower_case_table_names", 0) % 2,
+    error: " (MY-011087)",
+  }, {
+    name: "innodb_page_size",
+    stored: source.innodbPageSize,
+    wanted: valueOf("innodb_page_size", DEFAULT_PAGE_SIZE),
+    error: "",
+  }];
+  for (const { name, stored, wanted, error } of settings) {
+    if (stored === undefined || Number.isNaN(wanted) || stored === wanted) continue;
+    return `the backup has ${name}=${stored} and the Cluster has ${wanted}, so mysqld would not ` +
+      `start${error}. Restore it to a Cluster with ${name}: ${stored} in spec.mysqld`;
+  }
+  return undefined;
+}
+
+/** NaN if the text is no number, with or without the suffix K. */
+function parseSize(text: string): number {
+  const [, digits, suffix] = /^(\d+)(k?)$/i.exec(text) ?? [];
+  return Number(digits) * (suffix ? 1024 : 1);
+}
+
+/** Reads the whole backup and writes nothing. @throws if a chunk is missing or damaged */
+export async function verifyChunks(
+  manifest: Manifest,
+  { folder, store }: Place,
+  report: (bytes: number) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const { count, total } = layOut(manifest);
+  for (let number = 0; number < count; number++) {
+    const key = `${folder}/${chunkName(number)}`;
+    const stored = await store.get(key, signal);
+    if (stored === undefined) throw new TerminalError(`${key} is missing in the storage`);
+    if (sha256(stored) !== manifest.chunks[number]?.sha256) {
+      throw new Error(`${key} is damaged: the storage gave other bytes than were stored`);
+    }
+    report(Math.min(total, (number + 1) * manifest.chunkBytes));
+  }
+}
+
+/** Bytes that deleting the directory frees. */
+export async function diskUsage(directory: string): Promise<number> {
+  let bytes = 0;
+  for (const path of await readdir(directory, { recursive: true })) {
+    bytes += (await lstat(join(directory, path))).blocks * 512;
+  }
+  return bytes;
+}

@@ -1,0 +1,36 @@
+// Pure: what a failed restore Job has left of the Cluster's previous data.
+
+import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
+import { PREVIOUS_DATA_DELETED, type PreviousData } from "../../api/restore.ts";
+import { UNPACK_CONTAINER } from "../restore-job.ts";
+
+const OTHER_MEMBERS = "Other members, if there are any, still have their copies; " +
+  "the Cluster's conditions say whether it can start from them";
+
+/** A sentence for the Restore's message. It says that the data is kept only if that is certain. */
+export function describePreviousData(
+  previousData: PreviousData,
+  job: Job,
+  pods: readonly Pod[],
+): string {
+  const states = pods.map(unpackState);
+  if (states.some((state) => state?.terminated?.message?.includes(PREVIOUS_DATA_DELETED))) {
+    return "The first member's previous data is gone: it was deleted because the volume had no " +
+      `room for both. ${OTHER_MEMBERS}`;
+  }
+  const tries = (job.status?.failed ?? 0) + (job.status?.succeeded ?? 0);
+  const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive);
+  if (previousData === "Keep" || isKnown) return "The Cluster goes on with the data of its members";
+  return "The first member's previous data may be gone: it is deleted if the volume has no room " +
+    `for both, and the Job's Pods do not report whether that happened. ${OTHER_MEMBERS}`;
+}
+
+function unpackState({ status }: Pod): ContainerStatus["state"] {
+  return status?.initContainerStatuses?.find(({ name }) => name === UNPACK_CONTAINER)?.state;
+}
+
+/** The container never started, or the kubelet has read its termination message. */
+function isConclusive(state: ContainerStatus["state"]): boolean {
+  if (state?.terminated === undefined) return state?.waiting !== undefined;
+  return state.terminated.reason !== "ContainerStatusUnknown";
+}

@@ -1,0 +1,124 @@
+// An in-place Restore keeps the previous data until a server has run on the backup, and reports the truth about both.
+
+import t from "tap";
+import type { Pod } from "../../../../src/api/kinds.ts";
+import { PREVIOUS_DATA_DELETED } from "../../../../src/api/restore.ts";
+import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
+import { planRestore } from "../../../../src/controllers/restore/plan.ts";
+import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
+import { RESTORE_CONTAINER } from "../../../../src/controllers/restore-job.ts";
+import { aPod, aSnapshot, liveObjects, OPTIONS } from "../cluster/builders.ts";
+import { aTry } from "../jobs.ts";
+import { aRestore, holds, MADE } from "./builders.ts";
+import { aClusterWith, aCopy, begun, given, member, stopped, waits } from "./in-place-builders.ts";
+
+t.test("a server runs on the backup before the group ends, also without until", async (t) => {
+  const rows = [["Keep", "config unpack mysql"], ["Delete", "config validate unpack mysql"]];
+  for (const [previousData, names] of rows) {
+    const facts = given({
+      cluster: waits,
+      statefulSet: stopped,
+      restore: aRestore({ previousData }),
+    });
+    const job = planRestore(facts, Date.parse(MADE)).create?.spec;
+    const { containers = [], initContainers = [] } = job?.template?.spec ?? {};
+    t.equal(initContainers.map(({ name }) => name).join(" "), names);
+    t.match(
+      initContainers.find(({ name }) => name === "unpack")?.args?.join(" "),
+      "--next-step Replay",
+    );
+    t.strictSame(containers[0]?.args?.slice(0, 2), ["backup", "replay"]);
+    t.match(job?.podFailurePolicy?.rules, [{ action: "FailJob", onExitCodes: { values: [3] } }]);
+  }
+});
+
+/** A failed try whose container `unpack` is in this state. */
+function unpacked(state: object): Pod {
+  const pod = aTry(RESTORE_CONTAINER, 1, [1, "MY-011087"]);
+  return {
+    ...pod,
+    status: { ...pod.status, initContainerStatuses: [{ name: "unpack", state } as never] },
+  };
+}
+
+t.test("a failed Restore says what is left of the previous data", async (t) => {
+  const kept = unpacked({ terminated: { exitCode: 0, message: "" } });
+  const deleted = unpacked({
+    terminated: { exitCode: 137, message: `${PREVIOUS_DATA_DELETED}\n` },
+  });
+  const lost = unpacked({ terminated: { exitCode: 137, reason: "ContainerStatusUnknown" } });
+  const rows: [name: string, previousData: string, pods: Pod[], tries: number, said: RegExp][] = [
+    ["there was room", "Delete", [kept], 1, /MY-011087.*goes on with the data/],
+    ["the download never began", "Delete", [unpacked({ waiting: {} })], 1, /goes on with the data/],
+    ["it was deleted", "Delete", [deleted, lost], 2, /previous data is gone/],
+    ["a node was lost", "Delete", [lost], 1, /may be gone/],
+    ["a Pod was removed", "Delete", [kept], 2, /may be gone/],
+    ["Keep never deletes", "Keep", [], 2, /goes on with the data/],
+  ];
+  for (const [name, previousData, pods, failed, said] of rows) {
+    const job = aCopy("failed");
+    const jobs = [{ ...job, status: { ...job.status, failed } }];
+    const plan = planRestore(
+      given({ cluster: waits, restore: aRestore({ previousData }), jobs, pods }),
+      0,
+    );
+    t.equal(plan.reason, "JobFailed", name);
+    t.match(plan.message, said, name);
+  }
+});
+
+t.test("Restored needs a Cluster on the restored data, and a wait names its cause", async (t) => {
+  const crashing = {
+    ...aTry("initialize", 1, [1, "[ERROR] [MY-1] [Server] no"]),
+    metadata: member.metadata,
+  };
+  const ready = {
+    type: "Ready",
+    status: "False",
+    reason: "DataLost",
+    message: "the volume is new",
+  };
+  const instances = [{ name: "main-0", ordinal: 0, state: "Down" }];
+  const restore = { uid: "33333333", previousData: "Keep", endedGroup: "g" };
+  const oldGroup = aClusterWith({}, {
+    bootstrap: { at: MADE, groupName: "g", restore },
+    ...holds("Available"),
+  });
+  const rows: [Partial<RestoreSnapshot>, string, RegExp][] = [
+    [{ cluster: begun(), members: [crashing] }, "ClusterNotReady", /main-0: .*MY-1 no/],
+    [{ cluster: begun({}, { conditions: [ready] }) }, "ClusterNotReady", /the volume is new/],
+    [
+      { cluster: begun({ at: MADE }, { ...holds("Available"), instances }) },
+      "Running",
+      /begin with it/,
+    ],
+    [{ cluster: oldGroup }, "JobFailed", /runs on its previous data/],
+  ];
+  for (const [facts, reason, message] of rows) {
+    t.match(planRestore(given(facts), 0), { reason, message });
+  }
+});
+
+t.test("with Delete the other members start once the first one runs on the backup", async (t) => {
+  const rows: [
+    name: string,
+    previousData: string,
+    more: object,
+    hasData: boolean,
+    replicas: number,
+  ][] = [
+    ["its server is not up", "Delete", {}, false, 1],
+    ["its server is up", "Delete", {}, true, 3],
+    ["it creates the group", "Delete", { serverUuid: "u" }, false, 3],
+    ["nothing is deleted", "Keep", {}, false, 3],
+  ];
+  for (const [name, previousData, more, hasData, replicas] of rows) {
+    const cluster = aClusterWith({}, {
+      bootstrap: { ...more, restore: { uid: "3", previousData } },
+    });
+    const live = liveObjects(waits).map((one) => one.kind === "StatefulSet" ? stopped : one);
+    const pods = [aPod(0, { report: { hasData } })];
+    const { settled } = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);
+    t.equal(settled?.statefulSet.spec.replicas, replicas, name);
+  }
+});
