@@ -19,8 +19,8 @@
 #       many Clusters on a real API server without nodes: memory, start, a quiet minute, and so many changes a second, beside
 #       the controller of MOCO
 #
-#   backup [--mb 200] [--times 10]   so many times so much data by a physical backup and by mysqldump with zstd, there and
-#       back: CPU, time and memory
+#   backup [--mb 200] [--times 10] [--minutes 60]   a physical backup and restore beside mysqldump with zstd: CPU, time
+#       and memory; and the replay of that many minutes of archived writes
 #
 # What watch compares with is built or installed into the cache, once. Needs what contract tests need (root on
 # Debian for etcd and kube-apiserver), and nothing else that works on the machine: wall times are not compared,

@@ -1,5 +1,5 @@
 // bench.sh backup: the same data by a physical backup and by mysqldump with zstd, there and back; before that a tenth of it, to
-// see how the cost grows.
+// see how the cost grows. Then the replay of archived writes (replay.ts).
 //
 // CPU is that of all programs and servers: what our ended child processes have used, and what the member used meanwhile.
 
@@ -15,11 +15,16 @@ import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-roo
 import { DUMP_FLAGS } from "../../src/backup/dump-text.ts";
 import { Stage } from "../../test/contract/mysqlsh-stage.ts";
 import { NODE } from "./clients.ts";
+import { measureReplay, TRANSACTIONS_PER_SECOND } from "./replay.ts";
 import { table } from "./report.ts";
 import { cpuSeconds } from "./usage.ts";
 
 const { values: flags } = parseArgs({
-  options: { mb: { type: "string", default: "200" }, times: { type: "string", default: "10" } },
+  options: {
+    mb: { type: "string", default: "200" },
+    times: { type: "string", default: "10" },
+    minutes: { type: "string", default: "60" },
+  },
 });
 const MB = Number(flags.mb);
 const TIMES = Number(flags.times);
@@ -171,6 +176,12 @@ try {
   );
   await server.destroy();
 
+  const replayed = await measureReplay(stage, {
+    folder: `${folder}/replay`,
+    minutes: Number(flags.minutes),
+  });
+  const share = replayed.seconds / (replayed.transactions / TRANSACTIONS_PER_SECOND);
+
   const show = (value: number | undefined) => value === undefined ? "" : value.toFixed(1);
   const cells = costs.map((
     [name, { cpuS, memoryMb, wallS }],
@@ -187,6 +198,13 @@ try {
   process.stdout.write(`${MB * TIMES} MB of rows\n\n`);
   process.stdout.write(`${table([["", "CPU s", "wall s", "peak RSS MB"], ...cells])}\n\n`);
   process.stdout.write(`${table([["", "seen", "bar", ""], ...verdicts])}\n`);
+  process.stdout.write(
+    `\nreplay of ${replayed.transactions} transactions: ${show(replayed.seconds)} s, ` +
+      `${Math.round(replayed.transactions / replayed.seconds)} a second, ${share.toFixed(3)} of ` +
+      `their time at ${TRANSACTIONS_PER_SECOND} a second (target ≤ 0.1: ${
+        share <= 0.1 ? "met" : "missed"
+      })\n`,
+  );
   process.exitCode = bars.every(([, seen, most]) => seen <= most) ? 0 : 1;
 } finally {
   await stage.strike();

@@ -4,7 +4,6 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
-import type { Test } from "tap";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { LogArchive } from "../../src/agent/act/archive.ts";
 import { createBackup } from "../../src/backup/create.ts";
@@ -149,7 +148,7 @@ export class Recovery {
   }
 
   /** A server on the unpacked backup. `replay` ends with that server running on the result. */
-  async unpack(t: Pick<Test, "teardown">, path: string) {
+  async unpack(t: { teardown(cleanup: () => unknown): unknown }, path: string) {
     const volume = `${this.#folder}/volume`;
     await rm(volume, { recursive: true, force: true });
     const options = { ...this.place, path, volumeDirectory: volume };
