@@ -14,7 +14,7 @@
 //         end.json                  the GTID set after it; only for a closed log
 //
 // EPOCH changes with a Restore, and with a recovery plan that gives up transactions, whose GTIDs are then reused.
-// Optional fields are absent from archives of operator 0.1.0.
+// Optional fields are absent from archives of release 696730c.
 
 import { z } from "zod";
 import { parseJson } from "../base/json.ts";
@@ -83,7 +83,7 @@ const beginSchema = z.object({
 const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
 const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 
-/** `gap`, `pruned`, `backup`, and `alive` as operator 0.1.0 wrote it. */
+/** `gap`, `pruned`, `backup`, and `alive` as release 696730c wrote it. */
 export type Marker = z.infer<typeof markerSchema>;
 /**
  * `gtids` holds every transaction that was acknowledged up to `until`. It is the source's full executed set when `log` had

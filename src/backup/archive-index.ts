@@ -28,7 +28,7 @@ export type ArchiveIndex = {
   readonly logs: readonly IndexedLog[];
   /** The newest checkpoint, and those that the logs' records have kept. */
   readonly checkpoints: readonly Checkpoint[];
-  /** What `alive` holds. An agent of operator 0.1.0 wrote only a time. */
+  /** What `alive` holds. An agent of release 696730c wrote only a time. */
   readonly head: Checkpoint | { readonly until: string } | undefined;
   /** Whether a Restore or a recovery plan has started a later epoch. */
   readonly isSuperseded: boolean;

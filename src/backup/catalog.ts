@@ -40,7 +40,7 @@ export async function registerBackup(
   await putRecord(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
 }
 
-/** Gives every stored backup an entry, also those of operator 0.1.0, and removes the other entries. @throws StoreError */
+/** Gives every stored backup an entry, also those of release 696730c, and removes the other entries. @throws StoreError */
 export async function syncCatalog(
   { key, root, store }: CatalogPlace,
   signal: AbortSignal,

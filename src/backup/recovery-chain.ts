@@ -122,7 +122,7 @@ export class RecoveryChain {
     { all, first, readBytes }: LogContent,
     records: readonly Pick<Checkpoint, "bytes" | "gtids">[],
   ): string | undefined {
-    // Operator 0.1.0 did not record what a server had received by clone. Only an overlap proves that nothing lies between.
+    // Release 696730c did not record what a server had received by clone. Only an overlap proves that nothing lies between.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
     if (isUnanchored && first !== undefined && !this.#have.has(first)) {
       return `the archive may have a gap before ${folder}, which is from a cloned server`;
@@ -151,7 +151,7 @@ export class RecoveryChain {
       return [...this.#damage.values()].at(-1) ?? [...damage.values()].at(-1) ?? gap;
     }
     // Damage in an earlier log is harmless here: the records of later logs prove that the chain lacks nothing. That does not
-    // hold for logs of operator 0.1.0.
+    // hold for logs of release 696730c.
     const harmful = [...this.#damage].find(([log]) => log.begin?.log === undefined)?.[1];
     const hasHead = head !== undefined && ("gtids" in head || last.begin?.log === undefined);
     return damage.get(last) ?? harmful ??

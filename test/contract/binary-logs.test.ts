@@ -139,7 +139,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   await write(second, "INSERT INTO app.t VALUES (11)");
   await first.query("FLUSH BINARY LOGS");
   await stage.shell(4102, "cluster", "set-primary-instance", "127.0.0.1:4101");
-  // As operator 0.1.0 announces a backup.
+  // As release 696730c announces a backup.
   const backup = Buffer.from(JSON.stringify({ until: gap }));
   await store.put("c/logs/bbbbbbbb-0/backup", bodyOf(backup), signal);
   const four = archiveOf(first, later);

@@ -14,7 +14,7 @@ import { listKeys } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 import type { ArchivePlace } from "./archive-writer.ts";
 
-/** Pure. Markers of operator 0.1.0 have only a time. */
+/** Pure. Markers of release 696730c have only a time. */
 export function reachesPastGap(backup: Marker, gap: Marker | undefined): boolean {
   if (gap === undefined) return true;
   if (gap.gtids === undefined || backup.gtids === undefined) {
@@ -46,7 +46,7 @@ export class BackupFinder {
       const manifests = await listKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
       if (manifests.length > 0) return until;
     }
-    // Until the next backup fills the catalog, only this marker shows a backup of operator 0.1.0.
+    // Until the next backup fills the catalog, only this marker shows a backup of release 696730c.
     const newest = parseMarker(await getText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     return isOld && reachesPastGap(newest, gap) ? newest.until : undefined;

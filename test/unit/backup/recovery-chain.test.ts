@@ -14,7 +14,7 @@ type Log = {
   closed?: boolean;
   /** The last transaction that the storage still has. */
   stored?: number;
-  /** As operator 0.1.0 wrote it, with this as the set before it. */
+  /** As release 696730c wrote it, with this as the set before it. */
   old?: number;
 };
 type Case = {

@@ -1,0 +1,101 @@
+// The catalog of stored backups: what pruning removes by it, and where it lets the recovery window start.
+
+import t, { type Test } from "tap";
+import { BackupFinder } from "../../../src/agent/act/archive-window.ts";
+import { type Manifest, writeManifest } from "../../../src/backup/manifest.ts";
+import { registerBackup } from "../../../src/backup/catalog.ts";
+import { pruneLogs } from "../../../src/backup/prune.ts";
+import { silentLogger as log } from "../../../src/base/log.ts";
+import { FolderStore } from "../../../src/objectstore/folder.ts";
+import { bodyOf, listKeys } from "../../../src/objectstore/object-store.ts";
+import { putRecord } from "../../../src/objectstore/records.ts";
+import { type SealKey, sealKey } from "../../../src/objectstore/seal.ts";
+import { FakeClock } from "../base/fake-clock.ts";
+import { UUID } from "./binlog-builder.ts";
+
+const signal = new AbortController().signal;
+const KEY = sealKey("a text that has more than 32 characters");
+const upTo = (last: number) => `${UUID}:1-${last}`;
+const timeOf = (minute: number) => `2026-01-01T00:${minute}:00Z`;
+
+/** Transaction N is committed at minute N. */
+function storage(t: Test) {
+  const store = new FolderStore(t.testdir({}));
+  const put = (key: string, record: object) => putRecord(store, { key, record }, signal);
+  return {
+    put,
+    remove: (at: number) => store.delete(`c/backups/${at}/manifest.json`),
+    async logs(epoch: string, ends: number[]) {
+      for (const end of ends) {
+        const folder = `c/logs/${epoch}/${end}-aa.0000${end}`;
+        await put(`${folder}/begin.json`, { format: 1, previous: upTo(end - 9) });
+        await put(`${folder}/end.json`, { after: upTo(end), bytes: 0 });
+      }
+    },
+    async backup(epoch: string, at: number, how: { key?: SealKey; isOld?: boolean } = {}) {
+      const manifest: Manifest = {
+        ...{ format: 1, madeBy: "", cluster: "", backup: "", instance: "", serverVersion: "" },
+        ...{ epoch, gtidExecuted: upTo(at), copiedAt: timeOf(at), completedAt: timeOf(at) },
+        ...{ chunkBytes: 1, folders: [], files: [], chunks: [] },
+      };
+      const folder = `c/backups/${at}`;
+      const body = bodyOf(await writeManifest(manifest, how.key));
+      await store.put(`${folder}/manifest.json`, body, signal);
+      if (how.isOld) await put(`c/logs/${epoch}/backup`, { until: timeOf(at) });
+      else await registerBackup({ store, key: how.key }, { folder, manifest }, signal);
+    },
+    async prune() {
+      await pruneLogs({ store, root: "c", key: undefined, clock: new FakeClock(), log }, signal);
+      const keys = await listKeys(store, "c/logs/", signal);
+      return keys.flatMap((key) => /(\d+)-aa.*end.json/.exec(key)?.[1] ?? []).sort().join();
+    },
+    earliest: (epoch: string) =>
+      new BackupFinder().findOldest({ store, root: "c", intervalMs: 1 }, epoch, signal),
+  };
+}
+
+t.test("an encrypted backup does not stop pruning", async (t) => {
+  const { backup, logs, prune } = storage(t);
+  await logs("a", [10, 20, 30, 40]);
+  await backup("a", 25, { key: KEY });
+  await backup("a", 35);
+  t.equal(await prune(), "30,40");
+});
+
+t.test("a backup that is in no catalog and cannot be read keeps all logs", async (t) => {
+  const { backup, logs, prune } = storage(t);
+  await logs("a", [10, 20, 30, 40]);
+  await backup("a", 15, { key: KEY, isOld: true });
+  await backup("a", 35);
+  t.equal(await prune(), "10,20,30,40");
+});
+
+t.test("the logs of a former epoch go with its last backup", async (t) => {
+  const { backup, logs, prune, remove } = storage(t);
+  await logs("z", [10, 20]);
+  await logs("b", [30, 40]);
+  await backup("z", 10, { isOld: true });
+  t.equal(await prune(), "20,30,40");
+  await remove(10);
+  t.equal(await prune(), "30,40", "the current epoch keeps its logs without a backup");
+});
+
+t.test("the window starts at the oldest stored backup that reaches the present", async (t) => {
+  const { backup, earliest, logs, prune, put, remove } = storage(t);
+  await logs("a", [10, 20, 30, 40, 50]);
+  t.equal(await earliest("a"), undefined);
+  await backup("a", 11, { isOld: true });
+  t.equal(await earliest("a"), timeOf(11), "a backup of 696730c");
+  for (const at of [25, 35, 45]) await backup("a", at);
+  t.equal(await earliest("a"), timeOf(11), "which the next backup adds to the catalog");
+  t.equal(await earliest("b"), undefined, "not in another epoch");
+  await remove(11);
+  t.equal(await earliest("a"), timeOf(25), "not one that is gone");
+  await prune();
+  await backup("a", 15);
+  t.equal(await earliest("a"), timeOf(25), "not one whose logs were pruned while it ran");
+  await put("c/logs/a/gap", { until: timeOf(40), gtids: upTo(30) });
+  t.equal(await earliest("a"), timeOf(35), "not one before a gap");
+  await put("c/logs/a/gap", { until: timeOf(50) });
+  t.equal(await earliest("a"), undefined, "a gap of 696730c has only a time");
+});
