@@ -4,11 +4,18 @@
 
 import { type BackupResult } from "../api/backup.ts";
 import { formatTime } from "../base/clock.ts";
-import { bodyOf, deleteKeys, listKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import {
+  deleteKeys,
+  listKeys,
+  type ObjectStore,
+  type StoredObject,
+  StoreError,
+} from "../objectstore/object-store.ts";
 import { registerBackup } from "./catalog.ts";
 import { cloneMember, type CloneOptions } from "./clone.ts";
 import { type Manifest, manifestKey, readManifest, writeManifest } from "./manifest.ts";
 import { pack } from "./pack.ts";
+import { chunksProblem, putAndReadBack, sizeProblem } from "./read-back.ts";
 import type { SealKey } from "../objectstore/seal.ts";
 import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
 
@@ -34,13 +41,20 @@ const PATIENCE_MS = 600_000;
 type Attempt = StorageOptions & Pick<CreateOptions, "attempt" | "path">;
 const folderOf = ({ attempt, path }: Attempt): string => `${path}-${attempt}`;
 
-/** `backup check`: before any server is made for it, whether the storage can be read and written. @throws why not */
+/** `backup check`: before any server is made for it, whether an object can be written, read and listed. @throws why not */
 export async function checkStorage(options: Attempt, signal: AbortSignal): Promise<void> {
   await readSealKey(options);
   const store = openStore(options, CHECK_MS);
   try {
+    // First, so that nothing is written to an endpoint that has the bucket in its path.
     for await (const _ of store.list(`${options.path}-`, signal)) break;
-    await begin(store, options, signal);
+    const begun = await begin(store, options, signal);
+    const problem = await sizeProblem(store, begun, signal);
+    if (problem !== undefined) {
+      throw new StoreError(
+        `the storage does not list what it has stored: ${problem}; check that the endpoint contains neither the bucket nor a folder`,
+      );
+    }
   } finally {
     await store.close();
   }
@@ -48,9 +62,15 @@ export async function checkStorage(options: Attempt, signal: AbortSignal): Promi
 
 const begunKey = (folder: string): string => `${folder}/begun`;
 
-async function begin(store: ObjectStore, options: Attempt, signal: AbortSignal): Promise<void> {
-  const begun = bodyOf(Buffer.from(JSON.stringify({ at: formatTime(options.clock.now()) })));
-  await store.put(begunKey(folderOf(options)), begun, signal);
+async function begin(
+  store: ObjectStore,
+  options: Attempt,
+  signal: AbortSignal,
+): Promise<StoredObject> {
+  const key = begunKey(folderOf(options));
+  const data = Buffer.from(JSON.stringify({ at: formatTime(options.clock.now()) }));
+  await putAndReadBack(store, { key, data }, signal);
+  return { key, bytes: data.length };
 }
 
 /** @throws with what stood in the way */
@@ -62,7 +82,7 @@ export async function createBackup(
   const key = await readSealKey(options);
   const store = openStore(options, PATIENCE_MS);
   try {
-    const { folder, manifest } = await findWhole(store, path, { key, signal }) ??
+    const { folder, manifest } = await findWhole(store, options, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
     await removeOthers(store, { path, folder }, signal);
     await registerBackup({ store, key }, { folder, manifest }, signal);
@@ -102,7 +122,14 @@ async function copyAndStore(
   if (await store.get(begunKey(folder), signal) === undefined) {
     throw new Error("another try has made this backup, and removed what this one had stored");
   }
-  await store.put(manifestKey(folder), bodyOf(await writeManifest(manifest, key)), signal);
+  const problem = await chunksProblem(store, { folder, manifest }, signal);
+  if (problem !== undefined) {
+    throw new StoreError(
+      `the storage does not have what it accepted: ${problem}; check the bucket's expiry rules and any proxy in front of it`,
+    );
+  }
+  const data = await writeManifest(manifest, key);
+  await putAndReadBack(store, { key: manifestKey(folder), data }, signal);
   return { folder, manifest };
 }
 
@@ -119,13 +146,17 @@ async function removeOthers(
 
 async function findWhole(
   store: ObjectStore,
-  path: string,
+  { log, path }: CreateOptions,
   { key, signal }: { readonly key: SealKey | undefined; readonly signal: AbortSignal },
 ): Promise<Whole | undefined> {
   for await (const found of store.list(`${path}-`, signal)) {
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
     const data = found.key === manifestKey(folder) ? await store.get(found.key, signal) : undefined;
-    if (data !== undefined) return { folder, manifest: await readManifest(data, key) };
+    if (data === undefined) continue;
+    const whole = { folder, manifest: await readManifest(data, key) };
+    const problem = await chunksProblem(store, whole, signal);
+    if (problem === undefined) return whole;
+    log.warn("the backup of an earlier try is incomplete and will be replaced", { problem });
   }
   return undefined;
 }

@@ -3,6 +3,7 @@
 import { access, readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
+import type { Logger } from "../base/log.ts";
 import { FolderStore } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { keysOf } from "../objectstore/s3-keys.ts";
@@ -17,6 +18,8 @@ export type StorageOptions = {
   readonly encryptionDirectory: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
+  /** Gets a warning for each storage request that is retried. */
+  readonly log?: Logger | undefined;
 };
 
 /** @throws StoreError when there are no keys */
@@ -32,7 +35,9 @@ export function openStore(options: StorageOptions, patienceMs: number): ObjectSt
       headers: encryptionHeaders(s3.serverSideEncryption),
     },
     keys: keysOf({ directory, region, env, clock }),
-    ...{ patienceMs, clock },
+    patienceMs,
+    clock,
+    log: options.log,
   });
 }
 

@@ -3,32 +3,15 @@
 // Parts of an object that was never finished are in no listing and cost money. So the id of what is being sent lies beside
 // it, and whoever sends the same object next, or removes it, ends the earlier upload.
 
-import { type Body, bodyOf, PART_BYTES, StoreError } from "./object-store.ts";
+import { bodyOf, PART_BYTES, StoreError } from "./object-store.ts";
+import { type Answer, type Call, RANGE_NOT_SATISFIABLE } from "./s3-answer.ts";
 import { textOf } from "./s3-xml.ts";
 
-export type Call = {
-  readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  readonly key: string;
-  readonly query?: Readonly<Record<string, string>>;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Body;
-};
-
-export type Answer = {
-  readonly status: number;
-  readonly etag: string;
-  /** Whether it is the range that was asked for: some places send all instead. */
-  readonly isPart: boolean;
-  readonly body: Buffer;
-};
-
-/** Tries again what may pass. Undefined if there is no such object. */
+/** Retries transient failures. Undefined if a GET or DELETE finds no such object. */
 type Send = (call: Call) => Promise<Answer | undefined>;
 
 /** S3's limit. */
 const MOST_PARTS = 10_000;
-/** Status of a range that begins where the object has ended. */
-export const BEHIND_ITS_END = 416;
 
 /** What lies beside an object while it is sent. */
 const recordOf = (key: string): string => `${key}.upload`;
@@ -42,29 +25,21 @@ export async function putParts(
   await discardParts(send, key);
   const begun = await send({ method: "POST", key, query: { uploads: "" }, headers });
   const uploadId = textOf(String(begun?.body), "UploadId");
-  if (uploadId === "") {
-    throw new StoreError(`cannot store ${key}: the storage takes no objects in parts`);
-  }
   const record = { method: "PUT", key: recordOf(key), headers } as const;
   await send({ ...record, body: bodyOf(Buffer.from(uploadId)) });
   const etags: string[] = [];
-  const add = async (call: Pick<Call, "method" | "body">, query: object): Promise<Answer> => {
-    const answer = await send({ ...call, key, query: { ...query, uploadId } });
-    const code = answer && textOf(String(answer.body), "Code"); // it may fail after it has said 200
-    if (answer !== undefined && !code) return answer;
-    throw new StoreError(
-      `cannot store ${key}: ${code ?? "somebody else has ended its upload"}; try again`,
-    );
-  };
   try {
     for await (const part of parts) {
       const partNumber = String(etags.length + 1);
       if (etags.length === MOST_PARTS) {
         throw new StoreError(`${key} has more than ${MOST_PARTS} parts of ${PART_BYTES} bytes`);
       }
-      etags.push((await add({ method: "PUT", body: bodyOf(part) }, { partNumber })).etag);
+      const query = { partNumber, uploadId };
+      const answer = await send({ method: "PUT", key, query, body: bodyOf(part) });
+      etags.push(answer?.headers["etag"] ?? "");
     }
-    await add({ method: "POST", body: bodyOf(Buffer.from(renderParts(etags))) }, {});
+    const body = bodyOf(Buffer.from(renderParts(etags)));
+    await send({ method: "POST", key, query: { uploadId }, body });
     await send({ method: "DELETE", key: recordOf(key) });
   } catch (error) {
     await discardParts(send, key).catch(() => {}); // the next one does it
@@ -95,8 +70,11 @@ export async function getPart(
   key: string,
   from: number,
 ): Promise<Buffer | undefined> {
-  const headers = { range: `bytes=${from}-${from + PART_BYTES - 1}` };
-  const answer = await send({ method: "GET", key, headers });
-  if (answer?.status === BEHIND_ITS_END) return Buffer.alloc(0);
-  return answer?.isPart === false ? answer.body.subarray(from, from + PART_BYTES) : answer?.body;
+  const range = { first: from, last: from + PART_BYTES - 1 };
+  const answer = await send({ method: "GET", key, range });
+  if (answer === undefined) return undefined;
+  if (answer.status === RANGE_NOT_SATISFIABLE) return Buffer.alloc(0);
+  // Some services ignore the range and send the whole object.
+  const isPart = "content-range" in answer.headers;
+  return isPart ? answer.body : answer.body.subarray(from, from + PART_BYTES);
 }

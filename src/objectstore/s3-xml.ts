@@ -9,10 +9,33 @@ export function parseListing(xml: string): {
 } {
   const objects = [...xml.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, item = ""]) => ({
     key: textOf(item, "Key"),
-    bytes: Number(textOf(item, "Size")),
+    bytes: parseInt(textOf(item, "Size"), 10),
   }));
   const isPart = textOf(xml, "IsTruncated") === "true";
   return { objects, next: isPart ? textOf(xml, "NextContinuationToken") : undefined };
+}
+
+/** Why this is not a complete page of the listing of `prefix`; undefined if it is one. */
+export function listingProblem(xml: string, prefix: string): string | undefined {
+  const root = rootOf(xml);
+  if (!/^List(Bucket|Objects)/.test(root)) return "the response is not a listing of objects";
+  const isClosed = new RegExp(`(</${root}>|<${root}(\\s[^<>]*)?/>)$`).test(xml.trimEnd());
+  const { next, objects } = parseListing(xml);
+  if (!isClosed || objects.length !== xml.split("<Contents>").length - 1) {
+    return "the listing is cut off";
+  }
+  if (next === "") return "the listing is truncated and has no continuation token";
+  if (objects.some(({ bytes, key }) => key === "" || !Number.isSafeInteger(bytes))) {
+    return "an entry of the listing lacks its key or size";
+  }
+  // Callers delete what is listed, so a listing that ignores the prefix is dangerous.
+  const stray = objects.find(({ key }) => !key.startsWith(prefix));
+  return stray && `the listing has ${JSON.stringify(stray.key)}, which is outside the prefix`;
+}
+
+/** The name of a document's outermost element; "" if the text does not begin with one. */
+export function rootOf(xml: string): string {
+  return /^\s*(?:<\?xml[^>]*>\s*)?<(\w+)[\s/>]/.exec(xml)?.[1] ?? "";
 }
 
 const ENTITIES: Readonly<Record<string, string>> = {

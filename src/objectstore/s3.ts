@@ -1,10 +1,12 @@
 // S3 over HTTP/1.1 by few calls, which every look-alike has: PUT, GET, DELETE and ListObjectsV2, and for a dump those of
-// s3-parts.ts. Every body is signed with its SHA-256, so no optional checksum is needed.
+// s3-parts.ts. Every body is signed with its SHA-256 and has a Content-MD5, which AWS demands in a bucket with Object Lock.
 
+import { createHash } from "node:crypto";
 import { backoffDelay } from "../base/backoff.ts";
-import { type Clock, startDeadline } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import { Agent } from "../base/http-agent.ts";
+import type { Logger } from "../base/log.ts";
 import {
   assertKey,
   type Body,
@@ -14,15 +16,18 @@ import {
   StoreError,
 } from "./object-store.ts";
 import {
-  type Answer,
-  BEHIND_ITS_END,
-  type Call,
-  discardParts,
-  getPart,
-  putParts,
-} from "./s3-parts.ts";
+  type Address,
+  judgeUnreached,
+  redirectTarget,
+  type Target,
+  targetOf,
+} from "./s3-address.ts";
+import { type Answer, type Call, type Failure, judge, type Verdict } from "./s3-answer.ts";
+import { exchange } from "./s3-exchange.ts";
+import { KeysUnavailableError } from "./s3-keys.ts";
+import { discardParts, getPart, putParts } from "./s3-parts.ts";
 import { encodeQuery, type S3Keys, signedHeaders } from "./s3-signature.ts";
-import { parseListing, textOf } from "./s3-xml.ts";
+import { parseListing } from "./s3-xml.ts";
 
 export type S3Place = {
   readonly bucket: string;
@@ -44,46 +49,53 @@ export type S3Options = {
   /** How long one call is tried again while the place is away or busy. */
   readonly patienceMs: number;
   readonly clock: Clock;
+  /** Gets a warning for each retry. */
+  readonly log?: Logger | undefined;
 };
 
-type Outcome =
-  | { readonly isDone: true; readonly answer: Answer | undefined }
-  | {
-    readonly isDone: false;
-    /** Whether another try may help. */
-    readonly isPassing: boolean;
-    readonly seen: string;
-    readonly remedy: string | undefined;
-    readonly cause?: unknown;
-  };
-
-const REQUEST_MS = 120_000;
+/** How long no byte may move. It doubles with each timeout of a call, so that a slow storage still gets its turn. */
+const FIRST_IDLE_MS = 10_000;
+const LONGEST_IDLE_MS = 120_000;
 const BACKOFF = { baseMs: 200, maxMs: 10_000, jitter: 1 };
 const NOTHING = bodyOf(Buffer.alloc(0));
-/** Anything else below 500 stays as it is, however often it is asked. */
-const PASSING = new Set([408, 425, 429]);
+/** The redirects that keep method and body. */
+const REDIRECTS = new Set([307, 308]);
+const MOST_REDIRECTS = 3;
+
+/** One try of a call. */
+type Try = { readonly idleMs: number; readonly signal: AbortSignal };
 
 export class S3Store implements ObjectStore {
   readonly #options: S3Options;
   readonly #agent: Agent;
-  readonly #url: URL;
+  readonly #address: Address;
 
   constructor(options: S3Options) {
     this.#options = options;
-    const { ca, endpoint, region } = options.place;
-    this.#url = new URL(endpoint ?? `https://s3.${region}.amazonaws.com`);
+    const { bucket, ca, endpoint, forcePathStyle, region } = options.place;
+    const url = new URL(endpoint ?? `https://s3.${region}.amazonaws.com`);
+    this.#address = { bucket, endpoint: url, forcePathStyle };
     this.#agent = new Agent({
       allowH2: false,
       connections: 8,
       connect: { timeout: 10_000, ...(ca !== undefined && { ca }) },
-      headersTimeout: REQUEST_MS,
-      bodyTimeout: REQUEST_MS,
+      // exchange() has the timeouts.
+      headersTimeout: 0,
+      bodyTimeout: 0,
     });
   }
 
   async put(key: string, body: Body, signal: AbortSignal): Promise<void> {
     assertKey(key);
-    await this.#call({ method: "PUT", key, body, headers: this.#headers }, signal);
+    const call: Call = { method: "PUT", key, body, headers: this.#headers };
+    const answer = await this.#call(call, signal);
+    if (answer?.headers["etag"] !== undefined) return;
+    // One proxy removes the ETag, another answers an empty 200 to everything.
+    if ((await this.get(key, signal))?.equals(body.data)) return;
+    throw this.#error(call, {
+      seen: "the request was accepted, but the object cannot be read back",
+      remedy: "check any proxy in front of the storage",
+    });
   }
 
   async get(key: string, signal: AbortSignal): Promise<Buffer | undefined> {
@@ -116,15 +128,16 @@ export class S3Store implements ObjectStore {
   }
 
   async *list(prefix: string, signal: AbortSignal): AsyncGenerator<StoredObject> {
-    let token: string | undefined = "";
+    const tokens = new Set<string>();
+    let token: string | undefined;
     do {
-      const query = {
-        "list-type": "2",
-        prefix,
-        ...(token !== "" && { "continuation-token": token }),
-      };
-      const page: Answer | undefined = await this.#call({ method: "GET", key: "", query }, signal);
-      const { objects, next } = parseListing(String(page?.body));
+      const call = listCall(prefix, token);
+      const { objects, next } = parseListing(String((await this.#call(call, signal))?.body));
+      if (next !== undefined && tokens.has(next)) {
+        const remedy = "check that the storage and any proxy in front of it support ListObjectsV2";
+        throw this.#error(call, { seen: "the listing repeats a page", remedy });
+      }
+      if (next !== undefined) tokens.add(next);
       yield* objects;
       token = next;
     } while (token !== undefined);
@@ -138,110 +151,119 @@ export class S3Store implements ObjectStore {
     return this.#options.place.headers ?? {};
   }
 
-  /** Undefined if there is no such object. */
+  /** Undefined if a GET or DELETE finds no such object. */
   async #call(call: Call, signal: AbortSignal): Promise<Answer | undefined> {
-    const { clock, patienceMs, place } = this.#options;
+    const { clock, log, patienceMs } = this.#options;
     const end = clock.monotonic() + patienceMs;
+    // A storage may be silent for long while it joins the parts of an upload.
+    const isJoining = call.method === "POST" && call.body !== undefined;
+    let idleMs = isJoining ? LONGEST_IDLE_MS : FIRST_IDLE_MS;
     for (let attempt = 0;; attempt++) {
-      const outcome = await this.#attempt(call, signal);
-      if (outcome.isDone) return outcome.answer;
-      const waitMs = backoffDelay(attempt, BACKOFF, () => clock.random());
-      if (!outcome.isPassing || clock.monotonic() + waitMs > end) {
-        const what = call.key === "" ? "list" : `${call.method} ${call.key} in`;
-        const { cause, remedy = "see what the storage says of it", seen } = outcome;
-        throw new StoreError(
-          `cannot ${what} bucket ${place.bucket} at ${this.#url.origin}: ${seen}; ${remedy}`,
-          { cause },
-        );
+      const verdict = await this.#attempt(call, { idleMs, signal });
+      if (verdict.type === "done") return verdict.answer;
+      if (verdict.type === "missing") return undefined;
+      if (verdict.mayBeMissing && await this.#isUnlisted(call.key, { idleMs, signal })) {
+        return undefined;
       }
+      const waitMs = backoffDelay(attempt, BACKOFF, () => clock.random());
+      if (!verdict.isTransient || clock.monotonic() + waitMs > end) {
+        throw this.#error(call, verdict);
+      }
+      log?.warn("storage request failed, retrying", {
+        request: this.#describe(call),
+        err: verdict.seen,
+        attempt: attempt + 1,
+        secondsLeft: Math.round((end - clock.monotonic()) / 1000),
+      });
+      const isTimeout = verdict.cause instanceof Error && verdict.cause.name === "TimeoutError";
+      if (isTimeout) idleMs = Math.min(2 * idleMs, LONGEST_IDLE_MS);
       await clock.sleep(waitMs, signal);
     }
   }
 
-  async #attempt(call: Call, signal: AbortSignal): Promise<Outcome> {
+  /** True if a listing proves that there is no such object. Some proxies replace the storage's 404 by their own page. */
+  async #isUnlisted(key: string, thisTry: Try): Promise<boolean> {
+    const verdict = await this.#attempt(listCall(key), thisTry);
+    if (verdict.type !== "done") return false;
+    const { next, objects } = parseListing(String(verdict.answer.body));
+    return next === undefined && objects.every((object) => object.key !== key);
+  }
+
+  async #attempt(call: Call, thisTry: Try): Promise<Verdict> {
     try {
-      return judge(await this.#send(call, signal));
+      return await this.#follow(call, thisTry);
     } catch (cause) {
-      signal.throwIfAborted();
+      thisTry.signal.throwIfAborted();
+      if (cause instanceof KeysUnavailableError) {
+        return { type: "failed", isTransient: true, seen: cause.message, remedy: cause.remedy };
+      }
       if (cause instanceof StoreError) throw cause; // there are no keys
       const seen = describeError(cause);
-      const known = UNREACHED.find(([pattern]) => pattern.test(seen));
-      return { isDone: false, isPassing: !known?.[2], seen, remedy: known?.[1], cause };
+      return { type: "failed", seen, cause, ...judgeUnreached(seen, this.#address) };
     }
   }
 
-  async #send(
-    { method, key, query = {}, headers = {}, body = NOTHING }: Call,
-    signal: AbortSignal,
-  ): Promise<Answer> {
-    const { clock, keys, place: { bucket, forcePathStyle, region } } = this.#options;
-    const { host, protocol, pathname } = this.#url;
-    const base = pathname.replace(/\/$/, "");
-    const target = {
-      method,
-      host: forcePathStyle ? host : `${bucket}.${host}`,
-      path: forcePathStyle ? `${base}/${bucket}${key && `/${key}`}` : `${base}/${key}`,
-      query: encodeQuery(query),
+  /** Sends the call, and again wherever the same service redirects it. */
+  async #follow(call: Call, thisTry: Try): Promise<Verdict> {
+    let target = targetOf(this.#address, call.key);
+    for (let redirects = 0;; redirects++) {
+      const answer = await this.#send(call, target, thisTry);
+      const { location } = answer.headers;
+      if (answer.status < 300 || answer.status >= 400 || location === undefined) {
+        return judge(call, answer);
+      }
+      const to = new URL(location, `${target.protocol}//${target.host}${target.path}`);
+      const next = redirectTarget(target, to, this.#address.bucket);
+      if (next === undefined || !REDIRECTS.has(answer.status) || redirects === MOST_REDIRECTS) {
+        return {
+          type: "failed",
+          isTransient: false,
+          seen: `${answer.status} redirect to ${to.origin}, which is not followed`,
+          remedy: "set endpoint and region to those of the bucket",
+        };
+      }
+      target = next;
+    }
+  }
+
+  async #send(call: Call, target: Target, { idleMs, signal }: Try): Promise<Answer> {
+    const { clock, keys, place: { region } } = this.#options;
+    const { method, range, body = NOTHING } = call;
+    const { host, path, protocol } = target;
+    const query = encodeQuery(call.query ?? {});
+    const headers = {
+      ...call.headers,
+      ...(range && { range: `bytes=${range.first}-${range.last}` }),
+      ...(method === "PUT" && { "content-md5": md5Of(body.data) }),
     };
-    const unsigned = { ...target, headers, bodyHash: body.sha256 };
-    const signed = signedHeaders(unsigned, { keys: await keys(), region, now: clock.now() });
-    const deadline = startDeadline(clock, REQUEST_MS, signal);
-    try {
-      const answer = await this.#agent.request({
-        origin: `${protocol}//${target.host}`,
-        path: target.path + (target.query && `?${target.query}`),
-        method,
-        headers: signed,
-        body: method === "PUT" || method === "POST" ? body.data : null,
-        signal: deadline.signal,
-      });
-      return {
-        status: answer.statusCode,
-        etag: String(answer.headers["etag"] ?? ""),
-        isPart: answer.headers["content-range"] !== undefined,
-        body: Buffer.from(await answer.body.arrayBuffer()),
-      };
-    } finally {
-      deadline.clear();
-    }
+    const unsigned = { method, host, path, query, headers, bodyHash: body.sha256 };
+    return await exchange({ agent: this.#agent, clock }, {
+      origin: `${protocol}//${host}`,
+      path: path + (query && `?${query}`),
+      method,
+      headers: signedHeaders(unsigned, { keys: await keys(), region, now: clock.now() }),
+      body: method === "PUT" || method === "POST" ? body.data : undefined,
+      idleMs,
+    }, signal);
+  }
+
+  #describe({ key, method }: Call): string {
+    const { bucket, endpoint } = this.#address;
+    const what = key === "" ? "list" : `${method} ${key} in`;
+    return `${what} bucket ${bucket} at ${endpoint.origin}${endpoint.pathname.replace(/\/$/, "")}`;
+  }
+
+  #error(call: Call, failure: Pick<Failure, "cause" | "remedy" | "seen">): StoreError {
+    const { cause, remedy = "see what the storage says of it", seen } = failure;
+    return new StoreError(`cannot ${this.#describe(call)}: ${seen}; ${remedy}`, { cause });
   }
 }
 
-const REMEDIES: Readonly<Record<string, string>> = {
-  NoSuchBucket: "create the bucket, or correct its name",
-  InvalidAccessKeyId: "correct accessKey in the credentials' Secret",
-  SignatureDoesNotMatch: "correct secretKey in the credentials' Secret",
-  AccessDenied: "allow these keys to get, put, delete and list objects there",
-  ExpiredToken: "renew the credentials' Secret",
-  RequestTimeTooSkewed: "set the clock of the node",
-  AuthorizationHeaderMalformed: "correct the region",
-  PermanentRedirect: "correct region and endpoint",
-};
-
-function judge(answer: Answer): Outcome {
-  const { body, status } = answer;
-  if (status < 300 || status === BEHIND_ITS_END) return { isDone: true, answer };
-  const xml = body.toString();
-  const code = textOf(xml, "Code");
-  if (status === 404 && code !== "NoSuchBucket") return { isDone: true, answer: undefined };
-  return {
-    isDone: false,
-    isPassing: status >= 500 || PASSING.has(status),
-    seen: [status, code, textOf(xml, "Message").slice(0, 200)].filter(Boolean).join(" "),
-    remedy: REMEDIES[code],
-  };
+function listCall(prefix: string, token?: string): Call {
+  const page = token === undefined ? {} : { "continuation-token": token };
+  return { method: "GET", key: "", query: { "list-type": "2", prefix, ...page } };
 }
 
-/** What is said where no answer came, what to do, and whether that is sure to stay so. */
-const UNREACHED: readonly (readonly [RegExp, string, boolean])[] = [
-  [
-    /certificate|altname/i,
-    "give the authority that signed its certificate as caBundle, and the name that it is for as endpoint",
-    true,
-  ],
-  [
-    /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|timeout/i,
-    "correct the endpoint, or see why it cannot be reached from this Pod",
-    false,
-  ],
-];
+function md5Of(data: Buffer): string {
+  return createHash("md5").update(data).digest("base64");
+}

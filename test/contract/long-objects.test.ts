@@ -1,7 +1,8 @@
-// An object that is longer than anybody's memory goes to a real S3 server and to a folder in parts, and comes back so; what
+// An object that is longer than anybody's memory goes to two real S3 servers and to a folder in parts, and comes back so; what
 // was not sent to its end is no object.
 
 import t from "tap";
+import { startMinio } from "../../fixtures/objectstore/minio-server.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -26,13 +27,20 @@ async function keysOf(store: ObjectStore): Promise<string[]> {
 }
 
 t.test("a long object is stored whole or not at all", async (t) => {
-  const server = await startS3Server({ port: 13_775, buckets: ["backups"] });
-  t.teardown(() => server.destroy());
-  const place = { bucket: "backups", region: "r", endpoint: server.endpoint, forcePathStyle: true };
+  const buckets = ["backups"];
+  const servers = {
+    rclone: await startS3Server({ port: 13_775, buckets }),
+    minio: await startMinio({ port: 13_776, buckets }),
+  };
   const keys = { accessKey: ACCESS_KEY, secretKey: new Secret(SECRET_KEY) };
-  const s3 = new S3Store({ place, keys: () => Promise.resolve(keys), patienceMs: 20_000, clock });
-  t.teardown(() => s3.close());
-  const stores: Record<string, ObjectStore> = { s3, folder: new FolderStore(t.testdir({})) };
+  const stores: Record<string, ObjectStore> = { folder: new FolderStore(t.testdir({})) };
+  for (const [name, { destroy, endpoint }] of Object.entries(servers)) {
+    t.teardown(destroy);
+    const place = { bucket: "backups", region: "r", endpoint, forcePathStyle: true };
+    const s3 = new S3Store({ place, keys: () => Promise.resolve(keys), patienceMs: 20_000, clock });
+    t.teardown(() => s3.close());
+    stores[name] = s3;
+  }
   for (const [name, store] of Object.entries(stores)) {
     await t.test(name, async (t) => {
       const cut = store.putParts(KEY, parts([PART_BYTES, 5], new Error("it died")), signal);

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import t from "tap";
-import { parseListing, textOf } from "../../../src/objectstore/s3-xml.ts";
+import { listingProblem, parseListing, textOf } from "../../../src/objectstore/s3-xml.ts";
 import { Chance } from "../../model/chance.ts";
 
 t.test("parseListing() reads a page and where the next one begins", async (t) => {
@@ -47,4 +47,22 @@ t.test("textOf() gives back any text that was escaped, by name or by number", as
   }
   t.equal(textOf("<Key>&unknown;</Key>", "Key"), "&unknown;");
   t.equal(textOf("<Other/>", "Key"), "");
+});
+
+t.test("a listing is accepted only whole, wherever it is cut", async (t) => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const chance = new Chance(seed);
+    const items = Array.from(
+      { length: chance.below(4) },
+      (_, index) =>
+        `<Contents><Key>x/${index}</Key><Owner/><Size>${chance.below(1e9)}</Size></Contents>`,
+    );
+    const head = chance.is(0.5) ? '<?xml version="1.0"?>\n' : "";
+    const root = chance.is(0.5) ? '<ListBucketResult xmlns="http://a/b/">' : "<ListBucketResult>";
+    const page = `${head}${root}<Delimiter/>${items.join("\n")}</ListBucketResult>`;
+    t.equal(listingProblem(`${page}\n`, "x/"), undefined, `seed ${seed}`);
+    const cuts = Array.from({ length: page.length }, (_, length) => page.slice(0, length));
+    t.strictSame(cuts.filter((cut) => listingProblem(cut, "x/") === undefined), []);
+  }
+  t.equal(listingProblem("<ListBucketResult/>", "x/"), undefined);
 });

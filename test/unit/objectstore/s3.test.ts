@@ -1,52 +1,39 @@
 // What the client does when the service is away, busy, or says no: by a server on this machine that is told its answers.
 
-import { createServer, type IncomingMessage } from "node:http";
-import type { AddressInfo } from "node:net";
-import t, { type Test } from "tap";
-import { Secret } from "../../../src/base/secret.ts";
+import { createHash } from "node:crypto";
+import type { ServerResponse } from "node:http";
+import t from "tap";
+import { type Fields, silentLogger } from "../../../src/base/log.ts";
 import { bodyOf } from "../../../src/objectstore/object-store.ts";
-import { type S3Place, S3Store } from "../../../src/objectstore/s3.ts";
-import { Chance, ModelClock } from "../../model/chance.ts";
-
-type Answer = { status: number; body?: string; drop?: boolean };
+import { keysOf } from "../../../src/objectstore/s3-keys.ts";
+import { FakeClock } from "../base/fake-clock.ts";
+import { error, listing, type Scripted, serve, serveScript } from "./scripted-s3.ts";
 
 const { signal } = new AbortController();
-const error = (code: string) => `<Error><Code>${code}</Code><Message>a text</Message></Error>`;
+const TEXT = bodyOf(Buffer.from("text"));
+const OK = { status: 200 };
+const UPLOAD_BEGUN: readonly Scripted[] = [
+  { status: 404, body: error("NoSuchKey") },
+  {
+    status: 200,
+    body: "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>",
+  },
+  OK,
+];
+const COMPLETED = {
+  status: 200,
+  body: "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>",
+};
 
-/** A service that gives these answers, the last one for ever. */
-async function serve(t: Test, answers: readonly Answer[], place: Partial<S3Place> = {}) {
-  const asked: IncomingMessage[] = [];
-  const server = createServer((request, response) => {
-    const { status, body = "", drop } = answers[Math.min(asked.length, answers.length - 1)] ??
-      { status: 500 };
-    asked.push(request);
-    request.resume().on("end", () => {
-      if (drop) request.socket.destroy();
-      else response.writeHead(status).end(body);
-    });
-  });
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}/base/`;
-  const clock = new ModelClock(new Chance(1));
-  const keys = { accessKey: "a", secretKey: new Secret("b") };
-  const store = new S3Store({
-    place: { bucket: "b", region: "r", endpoint, forcePathStyle: true, ...place },
-    keys: () => Promise.resolve(keys),
-    patienceMs: 60_000,
-    clock,
-  });
-  t.teardown(async () => {
-    await store.close();
-    server.closeAllConnections();
-    await new Promise((resolve) => server.close(resolve));
-  });
-  return { asked, clock, store };
+async function* onePart(): AsyncGenerator<Buffer> {
+  yield TEXT.data;
 }
 
 t.test("what passes is tried again until it is done", async (t) => {
-  const busy = [{ status: 503 }, { status: 500 }, { status: 429 }, { status: 0, drop: true }];
+  const drop = (response: ServerResponse) => response.destroy();
+  const busy = [{ status: 503 }, { status: 500 }, { status: 429 }, drop];
   const headers = { "x-amz-server-side-encryption": "AES256" };
-  const { asked, store } = await serve(t, [...busy, { status: 200 }], { headers });
+  const { asked, store } = await serve(t, [...busy, { status: 200 }], { place: { headers } });
   await store.put("a/b", bodyOf(Buffer.from("text")), signal);
   t.equal(asked.length, 5);
   t.equal(asked[4]?.url, "/base/b/a/b");
@@ -76,12 +63,10 @@ t.test("a service that stays away is given up when the patience is over", async 
 });
 
 t.test("a listing has all its pages, and what is not there is undefined", async (t) => {
-  const item = (key: string) => `<Contents><Key>${key}</Key><Size>1</Size></Contents>`;
-  const first = `${item("a/1")}<IsTruncated>true</IsTruncated>` +
-    "<NextContinuationToken>n+/=</NextContinuationToken>";
+  const more = "<IsTruncated>true</IsTruncated><NextContinuationToken>n+/=</NextContinuationToken>";
   const { asked, store } = await serve(t, [
-    { status: 200, body: first },
-    { status: 200, body: item("a/2") },
+    { status: 200, body: listing(["a/1"], more) },
+    { status: 200, body: listing(["a/2"]) },
     { status: 404, body: error("NoSuchKey") },
   ]);
   const keys: string[] = [];
@@ -97,4 +82,114 @@ t.test("keys that could leave their place are refused before anything is sent", 
     await t.rejects(store.get(key, signal), { code: "OBJECT_STORE" }, JSON.stringify(key));
   }
   t.equal(asked.length, 0);
+});
+
+t.test("transient errors are retried whatever their status is", async (t) => {
+  const rows: [number, string][] = [
+    [400, "RequestTimeout"],
+    [409, "OperationAborted"],
+    [409, "ConditionalRequestConflict"],
+    [400, "KMS.ThrottlingException"],
+    [400, "ThrottlingException"],
+    [400, "IncompleteBody"],
+    [400, "BadDigest"],
+    [200, "InternalError"],
+  ];
+  for (const [status, code] of rows) {
+    const { asked, store } = await serve(t, [{ status, body: error(code) }, OK]);
+    await store.put("a", TEXT, signal);
+    t.equal(asked.length, 2, code);
+  }
+});
+
+t.test("an upload is complete only when the storage confirms it", async (t) => {
+  const unconfirmed = [
+    `\n \n${error("InternalError")}`,
+    "  ",
+    "<CompleteMultipartUploadResult><Loc",
+  ];
+  for (const body of unconfirmed) {
+    const script = [...UPLOAD_BEGUN, OK, { status: 200, body }, COMPLETED, { status: 204 }];
+    const { asked, store } = await serve(t, script);
+    await store.putParts("a", onePart(), signal);
+    const completions = asked.filter(({ method, url }) => method === "POST" && url?.endsWith("=u"));
+    t.equal(completions.length, 2, JSON.stringify(body));
+  }
+});
+
+t.test("every PUT has a signed Content-MD5, as Object Lock demands", async (t) => {
+  const { asked, store } = await serve(t, [...UPLOAD_BEGUN, OK, COMPLETED, { status: 204 }, OK]);
+  await store.putParts("a", onePart(), signal);
+  await store.put("a", TEXT, signal);
+  const puts = asked.filter(({ method }) => method === "PUT");
+  const md5 = (text: string) => createHash("md5").update(text).digest("base64");
+  t.strictSame(puts.map(({ headers }) => headers["content-md5"]), ["u", "text", "text"].map(md5));
+  for (const { headers } of puts) t.match(headers.authorization, /SignedHeaders=content-md5;/);
+});
+
+t.test("a credential service that is busy is asked again", async (t) => {
+  const credentials =
+    "<Credentials><AccessKeyId>k</AccessKeyId><SecretAccessKey>s</SecretAccessKey>" +
+    "<SessionToken>t</SessionToken><Expiration>2099-01-01T00:00:00Z</Expiration></Credentials>";
+  const folder = t.testdir({ token: "jwt" });
+  const storeWith = async (script: readonly Scripted[]) => {
+    const { origin } = await serveScript(t, script);
+    const env = { AWS_WEB_IDENTITY_TOKEN_FILE: `${folder}/token`, AWS_ENDPOINT_URL_STS: origin };
+    return await serve(t, [OK], { keys: keysOf({ region: "r", env, clock: new FakeClock() }) });
+  };
+  const { asked, store } = await storeWith([
+    { status: 503 },
+    { status: 400, body: error("Throttling") },
+    { status: 400, body: error("IDPCommunicationError") },
+    { status: 200, body: credentials.slice(0, 50) },
+    { status: 200, body: credentials },
+  ]);
+  await store.put("a", TEXT, signal);
+  t.match(asked.map(({ headers }) => headers["x-amz-security-token"]), ["t"]);
+  const down = await storeWith([{ status: 503 }]);
+  await t.rejects(down.store.put("a", TEXT, signal), {
+    message: /web identity: 503; see why the cloud's credential service does not answer/,
+  });
+});
+
+t.test("a request without an answer is logged and retried after 10 s, then 20 s", async (t) => {
+  const warnings: unknown[] = [];
+  const log = { ...silentLogger, warn: (_: string, fields?: Fields) => warnings.push(fields?.err) };
+  const { clock, store } = await serve(t, [
+    () => clock.pass(10_000),
+    () => clock.pass(20_000),
+    (response) => {
+      clock.pass(39_000);
+      response.writeHead(200, { etag: '"1"' }).end("text");
+    },
+  ], { log });
+  t.equal(String(await store.get("a", AbortSignal.timeout(30_000))), "text");
+  t.strictSame(warnings, ["no answer within 10000 ms", "no answer within 20000 ms"]);
+  t.equal(clock.pending, 0, "no timer is left");
+});
+
+t.test("a redirect is followed only within the same service", async (t) => {
+  const redirect = (location: string, status = 307) => ({ status, headers: { location } });
+  const same = await serve(t, [redirect("/moved/b/a"), OK]);
+  await same.store.put("a", TEXT, signal);
+  t.strictSame(same.asked.map(({ url }) => url), ["/base/b/a", "/moved/b/a"]);
+  const [first, second] = same.asked.map(({ headers }) => headers);
+  t.not(second?.authorization, first?.authorization, "it is signed again");
+  t.equal(second?.["content-length"], "4");
+
+  const other = await serveScript(t, [OK]);
+  const refused = [redirect(`${other.origin}/b/a`), redirect("/loop"), redirect("/login", 302)];
+  for (const answer of refused) {
+    const { store } = await serve(t, [answer]);
+    await t.rejects(store.put("a", TEXT, signal), {
+      message: /30\d redirect to http:.*, which is not followed; set endpoint and region/,
+    });
+  }
+  t.equal(other.asked.length, 0, "the other server got nothing");
+});
+
+t.test("an endpoint that is an IP address asks for path style at once", async (t) => {
+  const { clock, store } = await serve(t, [OK], { place: { forcePathStyle: false } });
+  await t.rejects(store.get("a", signal), { message: /set forcePathStyle: true/ });
+  t.equal(clock.monotonic(), 0);
 });

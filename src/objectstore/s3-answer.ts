@@ -1,0 +1,170 @@
+// Pure: whether an HTTP response is the result of an S3 call, and if not, whether a retry may help. The status code alone
+// decides nothing: a proxy in front of the storage sends its own 200 and 404, and S3 sends errors inside a 200.
+
+import type { Body } from "./object-store.ts";
+import { listingProblem, rootOf, textOf } from "./s3-xml.ts";
+
+export type Call = {
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
+  /** "" for a listing. */
+  readonly key: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The first and the last byte to read. */
+  readonly range?: { readonly first: number; readonly last: number };
+  readonly body?: Body;
+};
+
+export type Answer = {
+  readonly status: number;
+  /** By lower-case name. */
+  readonly headers: Readonly<Record<string, string | undefined>>;
+  readonly body: Buffer;
+};
+
+export type Failure = {
+  readonly type: "failed";
+  readonly isTransient: boolean;
+  readonly seen: string;
+  readonly remedy: string | undefined;
+  /** A 404 without an S3 error: it may come from a proxy, so it does not prove that the object is missing. */
+  readonly mayBeMissing?: boolean;
+  readonly cause?: unknown;
+};
+
+export type Verdict =
+  | { readonly type: "done"; readonly answer: Answer }
+  | { readonly type: "missing" }
+  | Failure;
+
+/** The status for a range that begins after the end of the object. */
+export const RANGE_NOT_SATISFIABLE = 416;
+
+const TRANSIENT_STATUSES = new Set([408, 425, 429]);
+const NOT_IMPLEMENTED = 501;
+/** Transient whatever their status is. The digest errors mean that the body was damaged on its way. */
+const TRANSIENT_CODES = new Set([
+  "BadDigest",
+  "ConditionalRequestConflict",
+  "IDPCommunicationError",
+  "IncompleteBody",
+  "InternalError",
+  "KMS.DependencyTimeoutException",
+  "KMS.KMSInternalException",
+  "KMS.KeyUnavailableException",
+  "OperationAborted",
+  "PriorRequestNotComplete",
+  "RequestLimitExceeded",
+  "RequestTimeout",
+  "RequestTimeoutException",
+  "ServiceUnavailable",
+  "SlowDown",
+  "XAmzContentSHA256Mismatch",
+]);
+
+/** True if a later try of a request to S3 or STS may succeed. */
+export function isTransient(status: number, code: string): boolean {
+  if (TRANSIENT_CODES.has(code) || /Throttl|TooManyRequests/.test(code)) return true;
+  return TRANSIENT_STATUSES.has(status) || status >= 500 && status !== NOT_IMPLEMENTED;
+}
+
+const REMEDIES: Readonly<Record<string, string>> = {
+  NoSuchBucket: "create the bucket, or correct its name",
+  NoSuchUpload: "another process has ended the upload: try again",
+  InvalidAccessKeyId: "correct accessKey in the credentials' Secret",
+  SignatureDoesNotMatch: "correct secretKey in the credentials' Secret",
+  AccessDenied: "allow these keys to get, put, delete and list objects there",
+  ExpiredToken: "renew the credentials' Secret",
+  RequestTimeTooSkewed: "set the clock of the node",
+  AuthorizationHeaderMalformed: "correct the region",
+  PermanentRedirect: "correct region and endpoint",
+};
+const NOT_S3 = "check that the endpoint is the S3 API, and any proxy in front of it";
+const BUCKET_IN_ENDPOINT =
+  "the endpoint must not contain the bucket or a folder: name those in bucket and prefix";
+
+export function judge(call: Call, answer: Answer): Verdict {
+  const { body, status } = answer;
+  if (status === RANGE_NOT_SATISFIABLE && call.range !== undefined) return { type: "done", answer };
+  const isObject = call.method === "GET" && call.key !== "";
+  if (status >= 300 || !isObject && rootOf(String(body)) === "Error") {
+    return judgeError(call, answer);
+  }
+  const problem = isObject ? objectProblem(call, answer) : resultProblem(call, answer);
+  if (problem === undefined) return { type: "done", answer };
+  const remedy = call.key === "" ? listingRemedy(String(body)) : NOT_S3;
+  return { type: "failed", isTransient: true, seen: `${status}, but ${problem}`, remedy };
+}
+
+function judgeError({ key, method, query }: Call, { body, status }: Answer): Verdict {
+  const text = body.toString();
+  const code = textOf(text, "Code");
+  const isUpload = query?.["uploadId"] !== undefined;
+  const canBeMissing = status === 404 && key !== "" && (method === "GET" || method === "DELETE");
+  if (canBeMissing && (code === "NoSuchKey" || isUpload && code === "NoSuchUpload")) {
+    return { type: "missing" };
+  }
+  if (code === "") {
+    return {
+      type: "failed",
+      // An ingress answers 404 while its route or its backend is being replaced.
+      isTransient: status === 404 || status < 300 || isTransient(status, code),
+      seen: `${status} ${excerpt(text)}`.trim(),
+      remedy: status === 404 ? NOT_S3 : undefined,
+      mayBeMissing: canBeMissing && !isUpload,
+    };
+  }
+  // The storage took the bucket's name for the key of an object.
+  const isMisaddressed = key === "" && code === "NoSuchKey";
+  return {
+    type: "failed",
+    isTransient: isTransient(status, code),
+    seen: `${status} ${code} ${textOf(text, "Message").slice(0, 200)}`.trim(),
+    remedy: isMisaddressed ? BUCKET_IN_ENDPOINT : REMEDIES[code],
+  };
+}
+
+/** The start of a proxy's page, as one line of plain text. */
+function excerpt(page: string): string {
+  return page.slice(0, 1000).replace(/<[^>]*>?|[^ -~]/g, " ").replace(/ +/g, " ").trim()
+    .slice(0, 80);
+}
+
+function listingRemedy(text: string): string {
+  if (rootOf(text) === "ListAllMyBucketsResult") return "set forcePathStyle: true";
+  return rootOf(text).startsWith("List") ? NOT_S3 : `${NOT_S3}; ${BUCKET_IN_ENDPOINT}`;
+}
+
+const isPage = ({ headers }: Answer): boolean => /^text\/html/i.test(headers["content-type"] ?? "");
+/** Every storage sends at least one of these with an object. */
+const OBJECT_HEADERS = ["etag", "last-modified", "x-amz-request-id"];
+
+function objectProblem({ range }: Call, answer: Answer): string | undefined {
+  const { body, headers, status } = answer;
+  if (isPage(answer)) return "the response is an HTML page";
+  if (!OBJECT_HEADERS.some((name) => name in headers)) return "the response is not an S3 object";
+  const sent = headers["content-range"];
+  if (sent === undefined) return status === 200 ? undefined : "the response is not the object";
+  const [, first, last, size] = (/^bytes (\d+)-(\d+)\/(\d+)$/.exec(sent) ?? []).map(Number);
+  const wanted = range ?? { first: 0, last: Infinity };
+  const wantedLast = Math.min(wanted.last, (size ?? Infinity) - 1);
+  const isWanted = first === wanted.first && last === wantedLast &&
+    body.length === wantedLast - wanted.first + 1;
+  return isWanted ? undefined : `the response has ${body.length} bytes of the range "${sent}"`;
+}
+
+function resultProblem({ key, method, query = {} }: Call, answer: Answer): string | undefined {
+  const text = answer.body.toString();
+  if (key === "") return listingProblem(text, query["prefix"] ?? "");
+  if ("uploads" in query) {
+    return textOf(text, "UploadId") === "" ? "the response has no UploadId" : undefined;
+  }
+  if (method === "POST") {
+    const isComplete = /<\/CompleteMultipartUpload\w*>\s*$/.test(text);
+    return isComplete ? undefined : "the response does not confirm the upload";
+  }
+  const hasEtag = "etag" in answer.headers;
+  if ("partNumber" in query && !hasEtag) return "the response has no ETag";
+  if (text.trim() === "" || method === "PUT" && hasEtag && !isPage(answer)) return undefined;
+  return `the response is not from S3: ${excerpt(text)}`;
+}

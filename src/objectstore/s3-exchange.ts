@@ -1,0 +1,66 @@
+// One HTTP request to S3 and its whole response. The timeout counts the time in which no byte moves, so a dead connection is
+// noticed within seconds while a large object may take minutes on a slow link.
+
+import { type Clock, startDeadline } from "../base/clock.ts";
+import type { Agent } from "../base/http-agent.ts";
+import type { Answer, Call } from "./s3-answer.ts";
+
+export type Exchange = {
+  readonly origin: string;
+  /** With the query. */
+  readonly path: string;
+  readonly method: Call["method"];
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Buffer | undefined;
+  readonly idleMs: number;
+};
+
+/** Ends a request whose bytes only trickle. */
+const TOTAL_MS = 600_000;
+const SLICE_BYTES = 256 * 1024;
+
+/** @throws the network's error, or a TimeoutError */
+export async function exchange(
+  { agent, clock }: { readonly agent: Agent; readonly clock: Clock },
+  { body, headers, idleMs, method, origin, path }: Exchange,
+  signal: AbortSignal,
+): Promise<Answer> {
+  const total = startDeadline(clock, TOTAL_MS, signal);
+  const idle = startDeadline(clock, idleMs, total.signal);
+  let isOver = false;
+  // The next slice is taken only when the socket has accepted the one before.
+  function* slices(data: Buffer): Generator<Buffer> {
+    for (let at = 0; at < data.length && !isOver; at += SLICE_BYTES) {
+      idle.restart(idleMs);
+      yield data.subarray(at, at + SLICE_BYTES);
+    }
+  }
+  try {
+    const isLarge = body !== undefined && body.length > SLICE_BYTES;
+    const response = await agent.request({
+      origin,
+      path,
+      method,
+      headers: isLarge ? { ...headers, "content-length": String(body.length) } : headers,
+      // undici takes any iterable, although its types do not say so.
+      body: isLarge ? slices(body) as unknown as Buffer : body ?? null,
+      signal: idle.signal,
+    });
+    const chunks: Buffer[] = [];
+    idle.restart(idleMs);
+    for await (const chunk of response.body) {
+      idle.restart(idleMs);
+      chunks.push(chunk);
+    }
+    const named = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+    return {
+      status: response.statusCode,
+      headers: Object.fromEntries(named),
+      body: Buffer.concat(chunks),
+    };
+  } finally {
+    isOver = true;
+    idle.clear();
+    total.clear();
+  }
+}
