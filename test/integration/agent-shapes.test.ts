@@ -4,6 +4,7 @@ import t from "tap";
 import { ROLE_LABEL } from "../../src/api/labels.ts";
 import { pods } from "../../src/api/kinds.ts";
 import { FORM_MS, HEAL_MS, startInstances, untilHealthy } from "./agent-cluster.ts";
+import { drain } from "./agent-drain.ts";
 import { waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
@@ -37,7 +38,7 @@ t.test("shapes", async (t) => {
       return row?.readOnly === 0 || "read-only";
     });
     await third?.sql("INSERT INTO app.t VALUES (3)");
-    t.match(await (await fetch(await first!.url("/drain"))).json(), { result: /multi-primary/ });
+    t.match(await drain(first!), /multi-primary/);
   });
 
   await t.test("one member: the group of one, and a server that stands still", async (t) => {
@@ -49,9 +50,7 @@ t.test("shapes", async (t) => {
     const isReady = async () => await ready() === 200 || "not ready";
     // The label is there before clients are let in.
     await waitFor("it is ready", 10_000, isReady);
-    t.match(await (await fetch(await only!.url("/drain"))).json(), {
-      result: "no other ONLINE member",
-    });
+    t.equal(await drain(only!), "no other ONLINE member");
     await only?.signalServer("SIGSTOP");
     await waitFor("it is not ready", 30_000, async () => await ready() === 503 || "ready");
     await waitFor("it has no role", 30_000, async () => {

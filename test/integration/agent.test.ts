@@ -12,6 +12,7 @@ import {
   startInstances,
   untilHealthy,
 } from "./agent-cluster.ts";
+import { drain } from "./agent-drain.ts";
 import { type Instance, PASSWORDS } from "./agent-instance.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
@@ -135,12 +136,17 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
 
   await t.test("drain hands the primary over and moves the Service", async (t) => {
     const before = await untilHealthy(world, namespace, HEAL_MS);
-    const answer = await fetch(await of(before).url("/drain"));
-    t.equal(answer.status, 200);
-    t.match(await answer.json(), { result: /^handed over to main-/ });
+    const isClosed = async () => (await of(before).sql("SELECT @@offline_mode off"))[0]?.off;
+    t.equal(
+      (await fetch(await of(before).url("/drain"))).status,
+      403,
+      "a request alone is refused",
+    );
+    t.equal(await isClosed(), 0);
+    t.equal(await untilHealthy(world, namespace, HEAL_MS), before, "the primary stays");
+    t.match(await drain(of(before)), /^handed over to main-/);
     const service = await world.client.of(services).get({ namespace, name: "main-primary" }, LIMIT);
     t.not(service?.spec.selector?.["statefulset.kubernetes.io/pod-name"], before);
-    const isClosed = async () => (await of(before).sql("SELECT @@offline_mode off"))[0]?.off;
     t.equal(await isClosed(), 1, "no client comes in before mysqld stops");
     await of(before).stopServer();
     of(before).startServer();
@@ -155,7 +161,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
   await t.test("a member with a new volume replaces its old self", async () => {
     const lost = of("main-2");
     if (await untilHealthy(world, namespace, HEAL_MS) === "main-2") {
-      await fetch(await lost.url("/drain"));
+      await drain(lost);
     }
     await lost.stopServer();
     await lost.stopAgent();

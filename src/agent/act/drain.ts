@@ -1,6 +1,6 @@
-// The answer to /drain, the preStop hook of mysqld: hands the primary role over while there is time, moves
-// the primary Service with it, lets no client in any more, then returns. Bounded: when time is up, or nobody can
-// take over, it returns as well, and the group elects by itself when mysqld stops.
+// Drains a Pod that is stopping (drain-gate.ts checks that it is): switches the primary over, moves the
+// primary Service, fences clients, then returns. It also returns when time is up or no member can take
+// over; the group then elects a primary when mysqld stops.
 
 import { startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -41,7 +41,7 @@ const TRANSACTIONS_SECONDS = 2;
 const CONFIRM_EVERY_MS = 50;
 /** How long the switch is waited for after MySQL Shell has ended. */
 const CONFIRM_MS = 5_000;
-/** A server that nobody stops after this is one to be used: somebody has only asked. */
+/** If mysqld is still running after this long, the stop did not happen and clients may return. */
 const CLOSED_MS = 60_000;
 
 export class Drainer {

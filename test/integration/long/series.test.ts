@@ -10,6 +10,7 @@ import { silentLogger } from "../../../src/base/log.ts";
 import { clusters } from "../../../src/api/group.ts";
 import { configMaps } from "../../../src/api/kinds.ts";
 import { FORM_MS, startInstances, untilHealthy } from "../agent-cluster.ts";
+import { drain } from "../agent-drain.ts";
 import { type Instance, rootServer, type ServerProgram } from "../agent-instance.ts";
 import { LIMIT, waitFor, World } from "../operator-world.ts";
 
@@ -55,8 +56,7 @@ t.test("a group goes from series to series", { timeout: 780_000 }, async (t) => 
       return JSON.stringify((await world.cluster(namespace)).status?.conditions);
     });
     for (const instance of [...instances.filter(({ pod }) => pod !== primary), of(primary)]) {
-      const answer = await fetch(await instance.url("/drain"));
-      t.equal(answer.status, 200, await answer.text());
+      await drain(instance);
       await instance.stopServer();
       await instance.stopAgent();
       await instance.useServer(server);

@@ -127,6 +127,7 @@ export function renderServerContainer(context: RenderContext): Container {
     readinessProbe: READINESS,
     // No liveness probe: a server that clones or recovers looks dead and must not be killed; one that
     // died is started again by its own loop.
+    // The agent drains only on proof that the Pod is stopping (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
     volumeMounts: [...sharedMounts(context), ...tlsMounts(context)],
   };
