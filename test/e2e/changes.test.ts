@@ -7,7 +7,7 @@ import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { Chance } from "../model/chance.ts";
-import { checkedLoad } from "./checked.ts";
+import { checkedLoad, hasShortPause, PLANNED_PAUSE_MS, STOPPED_PAUSE_MS } from "./checked.ts";
 import {
   condition,
   type Database,
@@ -118,25 +118,25 @@ async function round(t: Test, { database, writer, chance }: Round): Promise<void
       return length === 0 && ready?.reason === "Stopped" || `${length} Pods: ${ready?.message}`;
     });
     await Promise.all([killed(), stops]);
-  });
+  }, STOPPED_PAUSE_MS);
   await inTurn(t, writer, "all start again", async () => {
     await patchSpec(database, { stopped: false });
     await waitUntilRight(database, 3, RIGHT_MS);
-  });
+  }, STOPPED_PAUSE_MS);
   t.strictSame(await sql(database, "main-2", clones), cloned, "without a clone");
 }
 
-/** Does it, and tells how long nobody could write meanwhile. */
+/** Makes the change and asserts a bound on the write pause that it causes. */
 async function inTurn(
   t: Test,
   writer: Writer,
   what: string,
   change: () => Promise<void>,
+  boundMs = PLANNED_PAUSE_MS,
 ): Promise<void> {
   const start = Date.now();
   await writer.lap();
   await change();
-  const { lapGapMs } = await writer.lap();
   const took = `${what}: ${((Date.now() - start) / 1000).toFixed(0)} s`;
-  t.pass(`${took}, no write for at most ${lapGapMs} ms`);
+  hasShortPause(t, took, await writer.lap(), boundMs);
 }

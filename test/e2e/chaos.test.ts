@@ -3,6 +3,7 @@
 
 import t, { type Test } from "tap";
 import type { Kind } from "../../scripts/chaos/schedule.ts";
+import { safety } from "../safety.ts";
 import { eachOnce } from "./checked.ts";
 import { type Database, primaryOf, secondariesOf, sql, waitUntilRight } from "./database.ts";
 import { powerCycle } from "./faults.ts";
@@ -45,7 +46,11 @@ t.test("a Cluster heals without the operator", async (t) => {
   await operatorIs(true);
   await waitUntilRight(database, 3);
   t.strictSame(await lives(database), before, "the operator's return restarted nothing");
-  t.strictSame(await sql(database, await primaryOf(database), "TABLE notes.log"), ["kept"]);
+  t.strictSame(
+    await sql(database, await primaryOf(database), "TABLE notes.log"),
+    ["kept"],
+    safety("the row written before the faults is there"),
+  );
   await sql(database, await primaryOf(database), "DROP DATABASE notes");
   await readsThroughReplicas(t, database);
 });

@@ -6,8 +6,25 @@ import type { Test } from "tap";
 import { faultTable, type Outcome, verdictText } from "../../scripts/chaos/report.ts";
 import { type Checker, runChaos, startChecker, type Watched } from "../../scripts/chaos/run.ts";
 import type { Kind } from "../../scripts/chaos/schedule.ts";
+import { safety } from "../safety.ts";
 import type { Database } from "./database.ts";
 import type { Healed } from "./healing.ts";
+import type { Report } from "./writer.ts";
+
+/** A generous bound for planned changes, which pause writes for about a second. The benches measure it. */
+export const PLANNED_PAUSE_MS = 15_000;
+/** The same for stopping and starting all members, which takes about a minute. */
+export const STOPPED_PAUSE_MS = 180_000;
+
+/** Asserts that the longest time without an acknowledged write in this lap is below the bound. */
+export function hasShortPause(
+  t: Test,
+  what: string,
+  { lapGapMs }: Report,
+  boundMs = PLANNED_PAUSE_MS,
+): void {
+  t.ok(lapGapMs < boundMs, `${what}: writes paused for ${lapGapMs} ms, the bound is ${boundMs} ms`);
+}
 
 /** Clients that write and read from now on; end() asserts what they saw. */
 export async function checkedLoad(t: Test, database: Database) {
@@ -44,10 +61,10 @@ function nothingIsWrong(t: Test, verdict: Watched): void {
   t.strictSame(
     { lost, lostDirect },
     { lost: [], lostDirect: [] },
-    "no acknowledged row is missing",
+    safety("no acknowledged row is missing"),
   );
-  t.strictSame(twice, [], "none is there twice");
-  t.strictSame({ splits, twoBehind }, { splits: 0, twoBehind: 0 }, "never two primaries");
+  t.strictSame(twice, [], safety("none is there twice"));
+  t.strictSame({ splits, twoBehind }, { splits: 0, twoBehind: 0 }, safety("never two primaries"));
   // Told, and not held to 0: for part of a second a primary that is shut down or was expelled answers reads.
   t.comment(`${verdict.stale} of ${reads} reads were stale`);
 }

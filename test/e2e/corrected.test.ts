@@ -2,6 +2,7 @@
 // touches a Pod.
 
 import t from "tap";
+import { safety } from "../safety.ts";
 import { condition, type Database, getCluster, manifest, sql, waitUntilRight } from "./database.ts";
 import { WITH_MY_CNF, writeMyCnf } from "./day-two.ts";
 import { apply, kubectl } from "./kubectl.ts";
@@ -37,7 +38,7 @@ t.test("a corrected my.cnf reaches a Pod that never started", async (t) => {
   t.strictSame(
     await sql(database, "main-0", "SELECT user FROM mysql.user WHERE user = 'kept'"),
     ["kept"],
-    "data is there",
+    safety("data is there"),
   );
   const events = await kubectl([
     ...["-n", namespace, "get", "events", "--field-selector=reason=PodReplaced", "-o", "name"],

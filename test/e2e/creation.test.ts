@@ -5,6 +5,7 @@ import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { Chance } from "../model/chance.ts";
+import { safety } from "../safety.ts";
 import { type Database, getPods, manifest, sql, waitUntilRight } from "./database.ts";
 import { killAgent } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
@@ -100,5 +101,5 @@ async function oneGroupOnly(t: Test, database: Database): Promise<void> {
   for (const pod of await getPods(database)) {
     names.add((await sql(database, pod.metadata.name, "SELECT @@group_replication_group_name"))[0]);
   }
-  t.equal(names.size, 1, "one group");
+  t.equal(names.size, 1, safety("one group"));
 }

@@ -2,6 +2,7 @@
 // seconds. Its agent does, and lets no client read there meanwhile.
 
 import t from "tap";
+import { safety } from "../safety.ts";
 import { type Database, getPods, primaryOf, sql, waitUntilRight } from "./database.ts";
 import { cluster } from "./kubectl.ts";
 import { startWriterOutside } from "./outside-writer.ts";
@@ -35,13 +36,17 @@ t.test("nobody reads old rows from a primary that was expelled", async (t) => {
   const { firstStale, reads = 0, splits, stale = 0 } = await writer.lap();
   // Two a second; up to a second lies between the first row of the new primary and the end of the old one, and without its agent six were seen.
   t.ok(reads > 0 && stale <= 2, `${stale} of ${reads} reads were stale: ${firstStale}`);
-  t.equal(splits, 0);
+  t.equal(splits, 0, safety("never two primaries"));
 
   await cluster(["heal"]);
   await waitUntilRight(database, 3);
   const say = (text: string) => t.comment(text);
   const { lost, twice } = await wrongRows(database, await writer.stop(), say);
-  t.strictSame({ lost: [...lost.values()], twice: [...twice] }, { lost: [], twice: [] });
+  t.strictSame(
+    { lost: [...lost.values()], twice: [...twice] },
+    { lost: [], twice: [] },
+    safety("no acknowledged row is missing or duplicated"),
+  );
 });
 
 async function ownState(database: Database, pod: string): Promise<string | undefined> {

@@ -2,6 +2,7 @@
 // wait for a person, who gets a plan.
 
 import t, { type Test } from "tap";
+import { safety } from "../safety.ts";
 import {
   type Database,
   getPods,
@@ -54,7 +55,7 @@ async function diverged(t: Test, database: Database): Promise<void> {
   t.strictSame(await sql(database, pod, "SELECT id FROM app.written WHERE id = -1"), []);
   const file = await errantFile(database, pod);
   t.ok(file.includes(errant), "the file on the volume names the transaction");
-  t.ok(file.includes("@1=-1"), "and mysqlbinlog shows its row");
+  t.ok(file.includes("@1=-1"), safety("and mysqlbinlog shows its row"));
 }
 
 /** Clients are out at once; for administrators it stays writable for seconds: MySQL Shell might be bringing it back. */
@@ -102,7 +103,7 @@ async function majorityLost(t: Test, database: Database): Promise<void> {
     t.strictSame(
       await sql(database, name, ALL_IDS),
       before,
-      `${name} has every row of the survivor`,
+      safety(`${name} has every row of the survivor`),
     );
   }
   await on();

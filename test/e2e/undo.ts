@@ -3,6 +3,7 @@
 
 import type { Test } from "tap";
 import type { S3Server } from "../../fixtures/objectstore/s3-server.ts";
+import { safety } from "../safety.ts";
 import { backup, storage, waitUntilComplete } from "./backups.ts";
 import { type Database, getCluster, sql, waitUntilRight } from "./database.ts";
 import { apply, kubectl } from "./kubectl.ts";
@@ -60,9 +61,13 @@ export async function undoes(t: Test, database: Database, server: S3Server): Pro
     t.strictSame(
       await sql(database, pod, ROWS),
       ["1", "2", "3", "4"],
-      `${pod} has what was before`,
+      safety(`${pod} has what was before`),
     );
     const exec = ["-n", namespace, "exec", pod, "-c", "mysql", "--", "sh", "-c", LOOK];
-    t.strictSame((await kubectl(exec)).trim(), "5", `${pod} keeps what was written after it`);
+    t.strictSame(
+      (await kubectl(exec)).trim(),
+      "5",
+      safety(`${pod} keeps what was written after it`),
+    );
   }
 }

@@ -1,6 +1,7 @@
 // Volumes grow with the spec, and a deleted Cluster leaves them as deletionPolicy says at that moment, however it is deleted.
 
 import t from "tap";
+import { safety } from "../safety.ts";
 import { type Database, manifest, sql, waitUntilRight } from "./database.ts";
 import { IN_PLACE, untilApplied } from "./day-two.ts";
 import { apply, kubectl, patchSpec } from "./kubectl.ts";
@@ -73,12 +74,12 @@ t.test("the volumes of a Cluster", async (t) => {
     return left.length === 1 || left.join();
   });
   const left = ["persistentvolumeclaim/data-kept-0"];
-  t.strictSame(await claims(), left, "volumes follow deletionPolicy");
+  t.strictSame(await claims(), left, safety("volumes follow deletionPolicy"));
 
   await apply(manifest(kept!, { members: 1 }));
   await waitUntilRight(kept!, 1);
   const found = await sql(kept!, "kept-0", "SELECT user FROM mysql.user WHERE user = 'kept'");
-  t.strictSame(found, ["kept"], "a new Cluster of that name finds the data");
+  t.strictSame(found, ["kept"], safety("a new Cluster of that name finds the data"));
 });
 
 function secondsOf([row = ""]: readonly string[]): number {

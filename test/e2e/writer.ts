@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { Test } from "tap";
 import type { Witnessed } from "../../fixtures/writer/witness.ts";
 import { CLIENT_LABEL } from "../../src/api/labels.ts";
+import { safety } from "../safety.ts";
 import { read } from "./api.ts";
 import { type Database, getPods, sql } from "./database.ts";
 import { apply, kubectl, ROOT } from "./kubectl.ts";
@@ -131,13 +132,14 @@ export async function everyRowIsEverywhere(
     `${count} rows acknowledged, ${report.failed} writes failed, longest gap ${report.longestGapMs} ms`,
   );
   for (const pod of await getPods(database)) {
-    await waitFor(`${count} rows on ${pod.metadata.name}`, 60_000, async () => {
-      const missing = await missingRows(database, pod.metadata.name, report);
+    const { name } = pod.metadata;
+    const problem = await waitFor(`${count} rows on ${name}`, 60_000, async () => {
+      const missing = await missingRows(database, name, report);
       return missing.length === 0 ||
         `${missing.length} acknowledged rows missing, first ${missing[0]}`;
-    });
-    t.pass(`all ${count} acknowledged rows are on ${pod.metadata.name}`);
-    t.strictSame(await rowsTwice(database, pod.metadata.name), [], "none of them twice");
+    }).catch(String);
+    t.equal(problem, undefined, safety(`all ${count} acknowledged rows are on ${name}`));
+    t.strictSame(await rowsTwice(database, name), [], safety("none of them twice"));
   }
 }
 

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import t from "tap";
 import { Chance } from "../../model/chance.ts";
 import { DAY_MS, type Issue, openAuthority, servedBy } from "../authority.ts";
-import { checkedLoad } from "../checked.ts";
+import { checkedLoad, hasShortPause, PLANNED_PAUSE_MS, STOPPED_PAUSE_MS } from "../checked.ts";
 import { type Database, getCluster, manifest } from "../database.ts";
 import {
   type Change,
@@ -60,8 +60,9 @@ t.test("two changes at once", { timeout: (SEEDS + 2) * RIGHT_MS }, async (t) => 
       pause(afterMs).then(killLeader),
     ]);
     await untilApplied(database, RIGHT_MS, ...arrived);
-    const { lapGapMs } = await load.writer.lap();
-    t.pass(`${what}: ${Math.round((Date.now() - start) / 1000)} s, no write for ${lapGapMs} ms`);
+    const took = `${what}: ${Math.round((Date.now() - start) / 1000)} s`;
+    const boundMs = pair.includes("stopped and started") ? STOPPED_PAUSE_MS : PLANNED_PAUSE_MS;
+    hasShortPause(t, took, await load.writer.lap(), boundMs);
   }
   await load.end();
 });
