@@ -1,12 +1,30 @@
 // bench.sh handover: the primary's Pod deleted, its node drained, and its role handed over by SQL, in turn, under load: the
 // longest time without an acknowledged row until the Pod is gone, and from then on until its successor is a member again.
+// With --made-by COMMIT every run deletes a primary whose Pod that release made, and whose agent was upgraded in place.
 
-import { primaryOf, secondariesOf } from "../../test/e2e/database.ts";
+import process from "node:process";
+import {
+  type Database,
+  getPods,
+  primaryOf,
+  secondariesOf,
+  waitUntilRight,
+} from "../../test/e2e/database.ts";
 import { deletePod, nodeOf } from "../../test/e2e/faults.ts";
 import { kubectl } from "../../test/e2e/kubectl.ts";
+import { makePrimary } from "../../test/e2e/standing.ts";
+import {
+  hasTakenOver,
+  haveAgentsOf,
+  install,
+  podsMadeBy,
+  releasedVersion,
+  TODAY,
+  type Version,
+} from "../../test/e2e/versions.ts";
 import { handOverBySql } from "./by-hand.ts";
-import { beside } from "./figures.ts";
-import { bench } from "./stage.ts";
+import { beside, type Figure } from "./figures.ts";
+import { bench, MEMBERS, type Play, readFlags } from "./stage.ts";
 
 const DRAIN_MS = 180_000;
 
@@ -19,7 +37,9 @@ async function drain(node: string): Promise<void> {
   }
 }
 
-await bench("handover", 20, () => {
+type Handover = { play: Play; figures: () => readonly Figure[] };
+
+function ofToday(): Handover {
   const deleted: number[] = [];
   const drained: number[] = [];
   const joining: number[] = [];
@@ -54,4 +74,49 @@ await bench("handover", 20, () => {
       { what: "while it joins again: no row for", of: "median", values: joining },
     ],
   };
-});
+}
+
+/** Lets the release recreate every Pod, then upgrades the operator, which replaces their agents. */
+async function remakePods(release: Version, database: Database): Promise<void> {
+  try {
+    await install(release);
+    await hasTakenOver(release, database);
+    for (const { metadata } of await getPods(database)) {
+      await deletePod(database, metadata.name);
+      await waitUntilRight(database, MEMBERS);
+    }
+  } finally {
+    await install(TODAY);
+  }
+  await haveAgentsOf(TODAY, database);
+  await waitUntilRight(database, MEMBERS);
+}
+
+function ofRelease(commit: string): Handover {
+  const deleted: number[] = [];
+  let release: Version | undefined;
+  return {
+    play: async ({ database, writer }) => {
+      release ??= await releasedVersion(commit);
+      if ((await podsMadeBy(release, database)).length === 0) await remakePods(release, database);
+      const [pod] = await podsMadeBy(release, database);
+      if (pod === undefined) throw new Error(`no Pod was made by ${commit}`);
+      if (await primaryOf(database) !== pod) await makePrimary(database, pod);
+      await writer.lap();
+      await deletePod(database, pod);
+      const { lapGapMs } = await writer.lap();
+      deleted.push(lapGapMs / 1000);
+      process.stdout.write(`${pod}, made by ${commit}, deleted: no write for ${lapGapMs} ms\n`);
+      return async () => {};
+    },
+    figures: () => [
+      { what: `Pod of ${commit} deleted: no row for`, of: "median", values: deleted, most: 0.5 },
+      { what: "the same", of: "worst", values: deleted, most: 1 },
+    ],
+  };
+}
+
+const flags = readFlags("made-by");
+const madeBy = flags["made-by"];
+if (madeBy === undefined) await bench("handover", 20, ofToday, flags);
+else await bench("handover", 9, () => ofRelease(madeBy), flags);

@@ -27,10 +27,15 @@ export type Healed = {
   readonly gapS: number;
 };
 
+/** The value of --runs, and of the further flags that this bench takes. */
+export function readFlags(...further: readonly string[]): Record<string, string | undefined> {
+  const flags = ["runs", ...further].map((name) => [name, { type: "string" }] as const);
+  return parseArgs({ options: Object.fromEntries(flags) }).values;
+}
+
 /** How often, by the flag. */
-export function readRuns(defaultRuns: number): number {
-  const options = { runs: { type: "string", default: String(defaultRuns) } } as const;
-  const runs = Number(parseArgs({ options }).values.runs);
+export function readRuns(defaultRuns: number, flags = readFlags()): number {
+  const runs = Number(flags["runs"] ?? defaultRuns);
   if (!Number.isInteger(runs) || runs < 1) throw new Error("--runs must be a number from 1 on");
   return runs;
 }
@@ -53,8 +58,9 @@ export async function bench(
   name: string,
   defaultRuns: number,
   prepare: () => { spec?: SpecOf; play: Play; figures: () => readonly Figure[] },
+  flags = readFlags(),
 ): Promise<void> {
-  const runs = readRuns(defaultRuns);
+  const runs = readRuns(defaultRuns, flags);
   const { play, figures, spec } = prepare();
   const database: Database = { namespace: `bench-${name}`, name: "main" };
   const ends: (() => Promise<void>)[] = [];

@@ -1,7 +1,9 @@
 // The released operator takes over a Cluster of this version, and this version one of the released operator, under load:
 // no server restarts, and they heal, also with agents of both versions side by side. This version replaces the agents.
+// Then /drain refuses other callers, and a Pod that 696730c made still switches over when it is deleted.
 
 import t, { type Test } from "tap";
+import { hasShortPause } from "./checked.ts";
 import {
   type Database,
   getCluster,
@@ -10,26 +12,29 @@ import {
   secondariesOf,
   waitUntilRight,
 } from "./database.ts";
+import { deletionSwitchesOver, drainIsRefused } from "./drain.ts";
 import { deletePod, killServer } from "./faults.ts";
 import { rightAsBefore } from "./healing.ts";
-import { apply } from "./kubectl.ts";
+import { apply, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { standingCluster } from "./standing.ts";
+import { makePrimary, standingCluster } from "./standing.ts";
 import {
   agents,
   hasTakenOver,
+  haveAgentsOf,
   install,
   lives,
+  podsMadeBy,
   releasedVersion,
   TODAY,
   type Version,
 } from "./versions.ts";
-import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 
 t.test("an upgrade and the way back", async (t) => {
   const made = await standingCluster(t);
-  const released = await releasedVersion();
+  const released = await releasedVersion("bbaabcc");
+  const previous = await releasedVersion("696730c");
   t.teardown(() => install(TODAY));
   await takeOver(t, released, made);
   const old: Database = { namespace: await restrictedNamespace(t, "upgrade"), name: "old" };
@@ -48,20 +53,34 @@ t.test("an upgrade and the way back", async (t) => {
   await waitUntilRight(old, 3);
   const writer = await startWriter(t, old, { hosts: ["old-primary"], clients: 2 });
   const before = await lives(old, "mysql");
+  // Paused, so that its agents go straight from bbaabcc to this version.
+  await patchSpec(old, { paused: true });
+  await install(previous);
+  await hasTakenOver(previous, made);
+  const remade = (await secondariesOf(made)).find((pod) => pod !== replaced) ?? "";
+  await deletePod(made, remade);
+
   await writer.lap();
   await install(TODAY);
+  await patchSpec(old, { paused: false });
   for (const database of [old, made]) {
-    await waitFor(`${database.name}'s agents of this version`, 180_000, async () => {
-      const images = Object.values(await agents(database));
-      return images.every((image) => image === TODAY.image) || images.join();
-    });
+    await haveAgentsOf(TODAY, database);
     await waitUntilRight(database, 3);
   }
   t.strictSame(await lives(old, "mysql"), before, "no server was restarted");
-  t.pass(`the longest time without a write: ${(await writer.lap()).lapGapMs} ms`);
-  const primary = await primaryOf(old);
+  hasShortPause(t, "the upgrade", await writer.lap());
+
+  t.strictSame(await podsMadeBy(previous, made), [remade], "a Pod of 696730c has today's agent");
+  const madeWriter = await startWriter(t, made, { hosts: ["main-primary"], clients: 2 });
+  if (await primaryOf(made) !== remade) await makePrimary(made, remade);
+  await drainIsRefused(t, made);
+  await deletionSwitchesOver(t, made, madeWriter);
+
+  const primary = await primaryOf(old); // heals while the deleted Pod comes back
   await heal(t, old, `SIGKILL of ${primary}'s mysqld`, () => killServer(old, primary));
   await everyRowIsEverywhere(t, old, await writer.stop());
+  await waitUntilRight(made, 3);
+  await everyRowIsEverywhere(t, made, await madeWriter.stop());
 });
 
 /** Installs a version and asserts that it knows the Cluster as it is, and that nothing restarted. */

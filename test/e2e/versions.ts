@@ -1,6 +1,7 @@
 // Another version of the operator in the local cluster, applied as people apply it, and what would show that a
 // change of versions restarted something.
 
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { read } from "./api.ts";
 import type { Database } from "./database.ts";
@@ -16,15 +17,15 @@ export const TODAY: Version = {
   image: "localhost/mysql-operator:dev",
 };
 
-/** The released version, built from this checkout's history and loaded into the nodes. @throws when it cannot be */
-export async function releasedVersion(): Promise<Version> {
+/** A released commit, built from this checkout's history and loaded into the nodes. @throws when it cannot be */
+export async function releasedVersion(commit: string): Promise<Version> {
   const script = join(ROOT, "fixtures/images/released.sh");
-  const { status, stdout, stderr } = await run([script], { limitMs: 600_000 });
+  const { status, stdout, stderr } = await run([script, commit], { limitMs: 600_000 });
   if (status !== 0) throw new Error(`there is no released version to upgrade from: ${stderr}`);
   const folder = stdout.trim();
   await cluster(["load", join(folder, "operator.tar")], { limitMs: 180_000 });
   const overlay = join(folder, "source/fixtures/kubernetes/overlay");
-  return { overlay, image: "localhost/mysql-operator:released" };
+  return { overlay, image: readFileSync(join(folder, "image"), "utf8").trim() };
 }
 
 /** Applies a version over the one that runs, CustomResourceDefinitions too, and waits until only it runs. */
@@ -83,6 +84,27 @@ export async function agents({ namespace, name }: Database): Promise<Record<stri
   return Object.fromEntries(
     pods.map(({ metadata, spec }) => [metadata.name, agentOf(spec)]),
   );
+}
+
+/** Waits until all members have an agent of this version. */
+export async function haveAgentsOf({ image }: Version, database: Database): Promise<void> {
+  await waitFor(`${database.name}'s agents of ${image}`, 180_000, async () => {
+    const images = Object.values(await agents(database));
+    return images.every((each) => each === image) || images.join();
+  });
+}
+
+/** The Pods that this version made: their init container keeps its image when the agent is upgraded. */
+export async function podsMadeBy(
+  { image }: Version,
+  { namespace, name }: Database,
+): Promise<string[]> {
+  const pods = await podsOf(namespace, `${CLUSTER_LABEL}=${name}`);
+  return pods
+    .filter(({ spec }) =>
+      spec.initContainers?.find(({ name }) => name === "config")?.image === image
+    )
+    .map(({ metadata }) => metadata.name);
 }
 
 /** What would be different if a Pod of the Cluster, or a container of this name, had been restarted. */
