@@ -6,7 +6,8 @@
 #       @kubernetes/client-node
 #   failover [--runs 20]   SIGKILL of the primary's mysqld under load: no acknowledged row for how long, and how long
 #                          labels and Service are behind the group
-#   handover [--runs 20]   the primary's Pod deleted, and its node drained, in turn: no acknowledged row for how long
+#   handover [--runs 20]   the primary's Pod deleted, and its node drained, in turn: no acknowledged row for how long;
+#                          with --made-by 696730c, 9 deletions of Pods that this release made and whose agents were upgraded
 #   outage [--runs 10]     SIGKILL of every mysqld at once: how long until all are ONLINE, and in turn started by hand
 #   cluster [--runs 3]     kubectl apply to Ready, and in turn the same Pods formed by hand
 #   rolling [--runs 10]    each kind of change that restarts the members: no acknowledged row for how long
@@ -109,7 +110,7 @@ on_cluster() {
 
 case ${1:-} in
   agent | cluster | failover | handover | outage | rolling | backup | operator | watch) ;;
-  *) sed -n '2,24p' "$0" && exit 2 ;;
+  *) sed -n '2,25p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in

@@ -1,7 +1,7 @@
 // The scripts with a real /bin/sh and a mysqld that is a script itself, told by files what to do.
 
 import { spawn } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { waitFor } from "../e2e/wait.ts";
@@ -10,6 +10,7 @@ import {
   renderMark,
   renderServerScript,
 } from "../../src/agent/init/scripts.ts";
+import { DRAIN_OFFERED, DRAIN_REQUESTED } from "../../src/agent/init/stop-signal.ts";
 
 const MARK = { cluster: "db/main", clusterUid: "uid", pod: "main-0" };
 const LIMIT_MS = 20_000;
@@ -290,4 +291,19 @@ t.test("mysqld.sh passes SIGTERM on and waits", async (t) => {
   t.equal((await ended).code, 0);
   t.match(read(root, "runs"), /stopped/);
   t.notOk(existsSync(join(root, "run/restarts")), "not started again");
+});
+
+t.test("mysqld.sh passes SIGTERM on only after the agent has drained the Pod", async (t) => {
+  const { root, run } = place(t);
+  const exists = (file: string) => () => Promise.resolve(existsSync(join(root, file)) || "not yet");
+  writeFileSync(join(root, "ends"), "wait\n");
+  writeFileSync(join(root, "run", DRAIN_OFFERED), "");
+  const { child, ended } = run("mysqld.sh");
+  await waitFor("mysqld runs", LIMIT_MS, exists("waiting"));
+  child.kill("SIGTERM");
+  await waitFor("the request to drain", LIMIT_MS, exists(`run/${DRAIN_REQUESTED}`));
+  t.notMatch(read(root, "runs"), /stopped/);
+  rmSync(join(root, "run", DRAIN_REQUESTED));
+  t.equal((await ended).code, 0);
+  t.match(read(root, "runs"), /stopped/);
 });

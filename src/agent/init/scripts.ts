@@ -5,9 +5,9 @@
 //                  interruption starts over; refuses a directory that is not this instance's; gives the
 //                  accounts of a restored backup, and of data that an earlier Cluster of this name left
 //                  behind, this Cluster's passwords.
-//   mysqld.sh      runs mysqld: passes SIGTERM on, starts it again at once when it asks for that (exit 16,
-//                  at the end of a clone) or was killed by a signal, five times in ten minutes. Every other
-//                  end is the kubelet's business.
+//   mysqld.sh      runs mysqld: passes SIGTERM on once the agent has drained the Pod (stop-signal.ts), starts it
+//                  again at once when it asks for that (exit 16, at the end of a clone) or was killed by a
+//                  signal, five times in ten minutes. Every other end is the kubelet's business.
 
 import { ordinalOf } from "../../api/names.ts";
 import {
@@ -20,6 +20,7 @@ import {
   unpackingDirectory,
 } from "../../api/places.ts";
 import type { PreviousData } from "../../api/restore.ts";
+import { renderAwaitDrain } from "./stop-signal.ts";
 
 export type ScriptPlaces = {
   /** Mounted volume; everything of ours is below it. */
@@ -210,8 +211,11 @@ running=${run}/mysqld.running
 stopping=
 child=
 
+${renderAwaitDrain(run)}
+
 stop() {
   stopping=1
+  await_drain
   [ -n "$child" ] && kill -TERM "$child" 2>/dev/null
 }
 trap stop TERM INT
