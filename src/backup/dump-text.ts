@@ -21,10 +21,46 @@ export function assertWhole(
   { code, stderr }: { readonly code: number | null; readonly stderr: string },
   end: string,
 ): void {
-  if (code === 0 && end.includes("-- Dump completed")) return;
+  if (code === 0 && end.includes(CLOSING_LINE)) return;
   const lines = stderr.split("\n").filter((line) => line !== "" && !line.includes("[Warning]"));
   const why = lines.at(-1) ?? `it has ended with ${code ?? "a signal"}`;
   throw new Error(`the dump is not whole: ${why}`);
+}
+
+/** The start of the last line that mysqldump writes. */
+export const CLOSING_LINE = "-- Dump completed";
+/** Room for the closing line and for thousands of the statements that may follow it. */
+const TAIL_BYTES = 1 << 20;
+const NAME = "`(?:[^`]|``)*`";
+/** Earlier versions of this operator put these after the closing line. */
+const ENABLING = new RegExp(
+  `^ALTER DEFINER = ${NAME}@${NAME} EVENT ${NAME}\\.${NAME} ENABLE;$`,
+  "gm",
+);
+
+/** Keeps the end of a dump, to tell whether mysqldump finished it. A cut dump can still be a valid gzip file. */
+export class DumpTail {
+  #chunks: Buffer[] = [Buffer.from("\n")];
+  #bytes = 1;
+
+  push(chunk: Buffer): void {
+    this.#chunks.push(chunk);
+    this.#bytes += chunk.length;
+    while (this.#bytes - (this.#chunks[0]?.length ?? 0) >= TAIL_BYTES) {
+      this.#bytes -= this.#chunks.shift()?.length ?? 0;
+    }
+  }
+
+  get isComplete(): boolean {
+    const text = Buffer.concat(this.#chunks).toString("latin1");
+    // Line breaks in rows are escaped, so only the body of a routine can have such a line too.
+    const closing = text.lastIndexOf(`\n${CLOSING_LINE}`);
+    if (closing < 0) return false;
+    const delimiter = text.lastIndexOf("\nDELIMITER ", closing);
+    const isInRoutine = delimiter >= 0 && !/^\nDELIMITER ;\r?\n/.test(text.slice(delimiter));
+    const rest = text.slice(closing + 1).replace(/^.*/, "");
+    return !isInRoutine && rest.replace(ENABLING, "").trim() === "";
+  }
 }
 
 const NEWLINE = 10;

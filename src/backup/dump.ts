@@ -6,13 +6,16 @@ import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
 import type { BackupResult } from "../api/backup.ts";
 import { formatTime } from "../base/clock.ts";
+import { sha256 } from "../base/hash.ts";
+import { startProgress } from "../base/progress.ts";
 import { enablingStatements } from "../mysql/events.ts";
 import { type PipedProgram, startPiped } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell-request.ts";
-import { type ObjectStore, PART_BYTES } from "../objectstore/object-store.ts";
+import { type ObjectStore, PART_BYTES, StoreError } from "../objectstore/object-store.ts";
 import { chooseDonor, choosePrimary } from "./donor.ts";
-import { assertWhole, DUMP_FLAGS, GtidFilter } from "./dump-text.ts";
+import { assertWhole, CLOSING_LINE, DUMP_FLAGS, DumpTail, GtidFilter } from "./dump-text.ts";
 import { findMember, type Group, withMember } from "./group.ts";
+import { sizeProblem } from "./read-back.ts";
 import { openStore, type StorageOptions } from "./storage.ts";
 
 export type DumpOptions = StorageOptions & Group & {
@@ -32,6 +35,7 @@ const BROKEN_VIEWS_SQL =
   WHERE TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW' AND TABLE_SCHEMA IN `;
 /** Enough for the line that says that it is over. */
 const END_BYTES = 200;
+const SLICE_BYTES = 64 * 1024;
 
 /** @throws with what stood in the way */
 export async function dumpDatabases(
@@ -59,25 +63,36 @@ export async function dumpDatabases(
   }, signal);
   let [bytes, storedBytes] = [0, 0];
   async function* text(): AsyncGenerator<Buffer> {
-    let end = "";
+    const report = startProgress({ clock, log, activity: "dumping the databases", unit: "bytes" });
+    // The end is held back, so that the closing line can stay the last one.
+    let end: Buffer = Buffer.alloc(0);
     for await (const chunk of program.stdout as AsyncIterable<Buffer>) {
       bytes += chunk.length;
-      end = (end + chunk.toString("latin1", Math.max(0, chunk.length - END_BYTES))).slice(
-        -END_BYTES,
-      );
-      yield chunk;
+      report(bytes);
+      const data = Buffer.concat([end, chunk]);
+      end = data.subarray(-END_BYTES);
+      if (data.length > END_BYTES) yield data.subarray(0, -END_BYTES);
     }
-    assertWhole(await program.end, end);
+    assertWhole(await program.end, end.toString("latin1"));
     // Only those that are surely in the dump, which was begun in between.
     const after = await readEvents();
     const events = before.filter((statement) => after.includes(statement));
+    const closing = end.lastIndexOf(CLOSING_LINE);
+    yield end.subarray(0, closing);
     yield Buffer.from(events.map((statement) => `${statement};\n`).join(""));
+    yield end.subarray(closing);
   }
   const store = openStore(options, PATIENCE_MS);
   try {
     await pipeline(Readable.from(text()), createGzip({ level: 1 }), async (packed) => {
       await store.putParts(path, inParts(packed, (length) => storedBytes += length), signal);
     });
+    const problem = await sizeProblem(store, { key: path, bytes: storedBytes }, signal);
+    if (problem !== undefined) {
+      throw new StoreError(
+        `the storage does not have what it accepted: ${problem}; check the storage and any proxy in front of it`,
+      );
+    }
   } finally {
     await store.close();
   }
@@ -117,36 +132,100 @@ async function* inParts(
   yield part.subarray(0, length);
 }
 
+type LoadOptions = Omit<DumpOptions, "databases">;
+
 /** Runs the dump on the primary, over whatever is there. @throws with what stood in the way */
-export async function loadDump(
-  options: Omit<DumpOptions, "databases">,
+export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<void> {
+  const store = openStore(options, PATIENCE_MS);
+  try {
+    const checked = await checkDump(options, store, signal);
+    await runDump(options, sameParts(options, { store, checked }, signal), signal);
+  } finally {
+    await store.close();
+  }
+}
+
+/** The stored object as it was checked: its size, and the SHA-256 of each part. */
+type Checked = { readonly bytes: number; readonly hashes: readonly string[] };
+
+/** Reads the whole dump once before any of it runs, because it drops each table before it fills it. */
+async function checkDump(
+  { clock, log, path }: LoadOptions,
+  store: ObjectStore,
+  signal: AbortSignal,
+): Promise<Checked> {
+  log.info("checking", { path });
+  const report = startProgress({ clock, log, activity: "checking the dump", unit: "bytes" });
+  const hashes: string[] = [];
+  let bytes = 0;
+  async function* parts(): AsyncGenerator<Buffer> {
+    for await (const part of partsOf(store, path, signal)) {
+      hashes.push(sha256(part));
+      bytes += part.length;
+      report(bytes);
+      yield part;
+    }
+  }
+  const refusal = (why: string): string =>
+    `the dump at ${path} ${why}, so nothing was loaded: restore another Backup`;
+  const tail = new DumpTail();
+  try {
+    await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
+      for await (const chunk of text) tail.push(chunk);
+    });
+  } catch (cause) {
+    const isGzipError = cause instanceof Error && "code" in cause && /^Z_/.test(String(cause.code));
+    throw isGzipError ? new Error(refusal(`is damaged (${cause.message})`)) : cause;
+  }
+  if (!tail.isComplete) {
+    throw new Error(refusal(`is incomplete (it does not end with the line "${CLOSING_LINE}")`));
+  }
+  return { bytes, hashes };
+}
+
+/** The parts again. @throws before it yields one that differs from what was checked */
+async function* sameParts(
+  { clock, log, path }: LoadOptions,
+  { checked, store }: { readonly store: ObjectStore; readonly checked: Checked },
+  signal: AbortSignal,
+): AsyncGenerator<Buffer> {
+  const total = checked.bytes;
+  const report = startProgress({ clock, log, activity: "loading the dump", unit: "bytes", total });
+  for (const [index, hash] of checked.hashes.entries()) {
+    const from = index * PART_BYTES;
+    const part = await store.getPart(path, from, signal);
+    if (part === undefined || sha256(part) !== hash) {
+      throw new StoreError(`the dump at ${path} changed in the storage while it was loaded`);
+    }
+    // A whole part may take minutes to load.
+    for (let at = 0; at < part.length; at += SLICE_BYTES) {
+      report(from + at);
+      yield part.subarray(at, at + SLICE_BYTES);
+    }
+  }
+}
+
+async function runDump(
+  options: LoadOptions,
+  parts: AsyncIterable<Buffer>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { log, path } = options;
   const { member: primary } = await findMember(options, choosePrimary);
-  log.info("loading", { path, into: primary.host });
+  options.log.info("loading", { path: options.path, into: primary.host });
   const program = run("mysql", options, {
     server: primary,
     // In this mode no line of a dump can be a command to the program.
     args: ["--binary-mode", "--skip-reconnect", "--max-allowed-packet=1G"],
   }, signal);
   program.stdout.resume();
-  const store = openStore(options, PATIENCE_MS);
-  try {
-    const sent = pipeline(
-      Readable.from(partsOf(store, path, signal)),
-      createGunzip(),
-      withoutGtids,
-      program.stdin,
-    );
-    const failure = await sent.then(() => undefined, (error: unknown) => error);
-    const { code, stderr } = await program.end;
-    // It ends at the first error, and then takes no more.
-    if (code !== 0) throw new Error(stderr.trim() || "mysql was killed");
-    if (failure !== undefined) throw failure;
-  } finally {
-    await store.close();
-  }
+  const sent = pipeline(Readable.from(parts), createGunzip(), withoutGtids, program.stdin);
+  const failure = await sent.then(() => undefined, (error: unknown) => error);
+  const { code, stderr } = await program.end;
+  // Then mysql only complains about the half of a statement.
+  if (failure instanceof StoreError) throw failure;
+  // It ends at the first error, and then takes no more.
+  if (code !== 0) throw new Error(stderr.trim() || "mysql was killed");
+  if (failure !== undefined) throw failure;
 }
 
 async function* partsOf(

@@ -1,8 +1,8 @@
 // SQL of some databases, by the real mysqldump, goes back into the group by the real mysql: with rows, routines, triggers and
 // events that run. So does a dump of the original operator's time, and one that would tell the group about foreign GTIDs.
 
-import { chmodSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { gzipSync } from "node:zlib";
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { gunzipSync, gzipSync } from "node:zlib";
 import t from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
@@ -11,6 +11,7 @@ import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { keepEvents } from "../../src/mysql/events.ts";
 import { renderOptionFile } from "../../src/mysql/accounts.ts";
+import { safety } from "../safety.ts";
 import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -65,6 +66,29 @@ t.test("a dump brings databases back", async (t) => {
   t.strictSame(kept(await look()), kept(before), "everything is back");
   await stage.eventuallySome(4102, "`gröbe-Näme`.`a ``table```");
 
+  await t.test(safety("an incomplete dump is refused before any of it is loaded"), async (t) => {
+    const stored = readFileSync(`${folder}/store/${PATH}`);
+    const text = gunzipSync(stored);
+    t.match(
+      String(text.subarray(-300)),
+      /ENABLE;\n-- Dump completed.*\n$/,
+      "the closing line is last",
+    );
+    const beforeRows = text.subarray(0, text.indexOf("-- Dumping data for table `orders`"));
+    const rows: [Buffer, RegExp][] = [
+      [gzipSync(beforeRows), /is incomplete .* nothing was loaded/],
+      [gzipSync(""), /is incomplete/],
+      [stored.subarray(0, stored.length / 2), /is damaged .* nothing was loaded/],
+    ];
+    const executed = () => primary.query("SELECT @@gtid_executed");
+    const gtids = await executed();
+    for (const [data, message] of rows) {
+      writeFileSync(`${folder}/store/cut.sql.gz`, data);
+      await t.rejects(loadDump({ ...options, path: "cut.sql.gz" }, signal), { message });
+    }
+    t.strictSame(await executed(), gtids, "nothing was written");
+  });
+
   await t.test("a dump with GTIDs of another server", async () => {
     const old = [
       "SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN;",
@@ -90,7 +114,10 @@ t.test("a dump brings databases back", async (t) => {
     await t.rejects(loadDump({ ...options, path: "y.sql.gz" }, signal), {
       message: "there is no dump at y.sql.gz",
     });
-    writeFileSync(`${folder}/store/z.sql.gz`, gzipSync("INSERT INTO old.t VALUES (1);\n"));
+    writeFileSync(
+      `${folder}/store/z.sql.gz`,
+      gzipSync("INSERT INTO old.t VALUES (1);\n-- Dump completed\n"),
+    );
     await t.rejects(loadDump({ ...options, path: "z.sql.gz" }, signal), {
       message: /ERROR 1062 .*Duplicate entry/,
     });

@@ -1,7 +1,7 @@
 // What goes out of a dump before a group gets it, and what says that a dump is whole.
 
 import t from "tap";
-import { assertWhole, GtidFilter } from "../../../src/backup/dump-text.ts";
+import { assertWhole, DumpTail, GtidFilter } from "../../../src/backup/dump-text.ts";
 import { Chance } from "../../model/chance.ts";
 
 const SET = "'11111111-1111-1111-1111-111111111111:1-5,\n22222222-1111-1111-1111-111111111111:1-5'";
@@ -59,4 +59,34 @@ t.test("assertWhole()", (t) => {
     t.throws(() => assertWhole(given, text), { message }, name);
   }
   t.end();
+});
+
+function isComplete(text: string, chance: Chance): boolean {
+  const data = Buffer.from(text);
+  const tail = new DumpTail();
+  for (let at = 0; at < data.length;) {
+    const length = 1 + chance.below(data.length / 4);
+    tail.push(data.subarray(at, at + length));
+    at += length;
+  }
+  return tail.isComplete;
+}
+
+t.test("a dump is complete only with its closing line, wherever it is cut", async (t) => {
+  const body = "-- MySQL dump 10.13\nINSERT INTO `t` VALUES ('\\n-- Dump completed\\n');\n" +
+    "DELIMITER ;;\nCREATE PROCEDURE p () BEGIN\n-- Dump completed\nEND ;;\nDELIMITER ;\n\n";
+  const closed = `${body}-- Dump completed on 2026-01-02  3:04:05\n`;
+  const enabling = "ALTER DEFINER = `a`@`%` EVENT `gröbe`.`a ``b``\nc` ENABLE;\n";
+  const chance = new Chance(1);
+  const rows: [name: string, text: string, expected: boolean][] = [
+    ["of the original operator", closed, true],
+    ["with CRLF", closed.replaceAll("\n", "\r\n"), true],
+    ["long", "DO 0;\n".repeat(500_000) + closed, true],
+    ["of an earlier version, with events last", closed + enabling.repeat(2000), true],
+    ["cut in those events", closed + enabling.slice(0, -5), false],
+    ["followed by half of another", `${closed}DROP TABLE t;\n`, false],
+  ];
+  for (const [name, text, expected] of rows) t.equal(isComplete(text, chance), expected, name);
+  const cuts = Array.from({ length: body.length + 1 }, (_, length) => body.slice(0, length));
+  t.strictSame(cuts.filter((cut) => isComplete(cut, chance)), []);
 });
