@@ -4,13 +4,17 @@
 
 import { formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
-import { enableEvents, runningEvents } from "../mysql/events.ts";
+import { startProgress } from "../base/progress.ts";
+import { enableEvents } from "../mysql/events.ts";
 import { normaliseGtidSet } from "../mysql/gtid.ts";
 import { quoteName } from "../mysql/quote.ts";
 import { type Session, sqlErrno } from "../mysql/session.ts";
-import { chooseDonor, type GroupRow } from "./donor.ts";
+import { logCloneProgress } from "./clone-progress.ts";
+import { decideRunningEvents, type EventVersion, readEventVersions } from "./copied-events.ts";
+import { chooseDonor, choosePrimary, type GroupRow } from "./donor.ts";
 import { findMember, type Group, withMember } from "./group.ts";
 import { leaveGroup, type ScratchServer, stop, whenUp } from "./scratch-server.ts";
+import { assertClonableTables, pathsInDataDirectory, readServerFiles } from "./server-files.ts";
 
 /** Its login is root's, at all of them. */
 export type CloneOptions = ScratchServer & Pick<Group, "members"> & {
@@ -27,12 +31,15 @@ export type Copy = {
   readonly gtidExecuted: string;
   /** When the copy had everything that is in it; RFC 3339. */
   readonly at: string;
+  /** The files that its data dictionary names, relative to the data directory. */
+  readonly files: readonly string[];
 };
 
 const CLONE_MS = 86_400_000;
 /** The copying server itself tries for five minutes to reach a donor that is gone, and begins anew then. */
 const GONE_MS = 30_000;
 const LOOK_MS = 5_000;
+const ELECTION_MS = 120_000;
 const CATCH_UP_S = 50; // less than a query may take
 const RESULT_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
@@ -48,9 +55,9 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
     options,
     (rows) => chooseDonor(rows, String(version)),
   );
-  // A copy of a replica runs none of the users' events.
-  const events = await withMember(options, primary, runningEvents);
   await caughtUp(options, donor, primary);
+  await assertCopyable(options, session, { donor, primary });
+  const before = await withMember(options, primary, readEventVersions);
   log.info("copying", { from: donor.host, role: donor.role });
   const address = `${donor.host}:${donor.port}`;
   await session.query("SET GLOBAL clone_valid_donor_list = ?", [address]);
@@ -62,7 +69,9 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
     throw new Error(`${address} was being copied, and that broke off`, { cause: error });
   });
   const over = new AbortController();
-  const gone = untilGone(options, donor, AbortSignal.any([signal, over.signal]));
+  const copying = AbortSignal.any([signal, over.signal]);
+  const gone = untilGone(options, donor, copying);
+  void logCloneProgress(options, copying);
   try {
     await Promise.race([cloned, gone]);
   } finally {
@@ -70,6 +79,7 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
     session.close();
   }
   const at = formatTime(clock.now() + 1000); // in whole seconds, and not before the last of it
+  const after = await readPrimaryEvents(options, primary, signal);
   session = await whenUp(options, signal);
   const [result] = await session.query(RESULT_SQL);
   if (result?.state !== "Completed") {
@@ -77,18 +87,65 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
     throw new Error(`the copy of ${address} is not whole: ${why}`);
   }
   await leaveGroup(session);
-  await enableEvents(session, events);
-  if (options.checkTables) await checkTables(session, log);
+  const copy = await readEventVersions(session);
+  await enableEvents(session, decideRunningEvents({ before, after, copy }));
+  // Again, because tables may have been created during the copy.
+  await assertClonableTables(session, donor.host);
+  const files = pathsInDataDirectory(await readServerFiles(session));
+  if (options.checkTables) await checkTables(session, options);
   const [identity] = await session.query(IDENTITY_SQL);
   await stop(session, options, signal);
   return {
     at,
+    files,
     donor: donor.host.split(".")[0] ?? "",
     serverVersion: String(identity?.version),
     lowerCaseTableNames: Number(identity?.lowerCase),
     innodbPageSize: Number(identity?.pageSize),
     gtidExecuted: normaliseGtidSet(String(identity?.gtids)),
   };
+}
+
+/** Fails before hours are spent on a copy that would lack data. */
+async function assertCopyable(
+  options: CloneOptions,
+  scratch: Session,
+  { donor, primary }: { readonly donor: GroupRow; readonly primary: GroupRow },
+): Promise<void> {
+  pathsInDataDirectory(await readServerFiles(scratch));
+  const { dataDirectory, files } = await withMember(options, donor, readServerFiles);
+  pathsInDataDirectory({ dataDirectory, files: files.filter(({ kind }) => kind === "tablespace") });
+  // The group does not replicate rows of other engines, so the primary may have some that the donor lacks.
+  for (const member of new Set([primary, donor])) {
+    await withMember(options, member, (session) => assertClonableTables(session, member.host));
+  }
+}
+
+/** From `earlier` if it is still a primary. Waits for an election, which costs less than another copy. */
+async function readPrimaryEvents(
+  options: CloneOptions,
+  earlier: GroupRow,
+  signal: AbortSignal,
+): Promise<EventVersion[]> {
+  const { clock, log } = options;
+  const isEarlier = ({ host, port, role, state }: GroupRow): boolean =>
+    host === earlier.host && port === earlier.port && role === "PRIMARY" && state === "ONLINE";
+  const end = clock.monotonic() + ELECTION_MS;
+  for (;;) {
+    try {
+      const { member } = await findMember(
+        options,
+        (rows) => rows.find(isEarlier) ?? choosePrimary(rows),
+      );
+      return await withMember(options, member, readEventVersions);
+    } catch (cause) {
+      if (clock.monotonic() > end) {
+        throw new Error("cannot read from the primary which events run", { cause });
+      }
+      log.warn("waiting for a primary to read its events", { err: cause });
+    }
+    await clock.sleep(LOOK_MS, signal);
+  }
 }
 
 /** Whoever asks for a backup after a write expects it there, and a secondary applies it a moment later. */
@@ -131,13 +188,18 @@ async function untilGone(
 /** The server asked for a restart and nobody would give it one. */
 const RESTART_REFUSED = 3707;
 
-const TABLES_SQL = `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name FROM information_schema.TABLES
+const TABLES_SQL =
+  `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, DATA_LENGTH + INDEX_LENGTH bytes
+  FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'BASE TABLE' AND ENGINE = 'InnoDB'
     AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`;
 
-async function checkTables(session: Session, log: Logger): Promise<void> {
-  const tables = await session.query(TABLES_SQL);
-  for (const { schema, name } of tables) {
+async function checkTables(session: Session, { clock, log }: CloneOptions): Promise<void> {
+  const tables = await session.query(TABLES_SQL, [], CLONE_MS);
+  const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
+  const report = startProgress({ clock, log, activity: "checking tables", unit: "bytes", total });
+  let done = 0;
+  for (const { schema, name, bytes } of tables) {
     const table = quoteName(schema, name);
     const rows = await session.query(`CHECK TABLE ${table}`, [], CLONE_MS);
     const wrong = rows.find(({ Msg_type: type, Msg_text: text }) =>
@@ -148,6 +210,8 @@ async function checkTables(session: Session, log: Logger): Promise<void> {
         `the copy is damaged, and so may be the member that it was made of: CHECK TABLE ${table} says ${wrong.Msg_text}`,
       );
     }
+    done += Number(bytes);
+    report(done);
   }
   log.info("tables checked", { tables: tables.length });
 }

@@ -16,6 +16,7 @@ import { cloneMember, type CloneOptions } from "./clone.ts";
 import { type Manifest, manifestKey, readManifest, writeManifest } from "./manifest.ts";
 import { pack } from "./pack.ts";
 import { chunksProblem, putAndReadBack, sizeProblem } from "./read-back.ts";
+import { assertAllStored } from "./server-files.ts";
 import type { SealKey } from "../objectstore/seal.ts";
 import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
 
@@ -103,7 +104,9 @@ async function copyAndStore(
   await begin(store, options, signal);
   const copy = await cloneMember(options, signal);
   options.log.info("storing", { folder });
-  const packed = await pack(options.dataDirectory, { store, folder, key }, signal);
+  const { clock, log } = options;
+  const packed = await pack(options.dataDirectory, { store, folder, key, clock, log }, signal);
+  assertAllStored(copy.files, packed.files);
   const manifest: Manifest = {
     format: 1,
     madeBy: options.madeBy,

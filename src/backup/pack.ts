@@ -3,7 +3,10 @@
 
 import { mkdir, open, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { type Clock, systemClock } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
+import { type Logger, silentLogger } from "../base/log.ts";
+import { startProgress } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
 import { bodyOf, type ObjectStore } from "../objectstore/object-store.ts";
 import { chunkName, layOut, type Manifest } from "./manifest.ts";
@@ -14,26 +17,31 @@ export type Place = {
   /** Of this backup. */
   readonly folder: string;
   readonly key?: SealKey | undefined;
+  /** Gets the progress. */
+  readonly log?: Logger | undefined;
+  readonly clock?: Clock | undefined;
 };
 
 export type Packed = Pick<Manifest, "chunkBytes" | "folders" | "files" | "chunks">;
 
 const CHUNK_BYTES = 8 << 20;
 const AT_ONCE = 2;
-/** What a server makes anew, and what belongs to this one alone: identity, certificates, logs. */
+/** What a server recreates, and what belongs to this one alone: identity, certificates, logs. A tablespace may have any name. */
 const LEFT_OUT =
-  /^(auto\.cnf|mysqld-auto\.cnf|[^/]*\.pem|ib_buffer_pool|binlog\..*|relay-bin.*|#innodb_temp\/.*|#clone(\/.*)?)$/;
+  /^(auto\.cnf|mysqld-auto\.cnf|[^/]*\.pem|ib_buffer_pool|(binlog\.|relay-bin)[^/]*(?<!\.ib[du])|#innodb_temp\/.*|#clone(\/.*)?)$/;
 
 /** Stores everything in `directory`. @throws when a file changes meanwhile */
 export async function pack(
   directory: string,
-  { folder, key, store }: Place,
+  place: Place,
   signal: AbortSignal,
 ): Promise<Packed> {
+  const { folder, key, store } = place;
   const content = { chunkBytes: CHUNK_BYTES, ...await listFiles(directory) };
   const layout = layOut(content);
   const chunks: Manifest["chunks"] = [];
   const buffers = Array.from({ length: AT_ONCE }, () => Buffer.allocUnsafe(CHUNK_BYTES));
+  const count = countBytes(place, "uploading the backup", layout.total);
   await inTurns(layout.count, async (number, turn) => {
     const data = (buffers[turn] as Buffer).subarray(0, layout.lengthOf(number));
     for (const { path, position, offset, length } of layout.piecesOf(number)) {
@@ -46,6 +54,7 @@ export async function pack(
     const sealed = bodyOf(await seal(data, name, key));
     chunks[number] = { bytes: sealed.data.length, sha256: sealed.sha256 };
     await store.put(`${folder}/${name}`, sealed, signal);
+    count(data.length);
   });
   return { ...content, chunks };
 }
@@ -54,9 +63,10 @@ export async function pack(
 export async function unpack(
   directory: string,
   manifest: Manifest,
-  { folder, key, store }: Place,
+  place: Place,
   signal: AbortSignal,
 ): Promise<void> {
+  const { folder, key, store } = place;
   await rm(directory, { recursive: true, force: true });
   await mkdir(directory, { recursive: true });
   const layout = layOut(manifest);
@@ -66,6 +76,7 @@ export async function unpack(
     const file = await open(join(directory, path), "wx", 0o640);
     await file.truncate(bytes).finally(() => file.close());
   }
+  const count = countBytes(place, "downloading the backup", layout.total);
   await inTurns(layout.count, async (number) => {
     const name = chunkName(number);
     const sealed = await store.get(`${folder}/${name}`, signal);
@@ -78,14 +89,31 @@ export async function unpack(
     const data = await unseal(sealed, name, key);
     for (const { path, position, offset, length } of layout.piecesOf(number)) {
       const file = await open(join(directory, path), "r+");
-      await file.write(data, offset, length, position).finally(() => file.close());
+      const { bytesWritten } = await file.write(data, offset, length, position)
+        .finally(() => file.close());
+      // The file has its final size already, so a short write would leave zeros in it.
+      if (bytesWritten !== length) {
+        throw new Error(`cannot write all of ${path}: is the volume full?`);
+      }
     }
+    count(data.length);
   });
   for (const { path } of manifest.files) {
     const file = await open(join(directory, path), "r+");
     await file.datasync().finally(() => file.close());
   }
   for (const path of ["", ...manifest.folders]) await syncFolder(join(directory, path));
+}
+
+/** Returns a function that takes the size of each finished chunk. */
+function countBytes(
+  { clock = systemClock, log = silentLogger }: Place,
+  activity: string,
+  total: number,
+): (bytes: number) => void {
+  const report = startProgress({ clock, log, activity, unit: "bytes", total });
+  let done = 0;
+  return (bytes) => report(done += bytes);
 }
 
 async function listFiles(directory: string): Promise<Pick<Manifest, "files" | "folders">> {

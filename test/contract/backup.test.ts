@@ -2,16 +2,19 @@
 
 import { execFileSync } from "node:child_process";
 import { mkdir, rename, rm } from "node:fs/promises";
-import t from "tap";
+import t, { type Test } from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import type { StorageProvider } from "../../src/api/storage-provider.ts";
+import { logCloneProgress } from "../../src/backup/clone-progress.ts";
 import { createBackup } from "../../src/backup/create.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { keepEvents } from "../../src/mysql/events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { Chance, ModelClock } from "../model/chance.ts";
 import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -22,6 +25,37 @@ const PATH = "db.main.0a1b2c3d/backups/20260102T030405Z-11111111";
 async function seenBy(server: Mysqld, sql: string): Promise<string> {
   const rows = await server.query(sql);
   return rows.map((row) => Object.values(row).join(" ")).join("\n");
+}
+
+/** While a throttled copy runs; then lets it finish. Returns the transactions that it must have. */
+async function changeEventsDuringCopy(
+  t: Test,
+  { donor, primary, scratch }: Record<"donor" | "primary" | "scratch", Mysqld>,
+): Promise<string> {
+  await waitFor("the copy to begin", 120_000, async () => {
+    const copied = await seenBy(scratch, "SELECT SUM(DATA) FROM performance_schema.clone_progress");
+    return Number(copied) > 0 || "no data yet";
+  });
+  await primary.query(
+    "CREATE EVENT shop.created ON SCHEDULE EVERY 1 DAY STARTS '2040-01-01' DO DO 1",
+  );
+  await primary.query("ALTER EVENT shop.stopped DISABLE");
+  await primary.query("ALTER EVENT shop.woken ENABLE");
+  const gtids = await seenBy(primary, "SELECT REPLACE(@@gtid_executed, '\n', '')");
+  await donor.query(`DO WAIT_FOR_EXECUTED_GTID_SET('${gtids}', 20)`);
+
+  const logged = new AbortController();
+  await logCloneProgress({
+    login,
+    server: scratch,
+    exitCode: () => Promise.resolve(undefined),
+    clock: new ModelClock(new Chance(1)),
+    log: { ...log, info: (_, fields) => logged.abort(fields) },
+  }, AbortSignal.any([logged.signal, AbortSignal.timeout(20_000)]));
+  const { bytes, total } = logged.signal.reason ?? {};
+  t.ok(bytes > 0 && bytes < total, `the copy's progress is logged: ${bytes} of ${total} bytes`);
+  await scratch.query("SET GLOBAL clone_max_data_bandwidth = 0");
+  return gtids;
 }
 
 t.test("a member's copy is stored and restored", async (t) => {
@@ -66,8 +100,17 @@ t.test("a member's copy is stored and restored", async (t) => {
     members: [{ host: "127.0.0.1", port: 13_731 }, { host: primary.host, port: primary.port }],
     dataDirectory: `${scratch.directory}/data`,
   };
-  const gtids = await seenBy(stage.server(4102), "SELECT REPLACE(@@gtid_executed, '\n', '')");
-  const result = await createBackup(create, signal);
+  await primary.query(
+    "CREATE EVENT shop.stopped ON SCHEDULE EVERY 1 DAY STARTS '2040-01-01' DO DO 1",
+  );
+  await primary.query(
+    "CREATE EVENT shop.woken ON SCHEDULE EVERY 1 DAY STARTS '2040-01-01' DISABLE DO DO 1",
+  );
+  await scratch.query("SET GLOBAL clone_max_data_bandwidth = 1");
+  const [result, gtids] = await Promise.all([
+    createBackup(create, signal),
+    changeEventsDuringCopy(t, { primary, donor: stage.server(4102), scratch }),
+  ]);
   t.match(result, { location: `${PATH}-aaaaaaaa`, version: /^9\./, gtidExecuted: gtids });
   t.ok(result.bytes > 40_000_000 && result.storedBytes < result.bytes / 5, "compressed");
   t.strictSame(await createBackup({ ...create, attempt: "bbbbbbbb" }, signal), result, "found");
@@ -98,7 +141,14 @@ t.test("a member's copy is stored and restored", async (t) => {
       server,
       "SELECT EVENT_NAME, STATUS, DEFINER FROM information_schema.EVENTS ORDER BY 1",
     ),
-    "nightly ENABLED owner@localhost\nresting REPLICA_SIDE_DISABLED root@localhost",
+    [
+      "created ENABLED root@localhost",
+      "nightly ENABLED owner@localhost",
+      "resting REPLICA_SIDE_DISABLED root@localhost",
+      "stopped REPLICA_SIDE_DISABLED root@localhost",
+      "woken ENABLED root@localhost",
+    ].join("\n"),
+    "events have their status, also those that changed during the copy",
   );
   const ofTheGroup = "SELECT user FROM mysql.user WHERE user LIKE 'mysql_innodb%' " +
     "UNION ALL SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME LIKE 'mysql_innodb%'";

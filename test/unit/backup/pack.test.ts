@@ -5,9 +5,11 @@ import { join } from "node:path";
 import t from "tap";
 import type { Manifest } from "../../../src/backup/manifest.ts";
 import { sha256 } from "../../../src/base/hash.ts";
+import { type Fields, silentLogger } from "../../../src/base/log.ts";
 import { pack, unpack } from "../../../src/backup/pack.ts";
 import { sealKey } from "../../../src/objectstore/seal.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
+import { FakeClock } from "../base/fake-clock.ts";
 
 const signal = new AbortController().signal;
 const MIB = 1 << 20;
@@ -30,6 +32,8 @@ t.test("files come back as they were, without what belongs to one server", async
     "shop": { "a.ibd": "rows", "empty.ibd": "", "deep": { "b.ibd": large.slice(5) } },
     "#innodb_temp": {},
     "empty": {},
+    "binlog.ibd": "a general tablespace",
+    "relay-bin.ibu": "an undo tablespace",
   };
   const data = t.testdir({
     data: {
@@ -61,4 +65,23 @@ t.test("files come back as they were, without what belongs to one server", async
       message: /data\/000001 is damaged/,
     });
   }
+});
+
+t.test("pack and unpack log the bytes done and the total", async (t) => {
+  const data = t.testdir({ data: { ibdata1: Buffer.alloc(16 * MIB) }, store: {} });
+  const lines: unknown[] = [];
+  const log = {
+    ...silentLogger,
+    info: (text: string, fields?: Fields) => lines.push([text, fields]),
+  };
+  let nowMs = 0;
+  const clock = Object.assign(new FakeClock(), { monotonic: () => nowMs += 10_000 });
+  const place = { store: new FolderStore(join(data, "store")), folder: "b", log, clock };
+  const manifest = await pack(join(data, "data"), place, signal) as Manifest;
+  await unpack(join(data, "restored"), manifest, place, signal);
+  const steps = (activity: string) => [
+    [activity, { bytes: 8 * MIB, total: 16 * MIB, percent: 50 }],
+    [activity, { bytes: 16 * MIB, total: 16 * MIB, percent: 100 }],
+  ];
+  t.strictSame(lines, [...steps("uploading the backup"), ...steps("downloading the backup")]);
 });

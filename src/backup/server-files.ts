@@ -1,0 +1,138 @@
+// A backup holds the data directory of a copy made by CLONE. This finds the data that such a backup would lack: files that
+// the server keeps elsewhere, and tables of engines that CLONE does not copy. A Backup fails and names them.
+
+import { basename, relative, resolve } from "node:path";
+import { quoteName } from "../mysql/quote.ts";
+import { type Session, sqlErrno } from "../mysql/session.ts";
+
+export type ServerFile = {
+  /** Absolute. */
+  readonly path: string;
+  /** Tablespaces have the same path in a copy. The other kinds go where the copying server's settings put them. */
+  readonly kind: "tablespace" | "system tablespace" | "undo tablespace" | "redo log";
+};
+
+export type ServerFiles = { readonly dataDirectory: string; readonly files: readonly ServerFile[] };
+
+/** The server opens every tablespace for this, and there may be a hundred thousand. */
+const DICTIONARY_MS = 3_600_000;
+const SETTINGS_SQL =
+  `SELECT @@datadir data, @@innodb_data_home_dir home, @@innodb_data_file_path systemFiles,
+  @@innodb_undo_directory undoDirectory, @@innodb_log_group_home_dir redoDirectory`;
+/** The view ignores innodb_data_home_dir for the system tablespace. A discarded tablespace has no file. */
+const FILES_SQL =
+  `SELECT FILE_NAME name, FILE_TYPE type, TABLESPACE_NAME tablespace FROM information_schema.FILES
+  WHERE ENGINE = 'InnoDB' AND TABLESPACE_NAME NOT IN ('innodb_system', 'innodb_temporary')`;
+const DISCARDED_SQL =
+  "SELECT NAME name FROM information_schema.INNODB_TABLESPACES WHERE STATE = 'discarded'";
+
+/** Every InnoDB file that the server needs to start with its data. @throws SqlError */
+export async function readServerFiles(session: Session): Promise<ServerFiles> {
+  const [settings = {}] = await session.query(SETTINGS_SQL);
+  const dataDirectory = resolve(String(settings.data));
+  const pathIn = (directory: unknown, name: string): string =>
+    resolve(dataDirectory, String(directory ?? ""), name);
+  const system = String(settings.systemFiles).split(";").map((file): ServerFile => ({
+    path: pathIn(settings.home, file.split(":")[0] ?? ""),
+    kind: "system tablespace",
+  }));
+  const rows = await session.query(FILES_SQL, [], DICTIONARY_MS);
+  const discarded = rows.some(({ type }) => type === null)
+    ? (await session.query(DISCARDED_SQL, [], DICTIONARY_MS)).map(({ name }) => name)
+    : [];
+  const others = rows.filter(({ tablespace }) => !discarded.includes(tablespace))
+    .map((row): ServerFile => {
+      const name = String(row.name);
+      if (row.type !== "UNDO LOG") return { path: pathIn("", name), kind: "tablespace" };
+      // The view shows "./NAME" for an undo file that was named without a directory.
+      const directory = name === `./${basename(name)}` ? settings.undoDirectory : "";
+      return { path: pathIn(directory, name), kind: "undo tablespace" };
+    });
+  const redo: ServerFile = { path: pathIn(settings.redoDirectory, ""), kind: "redo log" };
+  return { dataDirectory, files: [...system, ...others, redo] };
+}
+
+const REMEDIES: Readonly<Record<ServerFile["kind"], string>> = {
+  "tablespace":
+    "recreate such tables without DATA DIRECTORY, and drop general tablespaces that lie elsewhere",
+  "system tablespace":
+    "use a Cluster without innodb_data_home_dir or a directory in innodb_data_file_path",
+  "undo tablespace":
+    "use a Cluster without innodb_undo_directory, and drop undo tablespaces that lie elsewhere",
+  "redo log": "use a Cluster without innodb_log_group_home_dir",
+};
+
+/** The paths of the data files, relative to the data directory. @throws if a file lies outside of it */
+export function pathsInDataDirectory({ dataDirectory, files }: ServerFiles): string[] {
+  const inside = ({ path }: ServerFile): string => relative(dataDirectory, path);
+  const outside = files.filter((file) => /^\.\.(\/|$)/.test(inside(file)));
+  if (outside.length === 0) return files.filter(({ kind }) => kind !== "redo log").map(inside);
+  const remedies = new Set(outside.map(({ kind }) => REMEDIES[kind]));
+  throw new Error(
+    `a physical backup holds only the data directory, and these files lie outside of it: ${
+      nameSome(outside.map(({ kind, path }) => `${path} (${kind})`))
+    }. Take a dump with executor.mysqldump, or ${[...remedies].join("; ")}`,
+  );
+}
+
+/** Left out: the server's two log tables, and the engines that keep no rows on this server's disk. */
+const OTHER_ENGINES_SQL =
+  `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, ENGINE engine FROM information_schema.TABLES
+  WHERE TABLE_TYPE = 'BASE TABLE'
+    AND ENGINE NOT IN ('InnoDB', 'PERFORMANCE_SCHEMA', 'MEMORY', 'BLACKHOLE', 'FEDERATED')
+    AND NOT (TABLE_SCHEMA = 'mysql' AND TABLE_NAME IN ('general_log', 'slow_log'))
+  ORDER BY 1, 2`;
+/** CLONE creates these tables empty. For a table of any other engine it creates no file at all. */
+const CREATED_EMPTY = new Set(["MyISAM", "CSV"]);
+const NO_SUCH_TABLE = 1146;
+
+/** @throws if CLONE would lose rows or files of a table on this server */
+export async function assertClonableTables(session: Session, host: string): Promise<void> {
+  const lost: string[] = [];
+  for (
+    const { engine, name, schema } of await session.query(OTHER_ENGINES_SQL, [], DICTIONARY_MS)
+  ) {
+    const table = quoteName(schema, name);
+    if (!CREATED_EMPTY.has(String(engine)) || await hasRows(session, table)) {
+      lost.push(`${table} (${engine})`);
+    }
+  }
+  if (lost.length === 0) return;
+  throw new Error(
+    `a physical backup copies only InnoDB tables, and would lose these tables of ${host}: ${
+      nameSome(lost)
+    }. Convert them with ALTER TABLE ... ENGINE = InnoDB, drop them, or take a dump with executor.mysqldump`,
+  );
+}
+
+async function hasRows(session: Session, table: string): Promise<boolean> {
+  try {
+    return (await session.query(`SELECT 1 FROM ${table} LIMIT 1`)).length > 0;
+  } catch (cause) {
+    if (sqlErrno(cause) === NO_SUCH_TABLE) return false; // it was dropped meanwhile
+    throw new Error(`cannot tell whether ${table} has rows`, { cause });
+  }
+}
+
+/** @throws if one of the server's files is not among the stored ones */
+export function assertAllStored(
+  needed: readonly string[],
+  stored: readonly { readonly path: string }[],
+): void {
+  const paths = new Set(stored.map(({ path }) => path));
+  const missing = needed.filter((path) => !paths.has(path));
+  if (missing.length === 0) return;
+  throw new Error(
+    `the data dictionary names files that are not regular files in the copy: ${
+      nameSome(missing)
+    }. Check these tablespaces on the members`,
+  );
+}
+
+/** The message must fit into a container's termination message. */
+const MOST_NAMED = 6;
+
+function nameSome(names: readonly string[]): string {
+  const more = names.length > MOST_NAMED ? ` and ${names.length - MOST_NAMED} more` : "";
+  return names.slice(0, MOST_NAMED).join(", ") + more;
+}
