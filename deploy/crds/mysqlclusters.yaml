@@ -1379,7 +1379,7 @@ spec:
                   properties:
                     time:
                       type: string
-                      description: "With until: the data includes every write that was acknowledged up to this time. Otherwise: when the backup's copy ended."
+                      description: The data includes every write that was acknowledged up to this time. A backup of an earlier release that is restored without until gives the end of its copy instead, and may lack its last seconds.
                       format: date-time
                     gtidExecuted:
                       type: string

@@ -6,7 +6,7 @@ import { time } from "./conditions.ts";
 
 export const recoveryPointSchema = z.object({
   time: time(
-    "With until: the data includes every write that was acknowledged up to this time. Otherwise: when the backup's copy ended.",
+    "The data includes every write that was acknowledged up to this time. A backup of an earlier release that is restored without until gives the end of its copy instead, and may lack its last seconds.",
   ),
   gtidExecuted: z.string().describe(
     "gtid_executed of the restored server; absent if it is longer than 1900 characters.",

@@ -31,6 +31,8 @@ export type Copy = {
   readonly gtidExecuted: string;
   /** When the copy had everything that is in it; RFC 3339. */
   readonly at: string;
+  /** The copy has every write that was acknowledged up to this time. */
+  readonly completeUntil: string;
   /** The files that its data dictionary names, relative to the data directory. */
   readonly files: readonly string[];
 };
@@ -55,7 +57,7 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
     options,
     (rows) => chooseDonor(rows, String(version)),
   );
-  await caughtUp(options, donor, primary);
+  const completeUntil = formatTime(await caughtUp(options, donor, primary));
   await assertCopyable(options, session, { donor, primary });
   const before = await withMember(options, primary, readEventVersions);
   log.info("copying", { from: donor.host, role: donor.role });
@@ -97,6 +99,7 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
   await stop(session, options, signal);
   return {
     at,
+    completeUntil,
     files,
     donor: donor.host.split(".")[0] ?? "",
     serverVersion: String(identity?.version),
@@ -148,8 +151,17 @@ async function readPrimaryEvents(
   }
 }
 
-/** Whoever asks for a backup after a write expects it there, and a secondary applies it a moment later. */
-async function caughtUp(options: CloneOptions, donor: GroupRow, primary: GroupRow): Promise<void> {
+const APPLIED_UNTIL_SQL = `
+  SELECT IFNULL(MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP)), 0) seconds
+    FROM performance_schema.replication_applier_status_by_worker`;
+
+/** Waits until the donor has applied the primary's writes. Returns the time up to which it has, in milliseconds since 1970. */
+async function caughtUp(
+  options: CloneOptions,
+  donor: GroupRow,
+  primary: GroupRow,
+): Promise<number> {
+  const askedAt = options.clock.now();
   const [{ gtids } = {}] = await withMember(
     options,
     primary,
@@ -161,8 +173,11 @@ async function caughtUp(options: CloneOptions, donor: GroupRow, primary: GroupRo
     (session) =>
       session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [String(gtids), CATCH_UP_S]),
   );
+  if (Number(late) === 0) return askedAt;
   // An older backup is better than none.
-  if (Number(late) !== 0) options.log.warn("copying a member that lags", { from: donor.host });
+  options.log.warn("copying a member that lags", { from: donor.host });
+  const [row] = await withMember(options, donor, (session) => session.query(APPLIED_UNTIL_SQL));
+  return Number(row?.seconds) * 1000;
 }
 
 /** Resolves when aborted. @throws when the member has not answered for a while */

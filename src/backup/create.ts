@@ -119,6 +119,7 @@ async function copyAndStore(
     gtidExecuted: copy.gtidExecuted,
     ...(options.epoch && { epoch: options.epoch }),
     copiedAt: copy.at,
+    completeUntil: copy.completeUntil,
     completedAt: formatTime(options.clock.now()),
     ...packed,
   };

@@ -34,6 +34,8 @@ const contentSchema = z.object({
   epoch: z.string().optional(),
   /** When the copy had everything that is in it. */
   copiedAt: z.string(),
+  /** The copy has every write that was acknowledged up to this time, and some later ones. */
+  completeUntil: z.string().optional(),
   completedAt: z.string(),
   chunkBytes: z.int().positive(),
   folders: z.array(filePath),
@@ -43,6 +45,11 @@ const contentSchema = z.object({
 });
 
 export type Manifest = z.infer<typeof contentSchema>;
+
+/** The time that a restore of the backup alone reaches. Release 696730c recorded only the end of the copy. */
+export function timeOfBackup(manifest: Pick<Manifest, "completeUntil" | "copiedAt">): string {
+  return manifest.completeUntil ?? manifest.copiedAt;
+}
 
 const sealedSchema = z.object({ format: z.literal(FORMAT), key: z.string(), sealed: z.string() });
 

@@ -11,9 +11,10 @@ import { type Gtid, GtidSet } from "../mysql/gtid-set.ts";
 import type { EventChange } from "../mysql/logged-statements.ts";
 import type { ArchiveIndex, IndexedLog } from "./archive-index.ts";
 import { LogContent } from "./log-content.ts";
+import { type Manifest, timeOfBackup } from "./manifest.ts";
 import { formatExactTime, type Until } from "./until.ts";
 
-export type ChainStart = { readonly gtidExecuted: string; readonly copiedAt: string };
+export type ChainStart = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
 
 export type RecoveryPlan = {
   /** Exactly what the server must have afterwards. */
@@ -28,7 +29,7 @@ export type RecoveryPlan = {
 export class RecoveryChain {
   readonly #index: ArchiveIndex;
   readonly #until: Until;
-  readonly #backupTime: number;
+  readonly #backup: ChainStart;
   readonly #have: GtidSet;
   readonly #unread: Set<IndexedLog>;
   readonly #damage = new Map<IndexedLog, string>();
@@ -38,10 +39,10 @@ export class RecoveryChain {
   constructor(index: ArchiveIndex, backup: ChainStart, until: Until) {
     this.#index = index;
     this.#until = until;
-    this.#backupTime = Date.parse(backup.copiedAt);
+    this.#backup = backup;
     this.#have = new GtidSet(backup.gtidExecuted);
     this.#unread = new Set(index.logs.filter(({ end }) => !(end && this.#holds(end.after))));
-    if ("time" in until && until.time < this.#backupTime) {
+    if ("time" in until && until.time < Date.parse(backup.copiedAt)) {
       throw new TerminalError(
         `the backup is of ${backup.copiedAt}, which is later: take an earlier one`,
       );
@@ -93,10 +94,11 @@ export class RecoveryChain {
     if (refusal !== undefined) {
       throw new TerminalError(`${refusal}. ${this.#describeLimit(reached)}`);
     }
+    const backupTime = Date.parse(timeOfBackup(this.#backup));
     const isTime = "time" in until && until.time !== Infinity;
     return {
       target: this.#have,
-      time: isTime ? until.time : reached === -Infinity ? this.#backupTime : reached,
+      time: isTime ? until.time : reached === -Infinity ? backupTime : reached,
       skipped: this.#contents.flatMap(({ skipped }) => skipped),
       eventChanges: this.#contents.flatMap(({ eventChanges }) => eventChanges),
     };
@@ -192,7 +194,7 @@ export class RecoveryChain {
   }
 
   #describeLimit(reached: number): string {
-    return reached < this.#backupTime
+    return reached < Date.parse(this.#backup.copiedAt)
       ? "This backup has no restorable time after its own: leave out until, or use another backup"
       : `The last restorable time with this backup is ${formatExactTime(reached)}`;
   }

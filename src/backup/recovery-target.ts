@@ -6,7 +6,7 @@ import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/gtid-set.ts";
 import { type SealKey, sealKey, SHORTEST_KEY } from "../objectstore/seal.ts";
 import { type FetchedLogs, fetchLogs, type FetchOptions } from "./logs.ts";
-import { type Manifest, manifestKey, readManifest } from "./manifest.ts";
+import { type Manifest, manifestKey, readManifest, timeOfBackup } from "./manifest.ts";
 import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
 import { parseUntil } from "./until.ts";
 
@@ -44,7 +44,7 @@ export async function prepareRecovery(
     const backup = await readManifest(data, await readSealKey(options));
     if (until === undefined) {
       const target = new GtidSet(backup.gtidExecuted);
-      const time = Date.parse(backup.copiedAt);
+      const time = Date.parse(timeOfBackup(backup));
       return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
     }
     const keys = [...await readKeys(archiveKeyDirectory), ...await readKeys(encryptionDirectory)];

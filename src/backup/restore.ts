@@ -21,7 +21,7 @@ import type { Logger } from "../base/log.ts";
 import { startProgress } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
 import type { SealKey } from "../objectstore/seal.ts";
-import { layOut, type Manifest, manifestKey, readManifest } from "./manifest.ts";
+import { layOut, type Manifest, manifestKey, readManifest, timeOfBackup } from "./manifest.ts";
 import { type Place, roomOn, unpack } from "./pack.ts";
 import { describeMismatch, diskUsage, type TargetServer, verifyChunks } from "./preflight.ts";
 import { checkRecoveryTarget } from "./recovery-target.ts";
@@ -72,7 +72,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
 
   const key = await readSealKey(options);
   const manifest = await fetchManifest(options, key, signal);
-  const { backup, cluster, completedAt, copiedAt: time, gtidExecuted, serverVersion } = manifest;
+  const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
   log.info("restoring", { backup, cluster, completedAt, serverVersion });
   const mismatch = target && describeMismatch(manifest, target);
   if (mismatch !== undefined) throw new TerminalError(mismatch);
@@ -90,6 +90,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   } finally {
     await place.store.close();
   }
+  const time = timeOfBackup(manifest);
   await writeRecord(`${volume}/${RESTORED}`, { folder, gtidExecuted, time, beside });
   await writeRecord(`${volume}/${RESTORE_REQUEST}`, request);
   const isFinal = until === "" && target === undefined;

@@ -4,12 +4,14 @@
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { pruneLogs } from "../../src/backup/prune.ts";
+import { prepareRecovery } from "../../src/backup/recovery-target.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { safety } from "../safety.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { executed, HISTORY, Recovery, releasedPrograms, ROOT, write } from "./recovery-stage.ts";
 
 t.setTimeout(1_200_000);
+const signal = AbortSignal.timeout(1_100_000);
 /** Transactions, so that a server is not done before it is asked. */
 const MANY = 3_000;
 const DAILY = "ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01 00:00:00'";
@@ -49,6 +51,9 @@ t.test("each moment after a backup can be restored", async (t) => {
   await first.query("FLUSH BINARY LOGS");
   t.match((await archive(first))[0], { lacksBackup: true, window: { earliest: undefined } });
   const backup = await current.backUp(first);
+  const alone = await prepareRecovery({ ...current.place, path: backup, until: "" }, signal);
+  t.ok(alone.time >= Date.parse(early.after), "the backup's own time is after the last write");
+  t.ok(alone.time < Date.parse(alone.backup.copiedAt), "and before the end of its copy");
   const oldBackup = await released.backUp(first);
 
   await first.query("CALL shop.fill()");
@@ -82,8 +87,7 @@ t.test("each moment after a backup can be restored", async (t) => {
   t.ok(Date.parse(String(reported?.window?.latest)) >= Date.parse(end.after), "and ends now");
 
   const store = new FolderStore(current.place.backupsDirectory);
-  const prune = () =>
-    pruneLogs({ ...current.place, root: ROOT, store, key: undefined }, AbortSignal.timeout(60_000));
+  const prune = () => pruneLogs({ ...current.place, root: ROOT, store, key: undefined }, signal);
   t.equal(await prune(), 1, "the log that ended before the backup is pruned");
   t.equal(await prune(), 0, "and no other");
 
