@@ -10,6 +10,13 @@ import { agentTable } from "./agent-flags.ts";
 import { backupTable } from "./backup-flags.ts";
 import { load } from "./base/load.ts";
 import { describeFlags, type Flag, type FlagValues, readFlags, UsageError } from "./flags.ts";
+import {
+  assertStorage,
+  type ExtractConfig,
+  extractTable,
+  type ListConfig,
+  listTable,
+} from "./offline-flags.ts";
 import { operatorTable } from "./operator-flags.ts";
 
 export { UsageError } from "./flags.ts";
@@ -30,6 +37,11 @@ export type OperatorConfig = FlagValues<typeof operatorTable> & {
 export type AgentConfig = FlagValues<typeof agentTable>;
 export type BackupConfig = FlagValues<typeof backupTable>;
 
+/** The commands that a user runs outside Kubernetes. */
+export type OfflineCommand =
+  | { readonly type: "backupList"; readonly config: ListConfig }
+  | { readonly type: "backupExtract"; readonly config: ExtractConfig };
+
 /** What a command line asks for. */
 export type Command =
   | { readonly type: "operator"; readonly config: OperatorConfig }
@@ -39,6 +51,7 @@ export type Command =
     readonly verb: "check" | "create" | "restore" | "replay" | "remove" | "dump" | "load";
     readonly config: BackupConfig;
   }
+  | OfflineCommand
   | { readonly type: "print"; readonly text: string };
 
 export type CommandLine = {
@@ -52,6 +65,8 @@ export const USAGE = `Usage:
   operator [flags]     reconcile Clusters; run is another name for it
   agent init [flags]   prepare one instance's files, then exit
   agent run [flags]    manage one instance
+  backup list          show the backups and recovery windows in a bucket or folder
+  backup extract       turn a backup into a data directory and binary logs
   backup check         whether a storage can be used
   backup create        copy a member and store the copy
   backup restore       bring a backup to an empty volume
@@ -129,6 +144,8 @@ function agentCommand({ env }: CommandLine, given: readonly string[]): Command {
 }
 
 function backupCommand({ env }: CommandLine, given: readonly string[]): Command {
+  const [verb, ...args] = given;
+  if (verb === "list" || verb === "extract") return offlineCommand(verb, { args, env });
   const verbs = {
     check: "check",
     create: "create",
@@ -138,10 +155,34 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): Command 
     dump: "dump",
     load: "load",
   } as const;
-  const asked = readVerb("backup", { verbs, flags: backupFlags, given });
+  const asked = readVerb("backup", {
+    verbs,
+    flags: backupFlags,
+    given,
+    others: ["list", "extract"],
+  });
   if ("text" in asked) return asked;
   const config = withVerbosity(readFlags(backupTable, { args: asked.args, env }));
   return { type: "backup", verb: asked.verb, config };
+}
+
+function offlineCommand(
+  verb: "list" | "extract",
+  sources: Pick<CommandLine, "args" | "env">,
+): Command {
+  if (wantsHelp(sources.args)) {
+    const flags = Object.values(verb === "list" ? listTable : extractTable);
+    return { type: "print", text: `backup ${verb} [flags]\n${describeFlags(flags)}` };
+  }
+  // Otherwise only the last one would count.
+  if (sources.args.filter((argument) => /^--?key[-_]file(=|$)/.test(argument)).length > 1) {
+    throw new UsageError("Flag --key-file is given twice: separate several files with commas");
+  }
+  const command: OfflineCommand = verb === "list"
+    ? { type: "backupList", config: readFlags(listTable, sources) }
+    : { type: "backupExtract", config: readFlags(extractTable, sources) };
+  assertStorage(command.config);
+  return command;
 }
 
 type Verbs<T> = {
@@ -149,20 +190,27 @@ type Verbs<T> = {
   readonly flags: readonly Flag[];
   /** What follows the role: a verb and its flags. */
   readonly given: readonly string[];
+  /** Verbs of the same role that have their own flags. */
+  readonly others?: readonly string[];
 };
 
 function readVerb<T>(
   role: string,
-  { verbs, flags, given }: Verbs<T>,
+  { verbs, flags, given, others = [] }: Verbs<T>,
 ): { type: "print"; text: string } | { verb: T; args: readonly string[] } {
   const [verb = "", ...args] = given;
   const names = Object.keys(verbs);
   if (wantsHelp(given)) {
-    return { type: "print", text: `${role} ${names.join("|")} [flags]\n${describeFlags(flags)}` };
+    const more = others.map((other) => `${role} ${other} --help\n`).join("");
+    return {
+      type: "print",
+      text: `${more}${role} ${names.join("|")} [flags]\n${describeFlags(flags)}`,
+    };
   }
   const known = verbs[verb];
   if (known === undefined) {
-    throw new UsageError(`Unknown ${role} command "${verb}": allowed are ${names.join(", ")}`);
+    const allowed = [...names, ...others].join(", ");
+    throw new UsageError(`Unknown ${role} command "${verb}": allowed are ${allowed}`);
   }
   return { verb: known, args };
 }

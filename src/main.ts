@@ -12,7 +12,7 @@ import { PERMANENT_FAILURE } from "./api/places.ts";
 import { systemClock } from "./base/clock.ts";
 import { abortReason, describeError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
-import { type Command, parseCommandLine, UsageError } from "./config.ts";
+import { type Command, type OfflineCommand, parseCommandLine, UsageError } from "./config.ts";
 
 const FAILED = 1;
 const USAGE = 2;
@@ -35,6 +35,9 @@ async function main(): Promise<number> {
   const { logLevel: level, logFormat: format } = command.config;
   const write = (line: string) => void process.stderr.write(`${line}\n`);
   const log = createLogger({ level, format, write, clock: systemClock });
+  if (command.type === "backupList" || command.type === "backupExtract") {
+    return await runForUser(command, log);
+  }
   try {
     await run(command, log, abortOnSignals(log));
     return 0;
@@ -44,7 +47,22 @@ async function main(): Promise<number> {
   }
 }
 
-type Role = Exclude<Command, { type: "print" }>;
+/** Prints the result on stdout, and progress and a failure's cause on stderr. */
+async function runForUser(command: OfflineCommand, log: Logger): Promise<number> {
+  const { runOffline } = await import("./run-offline.ts");
+  try {
+    const text = await runOffline(command, { log, clock: systemClock }, abortOnSignals(log));
+    process.stdout.on("error", () => {}); // a reader such as `head` may close the pipe early
+    // The exit would cut off what a slow reader has not taken yet.
+    const error = await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
+    return error ? FAILED : 0;
+  } catch (error) {
+    process.stderr.write(`Error: ${describeError(error)}\n`);
+    return FAILED;
+  }
+}
+
+type Role = Exclude<Command, { type: "print" } | OfflineCommand>;
 
 async function run(command: Role, log: Logger, signal: AbortSignal): Promise<void> {
   endOnBugs(log);

@@ -1,0 +1,152 @@
+// Opens a storage with credentials and encryption keys from a user's files. No credential service
+// is asked, and no message quotes the content of a file.
+
+import { readFile, stat } from "node:fs/promises";
+import { homedir } from "node:os";
+import { join, resolve } from "node:path";
+import type { Clock } from "../../base/clock.ts";
+import { describeError } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { Secret } from "../../base/secret.ts";
+import { FolderStore } from "../../objectstore/folder.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { S3Keys } from "../../objectstore/s3-signature.ts";
+import { S3Store } from "../../objectstore/s3.ts";
+import { type SealKey, sealKey } from "../../objectstore/seal.ts";
+
+export type AccessOptions = {
+  /** Undefined: the storage is `folder`. */
+  readonly bucket: string | undefined;
+  readonly folder: string | undefined;
+  readonly endpoint: string | undefined;
+  readonly region: string;
+  readonly forcePathStyle: boolean;
+  readonly caFile: string | undefined;
+  readonly credentials: string;
+  readonly profile: string;
+  readonly keyFiles: readonly string[];
+  readonly clock: Clock;
+  readonly log: Logger;
+};
+
+export type Access = { readonly store: ObjectStore; readonly keys: readonly SealKey[] };
+
+/** How long one request is retried. A user is waiting, and sees a warning for each retry. */
+const RETRY_MS = 60_000;
+
+/** The caller closes the store. @throws an error that names the flag whose file is unusable */
+export async function openAccess(options: AccessOptions): Promise<Access> {
+  const keys: SealKey[] = [];
+  for (const file of options.keyFiles) {
+    keys.push(...await fromFlag("key-file", file, readEncryptionKeys));
+  }
+  return { store: await openStorage(options), keys };
+}
+
+async function openStorage(options: AccessOptions): Promise<ObjectStore> {
+  const { bucket, caFile, clock, credentials, folder = "", forcePathStyle, log, region } = options;
+  if (bucket === undefined) return await fromFlag("folder", folder, openFolder);
+  const endpoint = options.endpoint?.replace(/^(?!https?:\/\/)/, "https://");
+  const ca = caFile === undefined ? undefined : await fromFlag("ca-file", caFile, readCertificates);
+  const read = (path: string): Promise<S3Keys> => readCredentials(path, options.profile);
+  const keys = await fromFlag("credentials", credentials, read);
+  return new S3Store({
+    place: { bucket, ca, endpoint, forcePathStyle, region },
+    keys: () => Promise.resolve(keys),
+    patienceMs: RETRY_MS,
+    clock,
+    log,
+  });
+}
+
+/** An absolute path. A shell leaves `~` as it is after `=` or a comma. */
+export const localPath = (path: string): string =>
+  resolve(path.replace(/^~(?=\/|$)/, () => homedir()));
+
+async function fromFlag<T>(
+  flag: string,
+  path: string,
+  read: (path: string) => Promise<T>,
+): Promise<T> {
+  try {
+    return await read(localPath(path));
+  } catch (error) {
+    // What names no file may be the secret itself, given by mistake.
+    const isMissing = error instanceof Error && "code" in error &&
+      (error.code === "ENOENT" || error.code === "ENAMETOOLONG");
+    if (isMissing && flag === "key-file") {
+      throw new Error("cannot use --key-file: there is no such file. It takes a path, not the key");
+    }
+    const cause = isMissing ? "it does not exist" : describeError(error);
+    throw new Error(`cannot use --${flag} ${path}: ${cause}`);
+  }
+}
+
+async function openFolder(path: string): Promise<ObjectStore> {
+  if (!(await stat(path)).isDirectory()) throw new Error("it is not a folder");
+  return new FolderStore(path);
+}
+
+/** UTF-8, or the UTF-16 that Windows PowerShell writes; without a BOM and outer white space. */
+async function readText(path: string): Promise<string> {
+  const bytes = await readFile(path);
+  return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8").trim();
+}
+
+async function readCertificates(path: string): Promise<string> {
+  const text = await readText(path);
+  if (!text.includes("-----BEGIN")) throw new Error("it holds no certificate in PEM format");
+  return text;
+}
+
+/** A key of several lines is tried with its own line breaks too: the Secret may have had CRLF. */
+async function readEncryptionKeys(path: string): Promise<SealKey[]> {
+  const text = await readText(path);
+  return [...new Set([text.replaceAll("\r\n", "\n"), text])].map(sealKey);
+}
+
+async function readCredentials(path: string, profile: string): Promise<S3Keys> {
+  if (!(await stat(path)).isDirectory()) return parseCredentials(await readText(path), profile);
+  const read = (name: string): Promise<string> =>
+    readText(join(path, name)).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === "ENOENT") return "";
+      throw error;
+    });
+  const keys = toKeys(await read("accessKey"), await read("secretKey"), await read("sessionToken"));
+  if (keys === undefined) throw new Error("the folder needs the files accessKey and secretKey");
+  return keys;
+}
+
+/** Pure: one profile of an AWS shared credentials or config file. @throws if it has no keys */
+export function parseCredentials(text: string, profile: string): S3Keys {
+  const profiles = new Map<string, Map<string, string>>();
+  let section: Map<string, string> | undefined;
+  for (const line of text.split(/\r\n?|\n/).map((one) => one.trim())) {
+    const header = /^\[\s*(?:profile\s+)?([^\]]*)\]/.exec(line)?.[1]?.trim();
+    if (header !== undefined) {
+      section = profiles.get(header) ?? new Map();
+      profiles.set(header, section);
+    }
+    const [, name, value = ""] = /^(\w+)\s*=\s*(.*)$/.exec(line) ?? [];
+    if (name !== undefined) section?.set(name.toLowerCase(), value.replace(/\s+[#;].*/, ""));
+  }
+  const values = profiles.get(profile);
+  if (values === undefined) {
+    const known = [...profiles.keys()].join(", ");
+    const remedy = known ? `set --profile to one of ${known}` : "it is no AWS credentials file";
+    throw new Error(`it has no section [${profile}]: ${remedy}`);
+  }
+  const get = (name: string): string => values.get(`aws_${name}`) ?? "";
+  const keys = toKeys(get("access_key_id"), get("secret_access_key"), get("session_token"));
+  if (keys !== undefined) return keys;
+  throw new Error(
+    `the profile ${profile} needs aws_access_key_id and aws_secret_access_key; ` +
+      "roles and single sign-on are not supported",
+  );
+}
+
+function toKeys(accessKey: string, secretKey: string, token: string): S3Keys | undefined {
+  if (accessKey === "" || secretKey === "") return undefined;
+  const sessionToken = token === "" ? undefined : new Secret(token);
+  return { accessKey, secretKey: new Secret(secretKey), sessionToken };
+}

@@ -1,0 +1,204 @@
+// `backup extract`: turns one backup into a plain data directory and binary logs, or a dump into SQL.
+//
+// Everything is written to OUTPUT/incomplete first. It moves up when all of it is verified, the
+// data last, so a run that fails or is killed leaves nothing that looks like a result.
+
+import { randomBytes } from "node:crypto";
+import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { createGunzip } from "node:zlib";
+import { rootOf } from "../../api/log-archive.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
+import { startProgress } from "../../base/progress.ts";
+import { syncFolder } from "../../objectstore/folder.ts";
+import { PART_BYTES } from "../../objectstore/object-store.ts";
+import { relayLogName } from "../apply-logs.ts";
+import { DumpTail } from "../dump-text.ts";
+import { type FetchedLogs, fetchLogs } from "../logs.ts";
+import { type Manifest, manifestKey } from "../manifest.ts";
+import { unpack } from "../pack.ts";
+import { formatExactTime, parseUntil } from "../until.ts";
+import { type Access, localPath } from "./access.ts";
+import {
+  DATA,
+  DUMP,
+  dumpCommands,
+  type Extraction,
+  LOGS,
+  renderExtraction,
+  renderServerFiles,
+  serverCommands,
+} from "./instructions.ts";
+import { DUMP_SUFFIX } from "./inventory.ts";
+import { openManifest } from "./open-manifest.ts";
+import { renderReplayFiles } from "./replay-sql.ts";
+
+export type ExtractOptions = Access & {
+  readonly location: string;
+  /** Goes before a location that does not start with it. */
+  readonly prefix: string;
+  readonly output: string;
+  /** A time, a GTID, "latest", or "" for the backup alone. */
+  readonly until: string;
+  /** The options of a mysqld that replays logs. */
+  readonly replaySettings: readonly string[];
+  readonly clock: Clock;
+  readonly log: Logger;
+};
+
+type Job = ExtractOptions & { readonly staging: string };
+
+const STAGING = "incomplete";
+/** What a file system or a file manager puts into an empty folder. */
+const IGNORED = ["lost+found", ".DS_Store"];
+
+/** @throws with the cause; a refused target names the last restorable time */
+export async function extractBackup(
+  options: ExtractOptions,
+  signal: AbortSignal,
+): Promise<Extraction> {
+  const { prefix } = options;
+  const hasPrefix = prefix === "" || options.location.startsWith(`${prefix}/`);
+  const location = hasPrefix ? options.location : `${prefix}/${options.location}`;
+  const output = localPath(options.output);
+  const staging = join(output, STAGING);
+  await mkdir(output, { recursive: true, mode: 0o700 });
+  const [existing] = (await readdir(output)).filter((name) => !IGNORED.includes(name));
+  if (existing !== undefined) {
+    throw new Error(
+      `${output} is not empty (it holds ${existing}), and nothing is overwritten: choose another --output`,
+    );
+  }
+  await mkdir(staging, { mode: 0o700 }); // fails if another run has started meanwhile
+  try {
+    const extract = location.endsWith(DUMP_SUFFIX) ? extractDump : extractPhysical;
+    const extraction = await extract({ ...options, location, output, staging }, signal);
+    await publish(staging, output);
+    return extraction;
+  } catch (error) {
+    // A download that was in flight may still be writing.
+    await rm(staging, { recursive: true, force: true, maxRetries: 5 });
+    throw error;
+  }
+}
+
+async function publish(staging: string, output: string): Promise<void> {
+  const names = await readdir(staging);
+  const taken = (await readdir(output)).find((name) => names.includes(name));
+  if (taken !== undefined) {
+    throw new Error(`${join(output, taken)} was created meanwhile, and nothing is overwritten`);
+  }
+  for (const name of names.sort((a, b) => Number(a === DATA) - Number(b === DATA))) {
+    await rename(join(staging, name), join(output, name));
+  }
+  await rmdir(staging);
+  await syncFolder(output);
+}
+
+async function extractPhysical(job: Job, signal: AbortSignal): Promise<Extraction> {
+  const { clock, keys, location, log, output, replaySettings, staging, store } = job;
+  const data = await store.get(manifestKey(location), signal);
+  if (data === undefined) {
+    throw new Error(`there is no complete backup at ${location}: backup list shows the locations`);
+  }
+  const opened = await openManifest(data, keys);
+  if (opened.state === "locked") {
+    const which = keys.length === 0 ? "" : " with another key";
+    throw new Error(`the backup at ${location} is encrypted${which}: add its key to --key-file`);
+  }
+  if (opened.state === "unreadable") {
+    throw new Error(`cannot use the backup at ${location}: ${opened.problem}`);
+  }
+  const { key, manifest } = opened;
+  // The logs come first, so that a target is refused before the long download.
+  const plan = job.until === "" ? undefined : await extractLogs(job, manifest, signal);
+  log.info("downloading the backup", { location, chunks: manifest.chunks.length });
+  const place = { store, folder: location, key, clock, log };
+  await unpack(join(staging, DATA), manifest, place, signal);
+  await chmod(join(staging, DATA), 0o700);
+  const logs = plan?.count ?? 0;
+  const extraction: Extraction = {
+    type: "physical",
+    location,
+    output,
+    serverVersion: manifest.serverVersion,
+    time: formatExactTime(plan?.time ?? Date.parse(manifest.copiedAt)),
+    gtidExecuted: plan === undefined ? manifest.gtidExecuted : String(plan.target),
+    logs,
+    commands: serverCommands(output, { hasLogs: logs > 0 }),
+  };
+  // The prefix satisfies every policy of validate_password.
+  const password = `Aa1-${randomBytes(18).toString("hex")}`;
+  const files = {
+    ...renderServerFiles(manifest, { password, replaySettings }),
+    ...(plan !== undefined && logs > 0 && renderReplayFiles(plan)),
+    "README.txt": `${renderExtraction(extraction)}\n`,
+  };
+  for (const [name, text] of Object.entries(files)) {
+    await writeFile(join(staging, name), text, { flag: "wx", mode: 0o600, flush: true });
+  }
+  return extraction;
+}
+
+async function extractLogs(job: Job, backup: Manifest, signal: AbortSignal): Promise<FetchedLogs> {
+  const until = parseUntil(job.until);
+  const folder = join(job.staging, LOGS);
+  await mkdir(folder, { mode: 0o700 });
+  const fileOf = (number: number): string => join(folder, relayLogName(number));
+  job.log.info("reading archived binary logs", { until: job.until });
+  const plan = await fetchLogs(
+    { ...job, root: rootOf(job.location), backup, until, fileOf },
+    signal,
+  );
+  if (plan.count === 0) {
+    await rmdir(folder);
+    return plan;
+  }
+  const names = Array.from({ length: plan.count }, (_, at) => relayLogName(at + 1));
+  const index = relayLogName(1).replace(/\d+$/, "index");
+  await writeFile(join(folder, index), names.map((name) => `./${name}\n`).join(""));
+  for (const name of [...names, index]) {
+    const file = await open(join(folder, name), "r+");
+    await file.datasync().finally(() => file.close());
+  }
+  await syncFolder(folder);
+  return plan;
+}
+
+async function extractDump(job: Job, signal: AbortSignal): Promise<Extraction> {
+  const { clock, location, log, output, staging, store, until } = job;
+  if (until !== "") throw new Error("binary logs cannot be applied to a dump: leave out --until");
+  const report = startProgress({ clock, log, activity: "downloading the dump", unit: "bytes" });
+  async function* parts(): AsyncGenerator<Buffer> {
+    for (let from = 0;; from += PART_BYTES) {
+      signal.throwIfAborted();
+      const part = await store.getPart(location, from, signal);
+      if (part === undefined) throw new Error(`there is no dump at ${location}`);
+      report(from + part.length);
+      if (part.length > 0) yield part;
+      if (part.length < PART_BYTES) return;
+    }
+  }
+  const tail = new DumpTail();
+  const file = await open(join(staging, DUMP), "wx", 0o600);
+  try {
+    await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
+      for await (const chunk of text) {
+        tail.push(chunk);
+        await file.writeFile(chunk);
+      }
+    });
+    await file.datasync();
+  } catch (cause) {
+    const isGzipError = cause instanceof Error && "code" in cause && /^Z_/.test(String(cause.code));
+    throw isGzipError ? new Error(`the dump at ${location} is damaged`, { cause }) : cause;
+  } finally {
+    await file.close();
+  }
+  if (!tail.isComplete) {
+    throw new Error(`the dump at ${location} is incomplete: mysqldump's closing line is missing`);
+  }
+  return { type: "dump", location, output, commands: dumpCommands(output) };
+}

@@ -1,0 +1,77 @@
+// Pure: the result of `backup list` as tables for a terminal.
+
+import type { Inventory, ListedBackup, ListedCluster, ListedDump } from "./inventory.ts";
+import type { BackupWindow } from "./recovery-window.ts";
+
+const NONE = "-";
+const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
+const LIMITS: Readonly<Record<NonNullable<BackupWindow["limit"]>, string | undefined>> = {
+  noArchive: undefined,
+  gap: "the archive has a gap or lacks an object after the time shown",
+  superseded: "a Restore or a recovery plan ended this history; later writes need a later backup",
+};
+
+export function renderInventory({ clusters, dumps }: Inventory): string {
+  const sections = clusters.map(renderCluster);
+  if (dumps.length > 0) sections.push(renderDumps(dumps));
+  return sections.join("\n\n") ||
+    "No backups were found. Check the bucket or folder, and --prefix.";
+}
+
+function renderCluster({ backups, name, namespace, uid }: ListedCluster): string {
+  const title = `Cluster ${namespace}/${name} (UID ${uid})`;
+  if (backups.length === 0) return `${title}\nIt has archived binary logs, but no backup.`;
+  // Backups with the same note share its number.
+  const notes = [...new Set(backups.flatMap(notesOf))];
+  const rows = backups.map((backup) => [
+    backup.location,
+    backup.time ?? NONE,
+    formatBytes(backup.storedBytes),
+    backup.serverVersion ?? NONE,
+    backup.encrypted === undefined ? NONE : backup.encrypted ? "yes" : "no",
+    backup.state,
+    backup.window?.latest ?? NONE,
+    notesOf(backup).map((note) => `[${notes.indexOf(note) + 1}]`).join(" "),
+  ]);
+  const head = [
+    "LOCATION",
+    "TIME",
+    "STORED",
+    "MYSQL",
+    "ENCRYPTED",
+    "STATE",
+    "RESTORABLE UNTIL",
+    "",
+  ];
+  const footer = notes.map((note, index) => `[${index + 1}] ${note}`);
+  return [title, ...alignColumns([head, ...rows]), ...footer].join("\n");
+}
+
+function notesOf({ problem, window }: ListedBackup): string[] {
+  const unconfirmed = window?.unconfirmedLatest &&
+    `logs of release 696730c may reach ${window.unconfirmedLatest}; backup extract --until checks it`;
+  return [problem, unconfirmed, window?.limit && LIMITS[window.limit]]
+    .filter((note) => note !== undefined);
+}
+
+function renderDumps(dumps: readonly ListedDump[]): string {
+  const rows = dumps.map((
+    { location, storedBytes, time },
+  ) => [location, time ?? NONE, formatBytes(storedBytes), "no"]);
+  return ["Dumps", ...alignColumns([["LOCATION", "TIME", "STORED", "ENCRYPTED"], ...rows])]
+    .join("\n");
+}
+
+function alignColumns(rows: readonly (readonly string[])[]): string[] {
+  const widths = (rows[0] ?? []).map((_, column) =>
+    rows.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0)
+  );
+  return rows.map((row) =>
+    row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  ").trimEnd()
+  );
+}
+
+function formatBytes(bytes: number): string {
+  const unit = UNITS.findLastIndex((_, power) => bytes >= 1024 ** power);
+  return unit <= 0 ? `${bytes} B` : `${(bytes / 1024 ** unit).toFixed(1)} ${UNITS[unit]}`;
+}

@@ -1,0 +1,188 @@
+// `backup list`: what a storage holds. It reads listings, manifests and the archive's records, but
+// no chunk of a backup, a log or a dump.
+
+import { catalogKey, parseCatalogEntry, rootOf } from "../../api/log-archive.ts";
+import type { Clock } from "../../base/clock.ts";
+import { describeError } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { startProgress } from "../../base/progress.ts";
+import { StoreError } from "../../objectstore/object-store.ts";
+import { getText } from "../../objectstore/records.ts";
+import { type ArchiveIndex, readArchiveIndex } from "../archive-index.ts";
+import { chunkName, layOut, type Manifest, manifestKey } from "../manifest.ts";
+import type { ChainStart } from "../recovery-chain.ts";
+import type { Access } from "./access.ts";
+import { openManifest } from "./open-manifest.ts";
+import { type BackupWindow, deriveWindow } from "./recovery-window.ts";
+
+export type ListedBackup = {
+  /** The value for `backup extract --location` and for `initFrom.location.path`. */
+  readonly location: string;
+  /** `locked`: encrypted with a key that was not given, so its chunks cannot be counted. */
+  readonly state: "complete" | "locked" | "incomplete" | "unusable";
+  readonly problem?: string;
+  /** Of the data; without a manifest or a catalog entry, when the Backup was created. */
+  readonly time?: string | undefined;
+  readonly storedBytes: number;
+  readonly encrypted?: boolean;
+  readonly name?: string;
+  readonly bytes?: number;
+  readonly serverVersion?: string;
+  readonly gtidExecuted?: string;
+  readonly window?: BackupWindow;
+};
+
+export type ListedCluster = {
+  readonly namespace: string;
+  readonly name: string;
+  /** Its first eight characters. */
+  readonly uid: string;
+  readonly root: string;
+  /** Oldest first. */
+  readonly backups: readonly ListedBackup[];
+};
+
+export type ListedDump = {
+  readonly location: string;
+  readonly time: string | undefined;
+  readonly storedBytes: number;
+  readonly encrypted: false;
+};
+
+export type Inventory = {
+  readonly clusters: readonly ListedCluster[];
+  readonly dumps: readonly ListedDump[];
+};
+
+type InventoryOptions = Access & {
+  /** "" or a path without a slash at its end. */
+  readonly prefix: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+};
+
+/** The size of each object of one backup, by its name in the backup's folder. */
+type Sizes = Map<string, number>;
+type Source = ChainStart & { readonly epoch?: string | undefined };
+type FindWindow = (location: string, source: Source) => Promise<Partial<ListedBackup>>;
+
+export const DUMP_SUFFIX = ".sql.gz";
+const NAME = "[\\w-][\\w.-]*";
+const ROOT = `(?:${NAME}/)*([a-z\\d-]+)\\.([a-z\\d-]+)\\.([\\w-]+)`;
+const CLUSTER_OBJECT = new RegExp(
+  `^(${ROOT})/(?:backups/(${NAME})/(begun|manifest\\.json|data/\\d+)|logs/${NAME}/alive)$`,
+);
+
+/** @throws StoreError */
+export async function readInventory(
+  options: InventoryOptions,
+  signal: AbortSignal,
+): Promise<Inventory> {
+  const { clock, log, prefix, store } = options;
+  const roots = new Map<string, Omit<ListedCluster, "backups"> & { folders: Map<string, Sizes> }>();
+  const dumps: ListedDump[] = [];
+  const report = startProgress({ clock, log, activity: "listing the storage", unit: "bytes" });
+  let listed = 0;
+  for await (const { bytes, key } of store.list(prefix && `${prefix}/`, signal)) {
+    report(listed += bytes);
+    if (key.endsWith(DUMP_SUFFIX)) {
+      const time = timeOf(/\.(\d{14})\.sql\.gz$/.exec(key)?.[1]);
+      dumps.push({ location: key, time, storedBytes: bytes, encrypted: false });
+    }
+    const [, root, namespace = "", name = "", uid = "", folder, object = ""] =
+      CLUSTER_OBJECT.exec(key) ?? [];
+    if (root === undefined) continue;
+    const cluster = roots.get(root) ?? { namespace, name, uid, root, folders: new Map() };
+    roots.set(root, cluster);
+    if (folder === undefined) continue;
+    const location = `${root}/backups/${folder}`;
+    cluster.folders.set(location, (cluster.folders.get(location) ?? new Map()).set(object, bytes));
+  }
+  const clusters: ListedCluster[] = [];
+  for (const { folders, ...cluster } of roots.values()) {
+    log.info("reading manifests and archive records", { cluster: cluster.root });
+    const findWindow = windowFinder(options, signal);
+    const backups: ListedBackup[] = [];
+    for (const [location, sizes] of folders) {
+      backups.push(await readBackup(options, { location, sizes, findWindow }, signal));
+    }
+    clusters.push({ ...cluster, backups: backups.sort(byTime) });
+  }
+  return { clusters: clusters.sort((a, b) => a.root < b.root ? -1 : 1), dumps: dumps.sort(byTime) };
+}
+
+type Dated = Pick<ListedBackup, "location" | "time">;
+const byTime = (a: Dated, b: Dated): number =>
+  `${a.time} ${a.location}` < `${b.time} ${b.location}` ? -1 : 1;
+
+/** From a name that starts with 20260102T030405Z or 20260102030405. */
+function timeOf(name: string | undefined): string | undefined {
+  const [, year, month, day, hour, minute, second] =
+    /^(\d{4})(\d\d)(\d\d)T?(\d\d)(\d\d)(\d\d)/.exec(name ?? "") ?? [];
+  return year && `${year}-${month}-${day}T${hour}:${minute}:${second}Z`;
+}
+
+async function readBackup(
+  { keys, store }: Access,
+  { findWindow, location, sizes }: { location: string; sizes: Sizes; findWindow: FindWindow },
+  signal: AbortSignal,
+): Promise<ListedBackup> {
+  const storedBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  const listed = { location, time: timeOf(location.split("/").at(-1)), storedBytes };
+  const data = await store.get(manifestKey(location), signal);
+  if (data === undefined) {
+    const problem = "it has no manifest: it is still running, has failed, or is being removed";
+    return { ...listed, state: "incomplete", problem };
+  }
+  const opened = await openManifest(data, keys);
+  if (opened.state === "unreadable") {
+    return { ...listed, state: "unusable", problem: opened.problem, encrypted: opened.isEncrypted };
+  }
+  if (opened.state === "locked") {
+    const problem = "its key was not given: add it to --key-file";
+    const locked = { ...listed, state: "locked", problem, encrypted: true } as const;
+    const entry = parseCatalogEntry(await getText(store, catalogKey(location), signal));
+    if (entry === undefined) return locked;
+    const { epoch, gtids: gtidExecuted, until: copiedAt } = entry;
+    const window = await findWindow(location, { epoch, gtidExecuted, copiedAt });
+    return { ...locked, time: copiedAt, gtidExecuted, ...window };
+  }
+  const { key, manifest } = opened;
+  const described = {
+    ...listed,
+    time: manifest.copiedAt,
+    encrypted: key !== undefined,
+    name: manifest.backup,
+    bytes: layOut(manifest).total,
+    serverVersion: manifest.serverVersion,
+    gtidExecuted: manifest.gtidExecuted,
+  };
+  const problem = findChunkProblem(manifest, sizes);
+  if (problem !== undefined) return { ...described, state: "incomplete", problem };
+  return { ...described, state: "complete", ...await findWindow(location, manifest) };
+}
+
+function findChunkProblem({ chunks }: Manifest, sizes: Sizes): string | undefined {
+  const number = chunks.findIndex(({ bytes }, at) => sizes.get(chunkName(at)) !== bytes);
+  if (number < 0) return undefined;
+  const name = chunkName(number);
+  return `${name} ${sizes.has(name) ? "has the wrong size" : "is missing"}`;
+}
+
+/** For the backups of one Cluster: reads the records of each epoch once. */
+function windowFinder({ store }: Access, signal: AbortSignal): FindWindow {
+  const indexes = new Map<string, Promise<ArchiveIndex>>();
+  return async (location, source) => {
+    const { epoch = "none" } = source;
+    const index = indexes.get(epoch) ??
+      readArchiveIndex({ store, root: rootOf(location), epoch }, signal);
+    indexes.set(epoch, index);
+    try {
+      return { window: deriveWindow(await index, source) };
+    } catch (error) {
+      // An archive that cannot be understood must not hide the backups.
+      if (error instanceof StoreError || signal.aborted) throw error;
+      return { problem: `its recovery window is unknown: ${describeError(error)}` };
+    }
+  };
+}

@@ -1,0 +1,29 @@
+// Reads a manifest with whichever of several keys fits it.
+
+import { parseJson } from "../../base/json.ts";
+import type { SealKey } from "../../objectstore/seal.ts";
+import { type Manifest, readManifest } from "../manifest.ts";
+
+export type OpenedManifest =
+  /** `key` is undefined if the backup is not encrypted. */
+  | { readonly state: "open"; readonly manifest: Manifest; readonly key: SealKey | undefined }
+  | { readonly state: "locked" }
+  | { readonly state: "unreadable"; readonly isEncrypted: boolean; readonly problem: string };
+
+export async function openManifest(
+  data: Buffer,
+  keys: readonly SealKey[],
+): Promise<OpenedManifest> {
+  const outer: { key?: unknown; format?: unknown } = Object(parseJson(data.toString()));
+  const isEncrypted = typeof outer.key === "string";
+  const key = keys.find(({ id }) => id === outer.key);
+  if (isEncrypted && key === undefined) return { state: "locked" };
+  try {
+    return { state: "open", manifest: await readManifest(data, key), key };
+  } catch {
+    const problem = Number(outer.format) > 1
+      ? `it has format ${outer.format}: use a newer mysql-operator`
+      : "its manifest.json is damaged";
+    return { state: "unreadable", isEncrypted, problem };
+  }
+}

@@ -1,0 +1,101 @@
+// Pure: to which times a backup can be restored, judged by the archive's records and the names of
+// its chunks. It follows the rules of recovery-chain.ts without the logs' content, so it may
+// promise less than a restore reaches, but never more.
+
+import { type Checkpoint, logId } from "../../api/log-archive.ts";
+import { parseGtidSet } from "../../mysql/gtid.ts";
+import { GtidSet } from "../../mysql/gtid-set.ts";
+import type { ArchiveIndex, IndexedLog } from "../archive-index.ts";
+import type { ChainStart } from "../recovery-chain.ts";
+import { formatExactTime } from "../until.ts";
+
+export type BackupWindow = {
+  /** The backup's own time. */
+  readonly earliest: string;
+  /** Absent if the records prove no time from `earliest` on. */
+  readonly latest?: string;
+  /** A later time that only the content of logs of release 696730c can confirm. */
+  readonly unconfirmedLatest?: string;
+  /** Why the window does not reach the Cluster's last archived write. */
+  readonly limit?: "noArchive" | "gap" | "superseded";
+};
+
+type LogRecord = Pick<Checkpoint, "bytes" | "gtids">;
+type Reach = { readonly time: number; readonly isAtEnd: boolean };
+
+export function deriveWindow(index: ArchiveIndex, backup: ChainStart): BackupWindow {
+  const start = Date.parse(backup.copiedAt);
+  const earliest = formatExactTime(start);
+  if (index.logs.length === 0) return { earliest, limit: "noArchive" };
+  const proven = follow(index, backup, { trustsUnanchored: false });
+  const possible = follow(index, backup, { trustsUnanchored: true });
+  const limit = !possible.isAtEnd ? "gap" : index.isSuperseded ? "superseded" : undefined;
+  const isUnconfirmed = possible.time > proven.time && possible.time >= start;
+  return {
+    earliest,
+    ...(proven.time >= start && { latest: formatExactTime(proven.time) }),
+    ...(isUnconfirmed && { unconfirmedLatest: formatExactTime(possible.time) }),
+    ...(limit !== undefined && { limit }),
+  };
+}
+
+function follow(
+  { checkpoints, head, logs }: ArchiveIndex,
+  backup: ChainStart,
+  { trustsUnanchored }: { readonly trustsUnanchored: boolean },
+): Reach {
+  const have = new GtidSet(backup.gtidExecuted);
+  const holds = (gtids: string): boolean => have.contains(new GtidSet(gtids));
+  const checkpointsOf = Map.groupBy(checkpoints, ({ log }) => log);
+  const unread = new Set(logs.filter(({ end }) => !(end && holds(end.after))));
+  const next = (): IndexedLog | undefined => {
+    for (const log of unread) if (log.begin && holds(log.begin.previous)) return log;
+    return undefined;
+  };
+  let isIntact = true;
+  for (let log = next(); log !== undefined; log = next()) {
+    unread.delete(log);
+    const records: LogRecord[] = [...checkpointsOf.get(logId(log.folder)) ?? []];
+    if (log.end !== undefined) records.push({ gtids: log.end.after, bytes: log.end.bytes });
+    const stored = contiguousBytes(log);
+    const covered = records.filter(({ bytes }) => bytes <= stored);
+    const isUsable = trustsUnanchored || isAnchored(log, covered, have);
+    for (const { gtids } of isUsable ? covered : []) have.addAll(new GtidSet(gtids));
+    const hasHole = log.chunks.some(({ to }) => to > stored);
+    isIntact &&= isUsable && !hasHole && covered.length === records.length;
+  }
+  let time = -Infinity;
+  const byTime = checkpoints.toSorted((a, b) => Date.parse(a.until) - Date.parse(b.until));
+  const firstMissed = byTime.findIndex(({ gtids }) => !holds(gtids));
+  for (const { until } of firstMissed < 0 ? byTime : byTime.slice(0, firstMissed)) {
+    time = Date.parse(until);
+  }
+  if (head === undefined || firstMissed >= 0) return { time, isAtEnd: false };
+  if ("gtids" in head) return { time, isAtEnd: true };
+  // Release 696730c recorded only a time, which is valid if every log can be read to its end.
+  const isAtEnd = isIntact && unread.size === 0 && logs.at(-1)?.begin?.log === undefined;
+  return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd };
+}
+
+function contiguousBytes({ chunks }: IndexedLog): number {
+  return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, 0);
+}
+
+/**
+ * Release 696730c wrote an empty `previous` also for a cloned server. A restore takes such a log only
+ * if it has the log's first transaction, and that one starts an interval of the log's records.
+ */
+function isAnchored(
+  { begin, end }: IndexedLog,
+  covered: readonly LogRecord[],
+  have: GtidSet,
+): boolean {
+  if (begin?.log !== undefined || begin?.previous !== "" || end?.after === "") return true;
+  return covered.some(({ gtids }) => {
+    const intervals = parseGtidSet(gtids) ?? [];
+    return intervals.length > 0 &&
+      intervals.every(({ first, source, tag }) =>
+        have.has({ source: tag === "" ? source : `${source}:${tag}`, number: first })
+      );
+  });
+}

@@ -1,0 +1,124 @@
+// Pure: a point-in-time recovery as SQL for the mysql client. It takes the steps of apply-logs.ts
+// and of restoreEventStates() in mysql/events.ts on a server that this program never sees.
+
+import { formatGtid } from "../../mysql/gtid-set.ts";
+import type { EventChange, EventName } from "../../mysql/logged-statements.ts";
+import { relayLogName } from "../apply-logs.ts";
+import type { RecoveryPlan } from "../recovery-chain.ts";
+
+export const REPLAY_FILE = "replay.sql";
+export const EVENTS_FILE = "events.sql";
+
+/** Holds the helpers. The server writes no binary log, so they get no GTIDs. */
+const WORK = "mysql_extract_replay";
+const CHANNEL = "'restore'";
+const NAME_TYPE = "VARCHAR(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
+
+/** Text of users as a literal that no SQL mode and no client command can misread. */
+const literal = (text: string): string => `_utf8mb4 X'${Buffer.from(text).toString("hex")}'`;
+
+/** These fold names as the server does. Their arguments are SQL expressions. */
+const schemaKey = (name: string): string =>
+  `IF(@@lower_case_table_names = 0, ${name}, LOWER(${name}))`;
+const eventKey = (name: string): string => `LOWER(${name})`;
+const utf8 = (column: string): string => `CONVERT(${column} USING utf8mb4)`;
+const quoted = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`;
+
+/** By file name. */
+export function renderReplayFiles(plan: RecoveryPlan): Record<string, string> {
+  return { [REPLAY_FILE]: renderReplay(plan), [EVENTS_FILE]: renderEvents(plan) };
+}
+
+function renderReplay({ skipped, target }: RecoveryPlan): string {
+  const skips = skipped.map((gtid) => `SET gtid_next = '${formatGtid(gtid)}'; BEGIN; COMMIT;\n`);
+  return `-- Applies the binary logs and verifies the GTID set. Run it once, on freshly extracted data.
+CREATE SCHEMA ${WORK};
+USE ${WORK};
+SET @target = '${target}';
+
+-- The replay disables every event that it touches. ${EVENTS_FILE} corrects that from this table.
+CREATE TABLE states (db ${NAME_TYPE}, name ${NAME_TYPE},
+  enabled BOOL NOT NULL, PRIMARY KEY (db, name));
+INSERT INTO states SELECT ${schemaKey(utf8("EVENT_SCHEMA"))},
+  ${eventKey(utf8("EVENT_NAME"))}, STATUS = 'ENABLED' FROM information_schema.EVENTS;
+
+DELIMITER //
+CREATE PROCEDURE wait_for_target () BEGIN
+  DECLARE stalled INT DEFAULT 0;
+  DECLARE seen LONGBLOB DEFAULT '';
+  WHILE WAIT_FOR_EXECUTED_GTID_SET(@target, 10) DO
+    SET stalled = IF(seen = CAST(@@GLOBAL.gtid_executed AS BINARY), stalled + 1, 0);
+    SET seen = @@GLOBAL.gtid_executed;
+    IF stalled > 360 OR NOT EXISTS (SELECT 1 FROM performance_schema.replication_applier_status
+        WHERE CHANNEL_NAME = ${CHANNEL} AND SERVICE_STATE = 'ON') THEN
+      SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'The replay has stopped: mysqld.log has the cause';
+    END IF;
+    SELECT 'Still to apply:', GTID_SUBTRACT(@target, @@GLOBAL.gtid_executed);
+  END WHILE;
+END//
+CREATE PROCEDURE verify () BEGIN
+  IF NOT (GTID_SUBSET(@target, @@GLOBAL.gtid_executed)
+      AND GTID_SUBSET(@@GLOBAL.gtid_executed, @target)) THEN
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'The GTID set differs from the recovery target';
+  END IF;
+  SELECT 'Verified:', @@GLOBAL.gtid_executed;
+END//
+DELIMITER ;
+
+-- Statements about the old group's recovery accounts, which a backup does not have, are skipped.
+${skips.join("")}SET gtid_next = 'AUTOMATIC';
+
+CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-', RELAY_LOG_FILE = '${relayLogName(1)}',
+  RELAY_LOG_POS = 4 FOR CHANNEL ${CHANNEL};
+START REPLICA SQL_THREAD FOR CHANNEL ${CHANNEL};
+CALL wait_for_target();
+STOP REPLICA FOR CHANNEL ${CHANNEL};
+RESET REPLICA ALL;
+DROP SCHEMA IF EXISTS mysql_innodb_cluster_metadata;
+CALL verify();
+`;
+}
+
+function renderEvents({ eventChanges, time }: RecoveryPlan): string {
+  const host = "SUBSTRING_INDEX(DEFINER, '@', -1)";
+  const user = `LEFT(DEFINER, CHAR_LENGTH(DEFINER) - CHAR_LENGTH(${host}) - 1)`;
+  const executeAt = "IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, '+00:00'), EXECUTE_AT)";
+  const end = new Date(time).toISOString().replace("T", " ").replace("Z", "");
+  return `-- Prints the statements that give each event the status that it had on the source.
+USE ${WORK};
+${eventChanges.flatMap(renderChange).map((statement) => `${statement};\n`).join("")}
+-- The source has run a one-time event whose time has passed, and no statement records that.
+SELECT CONCAT('ALTER DEFINER = ', ${quoted(utf8(user))}, '@',
+    ${quoted(utf8(host))},
+    ' EVENT ', ${quoted(utf8("EVENT_SCHEMA"))}, '.',
+    ${quoted(utf8("EVENT_NAME"))}, IF(runs, ' ENABLE;', ' DISABLE;'))
+  FROM (SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, STATUS,
+      enabled AND IFNULL(${executeAt} > '${end}', TRUE) runs
+    FROM information_schema.EVENTS JOIN states
+      ON db = ${schemaKey(utf8("EVENT_SCHEMA"))} COLLATE utf8mb4_bin
+      AND name = ${eventKey(utf8("EVENT_NAME"))} COLLATE utf8mb4_bin) known
+  WHERE STATUS <> IF(runs, 'ENABLED', 'DISABLED');
+SELECT 'DROP SCHEMA ${WORK};';
+`;
+}
+
+/** The rules of applyEventChanges(), on the table. */
+function renderChange(change: EventChange): string[] {
+  if (change.type === "dropSchema") {
+    return [`DELETE FROM states WHERE db = ${schemaKey(literal(change.schema))}`];
+  }
+  const { db, name } = keysOf(change.event);
+  const where = `WHERE db = ${db} AND name = ${name}`;
+  if (change.type === "dropEvent") return [`DELETE FROM states ${where}`];
+  const { enabled, renamedTo } = change;
+  const row = `states VALUES (${db}, ${name}, ${enabled ?? true})`;
+  if (change.type === "createEvent") return [`INSERT IGNORE INTO ${row}`];
+  const statements = enabled === undefined ? [] : [`REPLACE INTO ${row}`];
+  const to = renamedTo && keysOf(renamedTo);
+  if (to) statements.push(`UPDATE states SET db = ${to.db}, name = ${to.name} ${where}`);
+  return statements;
+}
+
+function keysOf({ name, schema }: EventName): { db: string; name: string } {
+  return { db: schemaKey(literal(schema)), name: eventKey(literal(name)) };
+}

@@ -1,0 +1,55 @@
+// `backup list` and `backup extract`, put together. They need no Kubernetes and no MySQL server,
+// and only read from the storage.
+
+import { openAccess } from "./backup/offline/access.ts";
+import { extractBackup } from "./backup/offline/extract.ts";
+import { renderExtraction } from "./backup/offline/instructions.ts";
+import { readInventory } from "./backup/offline/inventory.ts";
+import { renderInventory } from "./backup/offline/inventory-table.ts";
+import type { Clock } from "./base/clock.ts";
+import { describeError } from "./base/errors.ts";
+import type { Logger } from "./base/log.ts";
+import type { OfflineCommand } from "./config.ts";
+import { REPLAY_SETTINGS } from "./controllers/restore-job.ts";
+
+type Deps = { readonly log: Logger; readonly clock: Clock };
+
+/** Returns the text for standard output. @throws with the cause, in terms of the flags */
+export async function runOffline(
+  command: OfflineCommand,
+  deps: Deps,
+  signal: AbortSignal,
+): Promise<string> {
+  const { json, prefix } = command.config;
+  const access = await openAccess({ ...command.config, ...deps });
+  try {
+    if (command.type === "backupList") {
+      const inventory = await readInventory({ ...access, ...deps, prefix }, signal);
+      return json ? JSON.stringify(inventory, null, 2) : renderInventory(inventory);
+    }
+    const options = { ...command.config, ...access, ...deps, replaySettings: REPLAY_SETTINGS };
+    const extraction = await extractBackup(options, signal);
+    return json ? JSON.stringify(extraction, null, 2) : renderExtraction(extraction);
+  } catch (error) {
+    throw new Error(inTermsOfFlags(describeError(error)));
+  } finally {
+    await access.store.close();
+  }
+}
+
+/** The remedies of the shared code name fields of the resources, which do not exist here. */
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [/name the archive's Secret as until\.encryptionKeySecret/, "add its key to --key-file"],
+  [/in the credentials' Secret/, "in --credentials"],
+  [/the credentials' Secret/, "--credentials"],
+  [/set forcePathStyle: true/, "add --force-path-style"],
+  [/as caBundle/, "as --ca-file"],
+  [/ from this Pod/, ""],
+  [/get, put, delete and list objects/, "get and list objects"],
+  [/ask for a larger one in volumeClaimTemplate/, "choose another --output"],
+  [/user 27 may not write there/, "permission is denied"],
+  [/leave out until/, "leave out --until"],
+];
+
+const inTermsOfFlags = (message: string): string =>
+  REMEDIES.reduce((text, [remedy, instead]) => text.replace(remedy, instead), message);

@@ -1,0 +1,227 @@
+// `backup list` and `backup extract` on a folder: the table, the files of users, and the output folder.
+
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { gzipSync } from "node:zlib";
+import t, { type Test } from "tap";
+import { catalogKey } from "../../../src/api/log-archive.ts";
+import { manifestKey, writeManifest } from "../../../src/backup/manifest.ts";
+import { parseCredentials } from "../../../src/backup/offline/access.ts";
+import { pack } from "../../../src/backup/pack.ts";
+import { systemClock as clock } from "../../../src/base/clock.ts";
+import { silentLogger as log } from "../../../src/base/log.ts";
+import { type OfflineCommand, parseCommandLine } from "../../../src/config.ts";
+import { FolderStore } from "../../../src/objectstore/folder.ts";
+import { bodyOf } from "../../../src/objectstore/object-store.ts";
+import { type SealKey, sealKey } from "../../../src/objectstore/seal.ts";
+import { runOffline } from "../../../src/run-offline.ts";
+import { UUID } from "./binlog-builder.ts";
+
+const signal = new AbortController().signal;
+const KEY = "first line of the encryption key\nsecond line";
+const ROOT = "team/db.main.0a1b2c3d";
+const PLAIN = `${ROOT}/backups/20260101T030000Z-11111111-a`;
+const SEALED = `${ROOT}/backups/20260102T030000Z-22222222-a`;
+const DUMP = "team/main-shop.20260104050607.sql.gz";
+const SQL = "CREATE DATABASE shop;\n-- Dump completed on 2026-01-04\n";
+
+function run(...args: string[]): Promise<string> {
+  const command = parseCommandLine({
+    args: ["backup", ...args],
+    env: {},
+    readFile: () => undefined,
+  });
+  return runOffline(command as OfflineCommand, { clock, log }, signal);
+}
+
+/** Two backups, a failed one, a dump, and an archive whose only chunk is not a binary log. */
+async function stage(t: Test) {
+  const home = t.testdir({ store: {}, source: { "mysql.ibd": "pages" }, key: KEY });
+  const store = new FolderStore(`${home}/store`);
+  const put = (key: string, data: Buffer | object) =>
+    store.put(
+      key,
+      bodyOf(Buffer.isBuffer(data) ? data : Buffer.from(JSON.stringify(data))),
+      signal,
+    );
+  const gtids = `${UUID}:1-10`;
+  const backUp = async (folder: string, copiedAt: string, key?: SealKey) => {
+    const manifest = {
+      format: 1 as const,
+      madeBy: "0.1.0",
+      cluster: "db/main",
+      backup: "nightly",
+      instance: "main-1",
+      serverVersion: "8.4.6",
+      lowerCaseTableNames: 1,
+      gtidExecuted: gtids,
+      epoch: "e-0",
+      copiedAt,
+      completedAt: copiedAt,
+      ...await pack(`${home}/source`, { store, folder, key }, signal),
+    };
+    await put(manifestKey(folder), await writeManifest(manifest, key));
+    await put(catalogKey(folder), { epoch: "e-0", until: copiedAt, gtids });
+  };
+  await backUp(PLAIN, "2026-01-01T03:00:09Z");
+  await backUp(SEALED, "2026-01-02T03:00:09Z", sealKey(KEY));
+  await put(`${ROOT}/backups/20260103T030000Z-33333333-a/begun`, {});
+  await put(DUMP, gzipSync(SQL));
+  await put("team/holiday/backups/photos/manifest.json", {});
+  const id = "e-0/20260101000000-0a1b2c3d.000002";
+  await put(`${ROOT}/logs/${id}/begin.json`, { format: 1, previous: gtids, log: id });
+  await put(`${ROOT}/logs/${id}/000000000000-000000000500`, {});
+  const alive = { until: "2026-01-05T00:00:00.250Z", gtids: `${UUID}:1-12`, log: id, bytes: 500 };
+  await put(`${ROOT}/logs/e-0/alive`, alive);
+  const folder = `--folder=${home}/store`;
+  const output = `${home}/out`;
+  return {
+    home,
+    output,
+    put,
+    list: (...args: string[]) => run("list", folder, ...args),
+    extract: (location: string, ...args: string[]) =>
+      run("extract", folder, `--location=${location}`, `--output=${output}`, ...args),
+  };
+}
+
+t.test("the table shows every backup, also without its key, and reads no chunk", async (t) => {
+  const { list } = await stage(t);
+  const table = await list();
+  t.strictSame(table.replace(/\d+ B\b/g, "SIZE").replace(/ {2,}/g, " | ").split("\n"), [
+    "Cluster db/main (UID 0a1b2c3d)",
+    "LOCATION | TIME | STORED | MYSQL | ENCRYPTED | STATE | RESTORABLE UNTIL",
+    `${PLAIN} | 2026-01-01T03:00:09Z | SIZE | 8.4.6 | no | complete | 2026-01-05T00:00:00.250Z`,
+    `${SEALED} | 2026-01-02T03:00:09Z | SIZE | - | yes | locked | 2026-01-05T00:00:00.250Z | [1]`,
+    `${ROOT}/backups/20260103T030000Z-33333333-a | 2026-01-03T03:00:00Z | SIZE | - | - | incomplete | - | [2]`,
+    "[1] its key was not given: add it to --key-file",
+    "[2] it has no manifest: it is still running, has failed, or is being removed",
+    "",
+    "Dumps",
+    "LOCATION | TIME | STORED | ENCRYPTED",
+    `${DUMP} | 2026-01-04T05:06:07Z | SIZE | no`,
+  ]);
+  const [, head = "", row = ""] = table.split("\n");
+  t.equal(row.indexOf("complete"), head.indexOf("STATE"), "the columns are aligned");
+  t.equal(await list("--prefix=team/"), table);
+  t.match(await list("--prefix=tea"), "No backups were found");
+});
+
+t.test("damage marks one backup and hides no other", async (t) => {
+  const { home, list, put } = await stage(t);
+  const backups = async () =>
+    JSON.parse(await list("--json", `--key-file=${home}/key`)).clusters[0].backups;
+  await put(`${ROOT}/logs/e-0/20260101000000-0a1b2c3d.000002/begin.json`, { format: 2 });
+  rmSync(`${home}/store/${PLAIN}/data/000000`);
+  t.match(await backups(), [
+    { state: "incomplete", problem: "data/000000 is missing", window: undefined },
+    { state: "complete", serverVersion: "8.4.6", bytes: 5, problem: /window is unknown.*format 2/ },
+  ]);
+  await put(manifestKey(PLAIN), Buffer.from('{"format":1,"made'));
+  await put(`${SEALED}/data/000000`, {});
+  t.match(await backups(), [
+    { state: "unusable", problem: "its manifest.json is damaged" },
+    { state: "incomplete", problem: "data/000000 has the wrong size" },
+  ]);
+});
+
+t.test("key files work as users save them", async (t) => {
+  const { home, list } = await stage(t);
+  const windows = `\ufeff${KEY.replace("\n", "\r\n")}\r\n`;
+  writeFileSync(`${home}/another`, "x".repeat(32));
+  for (const content of [`${KEY}\n`, windows, Buffer.from(windows, "utf16le")]) {
+    writeFileSync(`${home}/key`, content);
+    t.notMatch(await list(`--key-file=${home}/another,${home}/key`), "locked");
+  }
+  writeFileSync(`${home}/key`, "short");
+  await t.rejects(list(`--key-file=${home}/key`), /cannot use --key-file .*has 5 characters/);
+  await t.rejects(list("--key-file=the-key-itself"), /^(?!.*the-key-itself).*no such file/);
+  await t.rejects(run("list", `--folder=${home}/none`), /cannot use --folder .*does not exist/);
+  const bucket = ["--bucket=b", "--endpoint=http://127.0.0.1:1", `--credentials=${home}`];
+  await t.rejects(run("list", ...bucket), /needs the files accessKey and secretKey/);
+});
+
+t.test("a profile of a credentials file is read however it is laid out", async (t) => {
+  let seed = 7;
+  const pick = (...texts: string[]) =>
+    texts[(seed = seed * 48_271 % 2_147_483_647) % texts.length]!;
+  const results = new Set(Array.from({ length: 200 }, () => {
+    const space = () => pick("", " ", "\t ");
+    const entry = (name: string, value: string) =>
+      `${space()}${pick(name, name.toUpperCase())}${space()}=${space()}${value}${
+        pick("", " ", " # note")
+      }`;
+    const text = [
+      "[default]",
+      entry("aws_secret_access_key", "other"),
+      pick("[dr]", "[ dr ] ; note", "[profile dr]"),
+      entry("aws_access_key_id", "ID"),
+      entry("aws_secret_access_key", "a/b+c#d=="),
+      pick("", "# aws_access_key_id = old", "; [old]"),
+      entry("aws_session_token", "token="),
+      "[dr2]",
+      entry("aws_access_key_id", "other"),
+    ].join(pick("\n", "\r\n"));
+    const { accessKey, secretKey, sessionToken } = parseCredentials(text, "dr");
+    return `${accessKey} ${secretKey.reveal()} ${sessionToken?.reveal()}`;
+  }));
+  t.strictSame([...results], ["ID a/b+c#d== token="]);
+  t.throws(() => parseCredentials("[a]\n[b]", "dr"), /set --profile to one of a, b$/);
+  t.throws(() => parseCredentials("[dr]\nrole_arn = x", "dr"), /needs aws_access_key_id/);
+  t.throws(() => parseCredentials("ID:secret", "dr"), /it is no AWS credentials file$/);
+});
+
+t.test("a backup becomes a data directory, and a second run overwrites nothing", async (t) => {
+  const { extract, home, output } = await stage(t);
+  const printed = await extract(SEALED.slice(5), "--prefix=team", `--key-file=${home}/key`);
+  t.match(printed, `Time:     2026-01-02T03:00:09Z\nGTID set: ${UUID}:1-10\n`);
+  const names = ["README.txt", "account.sql", "client.cnf", "data", "server.cnf"];
+  t.strictSame(readdirSync(output).sort(), names);
+  t.strictSame(names.filter((name) => statSync(`${output}/${name}`).mode & 0o077), []);
+  t.equal(readFileSync(`${output}/data/mysql.ibd`, "utf8"), "pages");
+  t.match(readFileSync(`${output}/server.cnf`, "utf8"), "\nlower-case-table-names=1\n");
+  await t.rejects(extract(DUMP), /is not empty .*nothing is overwritten/);
+  t.strictSame(readdirSync(output).sort(), names);
+});
+
+t.test("a dump becomes plain SQL", async (t) => {
+  const { extract, output } = await stage(t);
+  mkdirSync(`${output}/lost+found`, { recursive: true });
+  t.match(await extract(DUMP), `< '${output}/dump.sql'`);
+  t.equal(readFileSync(`${output}/dump.sql`, "utf8"), SQL);
+});
+
+t.test("a failed extraction names its cause and leaves nothing", async (t) => {
+  const { extract, home, output, put } = await stage(t);
+  await put("half.sql.gz", gzipSync(SQL.slice(0, 20)));
+  await put("cut.sql.gz", gzipSync(SQL).subarray(0, 30));
+  await put(`${PLAIN}/data/000000`, {});
+  writeFileSync(`${home}/another`, "x".repeat(32));
+  const rows: [[string, ...string[]], RegExp][] = [
+    [[`${ROOT}/backups/none`], /no complete backup at/],
+    [[SEALED], /is encrypted: add its key to --key-file/],
+    [[SEALED, `--key-file=${home}/another`], /encrypted with another key/],
+    [[PLAIN], /data\/000000 is damaged/],
+    [[PLAIN, "--until=latest"], /cannot restore to the latest time: .*is damaged/],
+    [[PLAIN, "--until=yesterday"], /neither a time/],
+    [[DUMP, "--until=latest"], /leave out --until/],
+    [["none.sql.gz"], /no dump at/],
+    [["half.sql.gz"], /is incomplete/],
+    [["cut.sql.gz"], /is damaged/],
+  ];
+  for (const [args, cause] of rows) {
+    await t.rejects(extract(...args), cause);
+    t.strictSame(readdirSync(output), [], args.join(" "));
+  }
+});
+
+t.test("the code on the format's page opens what is stored", async (t) => {
+  const { home } = await stage(t);
+  const page = readFileSync(new URL("../../../deploy/backup-format.md", import.meta.url), "utf8");
+  const code = /```js\n([^`]*)```/.exec(page)?.[1] ?? "";
+  const { unseal } = await import(`data:text/javascript,${encodeURIComponent(code)}`);
+  const read = (name: string) => readFileSync(`${home}/store/${SEALED}/${name}`);
+  const sealed = Buffer.from(JSON.parse(String(read("manifest.json"))).sealed, "base64");
+  const { files } = JSON.parse(String(unseal(sealed, "manifest", KEY)));
+  t.strictSame(files, [{ path: "mysql.ibd", bytes: 5 }]);
+  t.equal(String(unseal(read("data/000000"), "data/000000", KEY)), "pages");
+});
