@@ -120,7 +120,7 @@ export function openPorts(
       if (text === "") return undefined;
       return normaliseGtidSet((JSON.parse(text) as { gtidExecuted: string }).gtidExecuted);
     },
-    openArchive: () => openArchive({ clock, config, identity, settings }),
+    openArchive: () => openArchive({ clock, config, identity, settings }, log),
     disk: volumePorts(volumeDirectory),
     serverFiles: async () => ({
       // First: if a text changes meanwhile, what is found counts only after the next look.
@@ -146,10 +146,14 @@ const ARCHIVE_PATIENCE_MS = 20_000;
 
 async function openArchive(
   { clock, config, identity, settings: { archive, clusterUid: uid } }: Place,
+  log: Logger,
 ): Promise<ArchivePlace | undefined> {
   if (archive === undefined) return undefined;
   const storage = {
-    ...{ clock, env: config.env, storage: archive.storageProvider },
+    clock,
+    log,
+    env: config.env,
+    storage: archive.storageProvider,
     keysDirectory: PLACES.storageKeys,
     backupsDirectory: PLACES.storageVolume,
     encryptionDirectory: PLACES.encryptionKey,

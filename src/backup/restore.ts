@@ -54,7 +54,7 @@ const remove = (path: string): Promise<void> => rm(path, { recursive: true, forc
 
 /** Does nothing if it has been done. @throws with what stood in the way */
 export async function restoreBackup(options: RestoreOptions, signal: AbortSignal): Promise<void> {
-  const { beside = "", log, path: folder, target, until, volumeDirectory: volume } = options;
+  const { beside = "", clock, log, path: folder, target, until, volumeDirectory: volume } = options;
   const hasData = await exists(dataDirectoryOn(volume));
   const mayDelete = beside !== "" && options.previousData === "Delete";
   if (mayDelete && !hasData) await options.reportDeletion?.();
@@ -83,7 +83,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     await remove(path);
   }
   await mkdir(unpacking, { recursive: true });
-  const place = { store: openStore(options, PATIENCE_MS), folder, key };
+  const place = { store: openStore(options, PATIENCE_MS), folder, key, clock, log };
   try {
     if (mayDelete && hasData) await makeRoom(options, manifest, place, signal);
     await unpack(unpacking, manifest, place, signal);

@@ -32,12 +32,6 @@ export async function keepEvents(session: Session): Promise<string[]> {
   return due.map(({ id }) => id);
 }
 
-/** Names of the events that a server runs. @throws SqlError */
-export async function runningEvents(session: Session): Promise<string[]> {
-  return (await readEvents(session)).filter(({ status }) => status === "ENABLED")
-    .map(({ id }) => id);
-}
-
 /** Has a copy of a replica run these again. @throws SqlError */
 export async function enableEvents(session: Session, ids: readonly string[]): Promise<void> {
   for (const event of await readEvents(session)) {
