@@ -17,7 +17,7 @@ import { PART_BYTES } from "../../objectstore/object-store.ts";
 import { relayLogName } from "../apply-logs.ts";
 import { DumpTail } from "../dump-text.ts";
 import { type FetchedLogs, fetchLogs } from "../logs.ts";
-import { type Manifest, manifestKey } from "../manifest.ts";
+import { type Manifest, manifestKey, timeOfBackup } from "../manifest.ts";
 import { unpack } from "../pack.ts";
 import { formatExactTime, parseUntil } from "../until.ts";
 import { type Access, localPath } from "./access.ts";
@@ -124,7 +124,7 @@ async function extractPhysical(job: Job, signal: AbortSignal): Promise<Extractio
     location,
     output,
     serverVersion: manifest.serverVersion,
-    time: formatExactTime(plan?.time ?? Date.parse(manifest.copiedAt)),
+    time: formatExactTime(plan?.time ?? Date.parse(timeOfBackup(manifest))),
     gtidExecuted: plan === undefined ? manifest.gtidExecuted : String(plan.target),
     logs,
     commands: serverCommands(output, { hasLogs: logs > 0 }),

@@ -56,6 +56,7 @@ async function stage(t: Test) {
       gtidExecuted: gtids,
       epoch: "e-0",
       copiedAt,
+      completeUntil: copiedAt.replace("09Z", "02Z"),
       completedAt: copiedAt,
       ...await pack(`${home}/source`, { store, folder, key }, signal),
     };
@@ -173,7 +174,7 @@ t.test("a profile of a credentials file is read however it is laid out", async (
 t.test("a backup becomes a data directory, and a second run overwrites nothing", async (t) => {
   const { extract, home, output } = await stage(t);
   const printed = await extract(SEALED.slice(5), "--prefix=team", `--key-file=${home}/key`);
-  t.match(printed, `Time:     2026-01-02T03:00:09Z\nGTID set: ${UUID}:1-10\n`);
+  t.match(printed, `Time:     2026-01-02T03:00:02Z\nGTID set: ${UUID}:1-10\n`);
   const names = ["README.txt", "account.sql", "client.cnf", "data", "server.cnf"];
   t.strictSame(readdirSync(output).sort(), names);
   t.strictSame(names.filter((name) => statSync(`${output}/${name}`).mode & 0o077), []);
