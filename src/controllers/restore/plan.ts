@@ -33,12 +33,20 @@ export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan
   if (!parsed.ok) return refuse(`${describeIssues(parsed.issues)}. Then ${AGAIN}`);
   const { spec } = parsed;
   if (hasBegun(snapshot)) return whenBack(snapshot, spec);
+  if (status?.restoredTo !== undefined) {
+    const message = "The data was restored, but before the Cluster ran on it, a later Restore " +
+      "replaced it or the Cluster was deleted";
+    return { reason: "JobFailed", message };
+  }
   if (job !== undefined) {
     return isCopy(job) ? followCopy(snapshot, job, spec) : follow(snapshot, job);
   }
   if (status?.timeStarted !== undefined) {
+    const risk = spec.previousData === "Delete"
+      ? ". If the volume had no room for both, the first member's previous data may be gone"
+      : "";
     const message =
-      `Its Job was deleted, and how much was restored is not known: look, and ${AGAIN}`;
+      `Its Job was deleted, and how much was restored is not known: look, and ${AGAIN}${risk}`;
     return { reason: "JobFailed", message };
   }
   if (spec.scheduledMember !== undefined) {

@@ -92,6 +92,12 @@ t.test("Restored needs a Cluster on the restored data, and a wait names its caus
       "Running",
       /begin with it/,
     ],
+    [{ restore: aRestore({}, { restoredTo: { time: MADE } }) }, "JobFailed", /a later Restore/],
+    [
+      { restore: aRestore({ previousData: "Delete" }, { timeStarted: MADE }) },
+      "JobFailed",
+      /Job was deleted.*may be gone/,
+    ],
     [{ cluster: oldGroup }, "JobFailed", /runs on its previous data/],
   ];
   for (const [facts, reason, message] of rows) {
