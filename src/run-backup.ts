@@ -70,7 +70,9 @@ export async function runBackup(
 async function serverFailure({ runDirectory }: BackupOptions): Promise<Error | undefined> {
   const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
   const code = (await read(SCRATCH_ENDED)).trim();
-  const cause = causeOf(await read(SCRATCH_ERRORS));
+  // InnoDB logs the operating system's error first, and the file that it concerns two lines later.
+  const errors = (await read(SCRATCH_ERRORS)).split("\n").slice(0, 3);
+  const cause = errors.map(causeOf).join(" ").trim().replace(/\.$/, "");
   if (code === "" || code === "0" || cause === "") return undefined;
   const message = `mysqld cannot run on the backup's data and exited with code ${code}: ${cause}`;
   // Any other code is a crash or a signal, which may not happen again.

@@ -144,6 +144,8 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   if (end !== undefined) {
     return { state: "failed", failure: failure ?? end.message ?? end.reason ?? "it has failed" };
   }
+  // Kubernetes is about to fail the Job, so no retry is announced.
+  if (failed !== undefined && isFinalTry(job, failed.pod)) return { state: "running" };
   const last = tries.at(-1)?.pod;
   const problem = last === failed?.pod ? undefined : last && podProblem(last);
   // Kubernetes says so of each for a moment.
@@ -151,6 +153,12 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
     ? undefined
     : problem;
   return { state: "running", failure, obstacle };
+}
+
+function isFinalTry({ spec }: Job, { status }: Pod): boolean {
+  const codes = spec.podFailurePolicy?.rules.flatMap((rule) => rule.onExitCodes?.values ?? []);
+  return [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []]
+    .some(({ state }) => codes?.includes(state?.terminated?.exitCode ?? 0));
 }
 
 /** For a sentence about the Job: how it goes on, if not as it should. */

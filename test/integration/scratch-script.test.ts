@@ -43,5 +43,8 @@ t.test("a server that cannot start fails the restore with its own reason", async
   const options = { runDirectory: root, volumeDirectory: root, resultFile } as BackupOptions;
   const replay = runBackup("replay", options, { clock, log }, AbortSignal.timeout(20_000));
   await t.rejects(replay, { code: "TERMINAL" });
-  t.match(readFileSync(resultFile, "utf8"), /code 1: MY-011087 Different lower_case_table_names/);
+  t.match(
+    readFileSync(resultFile, "utf8"),
+    /code 1: MY-011087 Different lower_case_table_names settings MY-010119 Aborting$/,
+  );
 });

@@ -96,7 +96,9 @@ function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): R
   const ready = findCondition(cluster?.status?.conditions, "Ready");
   const isBlocked = ready !== undefined && !STARTING.includes(ready.reason);
   const cause = problems[0] ?? (isBlocked ? ready.message : undefined);
-  if (cause === undefined) return running(ready ? `${BEGINS}. ${ready.message}` : BEGINS);
+  if (cause === undefined) {
+    return running(ready?.reason === "Creating" ? `${BEGINS}. ${ready.message}` : BEGINS);
+  }
   const message = `The data is restored, but the Cluster does not run on it yet: ${cause}. ` +
     `Remove the cause, or ${AGAIN}`;
   return { reason: "ClusterNotReady", message, recheckAfterMs: RECHECK_MS };

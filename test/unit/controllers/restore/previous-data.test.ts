@@ -1,7 +1,7 @@
 // An in-place Restore keeps the previous data until a server has run on the backup, and reports the truth about both.
 
 import t from "tap";
-import type { Pod } from "../../../../src/api/kinds.ts";
+import type { Job, Pod } from "../../../../src/api/kinds.ts";
 import { PREVIOUS_DATA_DELETED } from "../../../../src/api/restore.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { planRestore } from "../../../../src/controllers/restore/plan.ts";
@@ -29,6 +29,15 @@ t.test("a server runs on the backup before the group ends, also without until", 
     );
     t.strictSame(containers[0]?.args?.slice(0, 2), ["backup", "replay"]);
     t.match(job?.podFailurePolicy?.rules, [{ action: "FailJob", onExitCodes: { values: [3] } }]);
+  }
+});
+
+t.test("no retry is announced after a permanent failure", async (t) => {
+  const { create } = planRestore(given({ cluster: waits, statefulSet: stopped }), Date.parse(MADE));
+  for (const [code, isRetried] of [[1, true], [3, false]] as const) {
+    const pods = [aTry(RESTORE_CONTAINER, 1, [code, "no"])];
+    const { message } = planRestore(given({ cluster: waits, jobs: [create as Job], pods }), 0);
+    t.equal(message.includes("tries again"), isRetried, `exit code ${code}`);
   }
 });
 
