@@ -47,15 +47,16 @@ export function epochOf({ bootstrap, restarts = [] }: History = {}): string | un
   return group ? `${group}-${restarts.length}` : undefined;
 }
 
-/** The root in which the backup with this path is. */
-export const rootOf = (path: string): string => path.split("/backups/")[0] ?? "";
+/** The root of the physical backup in this folder. The user's prefix may contain "backups" too. */
+export const rootOf = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
 
 export const logsFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
 
 export const catalogFolder = (root: string): string => `${root}/catalog`;
 
 /** The catalog entry of the backup in this folder. */
-export const catalogKey = (folder: string): string => folder.replace("/backups/", "/catalog/");
+export const catalogKey = (folder: string): string =>
+  folder.replace(/\/backups\/([^/]+)$/, "/catalog/$1");
 
 /** The folder of the backup that a catalog entry describes. */
 export const backupFolderOf = (key: string): string =>

@@ -1,6 +1,7 @@
 // `backup remove`: everything that the tries of one Backup have stored, and the archived logs that only it needed. The
 // manifests go first, so that a partly removed backup is never taken for a complete one.
 
+import { rootOf } from "../api/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteKeys, listKeys } from "../objectstore/object-store.ts";
 import { pruneLogs } from "./prune.ts";
@@ -23,10 +24,11 @@ export async function removeBackup(options: RemoveOptions, signal: AbortSignal):
     await deleteKeys(store, { keys, first: "/manifest.json" }, signal);
     await store.discardParts(path, signal);
     await store.delete(path, signal);
-    const [root = "", isPhysical] = path.split("/backups/");
+    const root = rootOf(path);
+    const isDump = path.endsWith(".sql.gz") || root === path;
     const key = await readSealKey(options).catch(() => undefined); // its Secret may be gone
     const place = { root, store, key, clock, log };
-    const logs = isPhysical === undefined ? 0 : await pruneLogs(place, signal);
+    const logs = isDump ? 0 : await pruneLogs(place, signal);
     log.info("removed", { path, objects: keys.length, logs });
   } finally {
     await store.close();

@@ -4,7 +4,7 @@ import t from "tap";
 import { removeBackup } from "../../../src/backup/remove.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { bodyOf } from "../../../src/objectstore/object-store.ts";
+import { bodyOf, listKeys } from "../../../src/objectstore/object-store.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 const signal = new AbortController().signal;
@@ -28,4 +28,23 @@ t.test("removeBackup()", async (t) => {
   const left: string[] = [];
   for await (const { key } of store.list("")) left.push(key);
   t.strictSame(left, [other]);
+});
+
+t.test("a prefix that contains backups/ is not taken for a Cluster's folder", async (t) => {
+  const root = t.testdir({});
+  const store = new FolderStore(root);
+  const cluster = "mysql/backups/db.main.0a1b2c3d";
+  const dump = "mysql/backups/main-b.20260102030405.sql.gz";
+  const own = [dump, `${cluster}/backups/2026-1-a/manifest.json`, `${cluster}/catalog/2026-1-a`];
+  const foreign = "mysql/catalog/of-the-user";
+  for (const key of [...own, foreign]) await store.put(key, bodyOf(Buffer.from("x")), signal);
+  const options = {
+    ...{ log, clock: new FakeClock(), env: {} },
+    storage: { persistentVolumeClaim: { claimName: "backups" } },
+    ...{ backupsDirectory: root, keysDirectory: "", encryptionDirectory: "" },
+  };
+  for (const path of [dump, `${cluster}/backups/2026-1`]) {
+    await removeBackup({ ...options, path }, signal);
+  }
+  t.strictSame(await listKeys(store, "", signal), [foreign]);
 });
