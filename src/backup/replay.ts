@@ -77,6 +77,6 @@ async function readRecordedPoint(volume: string): Promise<RecoveryPoint> {
   const point = parseRecoveryPoint(await readFile(`${volume}/${RESTORED}`, "utf8"));
   if (point !== undefined) return point;
   throw new TerminalError(
-    `the volume holds a restore that was not verified: delete its claim and retry`,
+    "an earlier release restored the data on this volume and did not verify it. To start with that data, remove spec.initFrom",
   );
 }
