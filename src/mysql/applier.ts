@@ -1,5 +1,6 @@
 // What a server applies of others' transactions: how far behind it is, and why it stopped. Reads only.
 
+import { normaliseGtidSet } from "./gtid.ts";
 import type { Session } from "./session.ts";
 
 const CHANNELS = "CHANNEL_NAME IN ('group_replication_applier', 'group_replication_recovery')";
@@ -21,6 +22,29 @@ export const CONFLICT_SQL = `
    WHERE ${CHANNELS} AND LAST_ERROR_NUMBER IN (${CONFLICTS})
    ORDER BY LAST_ERROR_TIMESTAMP LIMIT 1`;
 
+/** The transactions in the group's relay log that are not executed, and whether the applier runs. */
+export type Backlog = { readonly gtids: string; readonly isApplying: boolean };
+
+/** @throws SqlError */
+export async function readBacklog(session: Session): Promise<Backlog> {
+  const [row] = await session.query(
+    `SELECT GTID_SUBTRACT(c.RECEIVED_TRANSACTION_SET, @@global.gtid_executed) backlog, a.SERVICE_STATE state
+       FROM performance_schema.replication_connection_status c
+       JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
+      WHERE CHANNEL_NAME = 'group_replication_applier'`,
+  );
+  return { gtids: normaliseGtidSet(String(row?.backlog ?? "")), isApplying: row?.state === "ON" };
+}
+
+/** Returns when the server has executed `gtids`, or after `seconds`. @throws SqlError */
+export async function waitForExecuted(
+  session: Session,
+  gtids: string,
+  seconds: number,
+): Promise<void> {
+  await session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)", [gtids, seconds]);
+}
+
 /** Seconds that the applier is behind the original commits; undefined when it has nothing to apply. */
 export async function readLagSeconds(session: Session): Promise<number | undefined> {
   return await readBehind(session, "group_replication_applier");
@@ -38,7 +62,7 @@ async function readBehind(session: Session, channel: string): Promise<number | u
 
 /**
  * How far this server is in getting what it lacks: the stage of a clone and that stage's percentage, or how old is
- * what it applies of incremental recovery. Coarse, because every change of it is written to the API server;
+ * what it applies of incremental recovery or of its relay log. Coarse, because every change of it is written to the API server;
  * undefined when it gets nothing. @throws SqlError
  */
 export async function readJoinProgress(session: Session): Promise<string | undefined> {
@@ -50,7 +74,9 @@ export async function readJoinProgress(session: Session): Promise<string | undef
     return `clone: ${clone.stage} ${Math.min(100, Math.floor(Number(clone.percent) / 10) * 10)} %`;
   }
   const seconds = await readBehind(session, "group_replication_recovery");
-  return seconds === undefined ? undefined : `recovery: applies what is ${roughly(seconds)} old`;
+  if (seconds !== undefined) return `recovery: applies what is ${roughly(seconds)} old`;
+  const isApplying = await readLagSeconds(session) !== undefined;
+  return isApplying ? "relay log: applying received transactions" : undefined;
 }
 
 function roughly(seconds: number): string {

@@ -46,6 +46,8 @@ export type DataFacts = {
   readonly purged: string;
   /** Received from the group and perhaps not yet applied. */
   readonly received: string;
+  /** False until Group Replication has created its applier channel, and after that was reset. */
+  readonly hasApplier: boolean;
   readonly groupName: string;
   /** Under which servers before 8.3 log that a member joined, if not under the group's name; else empty. */
   readonly viewUuid: string;
@@ -151,6 +153,7 @@ export async function readData(session: Session): Promise<DataFacts> {
     executed: normaliseGtidSet(text(row.executed)),
     purged: normaliseGtidSet(text(row.purged)),
     received: normaliseGtidSet(text(row.received)),
+    hasApplier: row.received !== null,
     groupName: text(row.groupName),
     viewUuid: text(row.viewUuid),
     starting: threads.includes("delayed_init")

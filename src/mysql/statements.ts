@@ -124,6 +124,18 @@ export async function stopGroupReplication(
   await session.query("STOP GROUP_REPLICATION", [], limitMs);
 }
 
+/** Starts applying the relay log of a server outside any group; it may be running. @throws SqlError */
+export async function startApplier(session: Session): Promise<void> {
+  const sql = "START REPLICA SQL_THREAD FOR CHANNEL 'group_replication_applier'";
+  await session.query(sql, [], START_LIMIT_MS);
+}
+
+/** Stops what `startApplier` started. @throws SqlError */
+export async function stopApplier(session: Session): Promise<void> {
+  const sql = "STOP REPLICA SQL_THREAD FOR CHANNEL 'group_replication_applier'";
+  await session.query(sql, [], STOP_LIMIT_MS);
+}
+
 const FORGET_RECEIVED = "RESET REPLICA ALL FOR CHANNEL 'group_replication_applier'";
 
 /** Throws away what a stopped member received and has not applied, and with it what it failed at. @throws SqlError */

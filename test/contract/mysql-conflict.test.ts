@@ -2,6 +2,7 @@
 // an applier that fails, and the server remembers that until it applies again.
 
 import t from "tap";
+import { applyReceived } from "../../src/agent/act/apply-received.ts";
 import { CONFLICT_SQL } from "../../src/mysql/applier.ts";
 import { forgetReceived } from "../../src/mysql/statements.ts";
 import { dataOf, withSession } from "./mysql-session.ts";
@@ -135,11 +136,14 @@ await t.test("a member that is to start the group again, and cannot apply what i
   const [rest] = await member.query(`SELECT GTID_SUBTRACT('${received}', '${executed}') gtids`);
   t.match(rest?.gtids, /:\d+$/, "one transaction");
 
+  const permit = { stillMine: () => true, signal: new AbortController().signal };
+  await t.rejects(withSession(member, (session) => applyReceived(session, permit)), /error 1062: /);
+  t.match(await conflict(stage), /^error 1062: /, "the next decision sees it");
   await member.query("SET GLOBAL group_replication_bootstrap_group = ON");
   await t.rejects(member.query("START GROUP_REPLICATION"), "it is tried in every group");
   t.match(await conflict(stage), /^error 1062: /);
   await withSession(member, forgetReceived);
-  t.match(await dataOf(member), { conflict: "", received: "" });
+  t.match(await dataOf(member), { conflict: "", received: "", hasApplier: false });
   await member.query("START GROUP_REPLICATION");
   await stage.eventuallySome(4102, isIn("ONLINE"));
   t.same(await member.query(`SELECT GTID_SUBSET('${rest?.gtids}', @@gtid_executed) has`), [{

@@ -90,6 +90,21 @@ export async function untilHealthy(
   return primary;
 }
 
+/** Every instance is ONLINE in a group that was started after `before`. */
+export async function untilRestarted(
+  world: World,
+  place: { namespace: string; instances: readonly Instance[]; before: string },
+  limitMs = HEAL_MS,
+): Promise<void> {
+  const { before, instances, namespace } = place;
+  await waitFor("the group was started again", limitMs, async () => {
+    const starts = await Promise.all(instances.map(groupStart));
+    const again = starts.every((start) => start !== "" && start !== before);
+    return again || JSON.stringify({ starts, members: await membersOf(world, namespace) });
+  });
+  await untilHealthy(world, namespace, HEAL_MS);
+}
+
 /** How many members an instance sees ONLINE. */
 export async function onlineIn(instance: Instance): Promise<number> {
   const [row] = await instance.sql(

@@ -1,5 +1,5 @@
 // One instance of a Cluster without a Pod: the files, scripts and programs are the real ones (agent init,
-// initialize.sh, mysqld.sh, mysqld, the stand-in for MySQL Shell, the agent with its own ServiceAccount's
+// initialize.sh, mysqld.sh, mysqld, MySQL Shell or its stand-in, the agent with its own ServiceAccount's
 // rights); only what the kubelet does is done here. Instance n listens on 127.0.0.1, the first port + n.
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -7,7 +7,6 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { requestToken } from "../../fixtures/apiserver/tokens.ts";
 import { freezeProcess } from "../../fixtures/mysqld/server.ts";
 import {
   findServerRoot,
@@ -25,13 +24,15 @@ import { parseCommandLine } from "../../src/config.ts";
 import { connect } from "../../src/kube/client.ts";
 import { loadConnection } from "../../src/access/connection.ts";
 import { type AgentOptions, REQUEST_MS, startAgent } from "../../src/run-agent.ts";
+import { agentKubeconfig } from "./agent-kubeconfig.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
 
 export const PASSWORDS = { root: "r'oo\"t\\pw", agent: "agent-pw-0815" };
 const DIE_WITH_PARENT = existsSync("/usr/bin/setpriv")
   ? ["/usr/bin/setpriv", "--pdeathsig", "KILL", "--"]
   : [];
-const SHELL = new URL("../../fixtures/mysqlsh/main.ts", import.meta.url).pathname;
+const STAND_IN = new URL("../../fixtures/mysqlsh/main.ts", import.meta.url).pathname;
+const SHELL = process.env.REAL_MYSQLSH || `${process.execPath} ${STAND_IN}`;
 
 /** A mysqld and what it needs beside it. */
 export type ServerProgram = {
@@ -105,8 +106,8 @@ export class Instance {
       "mysqlsh",
       `export NODE_COMPILE_CACHE='${process.env.NODE_COMPILE_CACHE ?? ""}'
 seconds=$(head -n 1 ${deaths} 2>/dev/null)
-[ -n "$seconds" ] && sed -i 1d ${deaths} && set -- timeout -s KILL "$seconds" ${process.execPath} ${SHELL} "$@" && exec "$@"
-exec ${process.execPath} ${SHELL} "$@"`,
+[ -n "$seconds" ] && sed -i 1d ${deaths} && set -- timeout -s KILL "$seconds" ${SHELL} "$@" && exec "$@"
+exec ${SHELL} "$@"`,
     );
   }
 
@@ -218,6 +219,15 @@ exec ${process.execPath} ${SHELL} "$@"`,
     const { child, ended } = this.#script("mysqld.sh");
     this.#server = child;
     ended.then(({ output }) => writeFile(join(this.#root, "mysqld.log"), output())).catch(() => {});
+  }
+
+  /** As the kubelet does: mysqld.sh gives up after five kills, and is then started again. */
+  restartContainerAfterKills(): void {
+    this.#server?.once("exit", (code) => {
+      if (code !== 137 || this.#agent === undefined) return;
+      this.startServer();
+      this.restartContainerAfterKills();
+    });
   }
 
   /** SIGKILL of mysqld alone; the loop starts it again. */
@@ -332,12 +342,4 @@ exec ${process.execPath} ${SHELL} "$@"`,
     }
     await rm(this.#root, { recursive: true, force: true, maxRetries: 5 });
   }
-}
-
-/** A kubeconfig with a token of the agents' ServiceAccount: they have the rights that the operator gives. */
-async function agentKubeconfig(world: World, namespace: string, folder: string): Promise<string> {
-  const token = await requestToken(world.client, { namespace, name: "main-agent" }, LIMIT);
-  const file = join(folder, "kubeconfig");
-  world.server.writeKubeconfig(file, { token });
-  return file;
 }

@@ -10,10 +10,10 @@ import {
   FORM_MS,
   groupStart,
   HEAL_MS,
-  membersOf,
   rowsOf,
   startInstances,
   untilHealthy,
+  untilRestarted,
 } from "./agent-cluster.ts";
 import type { Instance } from "./agent-instance.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
@@ -54,21 +54,6 @@ function startWriter(world: World, namespace: string, instances: readonly Instan
 
 const killAll = (instances: readonly Instance[]) =>
   Promise.all(instances.map((instance) => instance.killServer()));
-
-/** Every instance is ONLINE in a group that was started after `before`. */
-async function untilRestarted(
-  world: World,
-  place: { namespace: string; instances: readonly Instance[]; before: string },
-  limitMs = HEAL_MS,
-): Promise<void> {
-  const { before, instances, namespace } = place;
-  await waitFor("the group was started again", limitMs, async () => {
-    const starts = await Promise.all(instances.map(groupStart));
-    const again = starts.every((start) => start !== "" && start !== before);
-    return again || JSON.stringify({ starts, members: await membersOf(world, namespace) });
-  });
-  await untilHealthy(world, namespace, HEAL_MS);
-}
 
 const rebootsOf = (instances: readonly Instance[]): number =>
   instances.flatMap((one) => actionsSince(one, 0)).filter((action) => action === "reboot-cluster")

@@ -13,6 +13,7 @@ import { simulatedTransport } from "./api-server.ts";
 import { Process, ProcessClock } from "./clock.ts";
 import { openSimulated } from "./connection.ts";
 import type { Incarnation } from "./instance.ts";
+import { reboot } from "./shell-reboot.ts";
 import { COMMANDS } from "./shell.ts";
 import { ended, isPing, parseArguments, pinged, ShellError, ShellRun } from "./shell-run.ts";
 import { CLUSTER, NAMESPACE } from "./objects.ts";
@@ -197,7 +198,9 @@ export class AgentRun {
 
   async #command(run: ShellRun, request: ExecRequest): Promise<ExecResult> {
     const args = parseArguments(request.args);
-    const command = COMMANDS[args.command];
+    const command = args.command === "dba reboot-cluster-from-complete-outage"
+      ? reboot
+      : COMMANDS[args.command];
     if (command === undefined) {
       this.#world.blame("simulation", `unknown command: ${args.command}`);
       return ended({ code: 10 });

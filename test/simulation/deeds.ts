@@ -95,7 +95,8 @@ export class Deeds {
     if (seed.volume.foreign) this.#blame("foreign data", `${seed.address} is the seed`);
     const { all } = seed.volume;
     const plan = this.#approvals.restart(this.#approved, podOf(seed), all.text);
-    const asks = how.force || how.ahead || recovery.completeOutage === "Manual" ||
+    const asks = how.force && !this.#needsForce(seed) || how.ahead ||
+      recovery.completeOutage === "Manual" ||
       this.#isUnseen(seed);
     if (asks && plan === undefined) this.#blame("not asked", `${seed.address} is rebooted`);
     for (const [row, transaction] of acknowledged) {
@@ -142,6 +143,14 @@ export class Deeds {
 
   get #approved(): string | undefined {
     return this.#world.api.get(PATHS.cluster)?.metadata.annotations?.[APPROVE_PLAN_ANNOTATION];
+  }
+
+  // Whether the Shell refuses because of a member that merely is too far behind the seed.
+  #needsForce({ volume: seed }: Mysqld): boolean {
+    return this.#world.servers.some(({ volume }) =>
+      seed.metadata?.knowsUuid(volume.uuid) === true &&
+      (volume.metadata === undefined || subtractSets(seed.purged, volume.executed.text) !== "")
+    );
   }
 
   // Whether nobody can know what a member holds.

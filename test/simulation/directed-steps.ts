@@ -110,6 +110,24 @@ export const STEP_DAYS: readonly Day[] = [
       ["approve", { at: 15_000, forMs: 60_000 }],
     ],
   },
+  // main-1 is the primary. main-0 ties with it by what it has received, and so becomes the seed.
+  {
+    guards: ["the seed does not apply what it has received"],
+    tries: 10,
+    faults: [
+      ["switchByHand", { at: 4_000, ordinal: 1 }],
+      ["slowApplier", { at: 8_000, ordinal: 0, forMs: 30_000 }],
+      ["killAll", { at: [11_000, 14_000] }],
+    ],
+  },
+  {
+    guards: ["a member that lacks purged transactions blocks the reboot"],
+    faults: [
+      ["powerOff", { at: 4_000, ordinal: 2, forMs: 16_000 }],
+      ["purge", { at: 15_000, dice: 0 }],
+      ["killAll", { at: 17_000 }],
+    ],
+  },
   // Whoever ends an outage makes the others writable for an account.
   {
     guards: ["fenced while MySQL Shell works on it"],

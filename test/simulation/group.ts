@@ -106,6 +106,7 @@ export class Groups extends Agreement {
     for (const server of running) {
       if (server.group.view !== undefined) this.#stepMember(server);
       else if (server.group.rejoin !== undefined) this.#rejoin(server);
+      else if (server.group.appliesAlone && !server.diskStalled) server.applyAll();
     }
   }
 

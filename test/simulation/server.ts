@@ -115,6 +115,8 @@ export class Membership {
   noticesAt: number | undefined;
   recoveredAt = Infinity;
   starting = false;
+  /** Its applier was started outside any group. */
+  appliesAlone = false;
   /** It is the primary; the next look finds it writable and still calls it secondary. */
   halfPromoted = false;
   /** It tries to come back by itself. */

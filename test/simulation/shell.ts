@@ -10,9 +10,9 @@ type Command = (run: ShellRun, args: Arguments) => Promise<void>;
 
 const RESTART_WAIT_MS = 60_000;
 
+/** All but the reboot, which is in shell-reboot.ts. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "dba create-cluster": createCluster,
-  "dba reboot-cluster-from-complete-outage": reboot,
   "cluster add-instance": addInstance,
   "cluster rejoin-instance": rejoinInstance,
   "cluster remove-instance": removeInstance,
@@ -112,19 +112,20 @@ function checkGtids(
   run: ShellRun,
   { number, primary, target }: { primary: Mysqld; target: Mysqld; number: number },
 ): void {
-  const group = primary.holds;
+  // The Shell compares what is executed, and looks into no relay log.
+  const group = primary.volume.executed;
   // One donor that has everything is enough.
   const donors = run.world.groups.reachable(primary).filter((one) => one.group.state === "ONLINE");
   const purged = donors.every(({ volume }) =>
     subtractSets(volume.purged, target.volume.executed.text) !== ""
   );
-  if (purged || group.missing(target.volume.all).length > 0) {
+  if (purged || group.missing(target.volume.executed).length > 0) {
     throw new ShellError("the GTID state is not compatible or cannot be recovered", number);
   }
 }
 
 // A new account with which everybody logs in for this join.
-async function shareAccount(run: ShellRun, primary: Mysqld, target: Mysqld): Promise<void> {
+export async function shareAccount(run: ShellRun, primary: Mysqld, target: Mysqld): Promise<void> {
   const passwords = run.world.newPasswords();
   await run.commit(primary, { type: "account", passwords });
   await run.after(100, () => {
@@ -159,7 +160,7 @@ async function rejoinInstance(run: ShellRun, args: Arguments): Promise<void> {
   await run.commit(primary, { type: "changeUuid", uuid: target.uuid, address });
 }
 
-async function join(
+export async function join(
   run: ShellRun,
   { clone, primary, target, writes = false }: {
     clone: boolean;
@@ -281,70 +282,4 @@ async function status(run: ShellRun, { session }: Arguments): Promise<void> {
     defaultReplicaSet: { status: "OK", statusText: "", topologyMode, topology },
     groupInformationSourceMember: primary.address,
   };
-}
-
-async function reboot(run: ShellRun, args: Arguments): Promise<void> {
-  const { options, session } = args;
-  const here = await run.connect(session);
-  const { metadata } = here.volume;
-  if (metadata?.name === undefined) throw new ShellError("Metadata Schema not found.", 51113);
-  if (metadata.name !== args.positional[0]) {
-    throw new ShellError("The cluster with that name does not exist.", 51101);
-  }
-  if (here.group.view !== undefined) throw new ShellError("The Cluster is ONLINE");
-  const seed = options.primary === undefined ? here : await run.connect(options.primary);
-  const others: Mysqld[] = [];
-  for (const { address } of metadata.entries) {
-    if (address === seed.address) continue;
-    const server = await run.connect(address).catch((error: unknown) => {
-      if (!(error instanceof ShellError) || error.number !== 2003) throw error;
-      if (options.force === "true") return undefined;
-      throw new ShellError("Could not determine if Cluster is completely OFFLINE");
-    });
-    if (server?.group.view !== undefined) throw new ShellError("The Cluster is ONLINE");
-    if (server !== undefined) others.push(server);
-  }
-  const ahead = others.find((other) => seed.volume.all.missing(other.volume.all).length > 0);
-  if (ahead !== undefined && options.force !== "true") {
-    throw new ShellError(
-      "To reboot a Cluster with GTID conflicts, use 'force' and 'primary'",
-      51152,
-    );
-  }
-  await run.after(300, () => {
-    run.world.groups.leave(seed);
-    seed.superReadOnly = false;
-  });
-  const passwords = run.world.newPasswords();
-  await run.after(1_500, () => {
-    if (!seed.active) throw new ShellError("Lost connection", 2013);
-    seed.offlineMode = false;
-    const force = options.force === "true";
-    run.world.deeds.reboots(seed, { force, ahead: ahead !== undefined });
-    // On the seed alone, with the binary log on.
-    const { executed } = seed.volume;
-    const number = executed.last(seed.uuid) + 1;
-    seed.volume.execute({ source: seed.uuid, number, effect: { type: "account", passwords } });
-    run.world.groups.bootstrap(seed, metadata.groupName);
-  });
-  await run.after(50, () => seed.volume.credential = passwords);
-  for (const target of others) await rejoinAfterReboot(run, seed, target);
-  run.result = { class: "Cluster", name: metadata.name };
-}
-
-async function rejoinAfterReboot(run: ShellRun, seed: Mysqld, target: Mysqld): Promise<void> {
-  try {
-    if (seed.holds.missing(target.volume.all).length > 0) return;
-    await run.after(100, () => run.world.groups.leave(run.reach(target.address)));
-    await shareAccount(run, seed, target);
-    await run.after(100, () => run.helps(target));
-    await join(run, { primary: seed, target, clone: false, writes: true });
-    const { address, uuid } = target;
-    await run.commit(seed, { type: "changeUuid", uuid, address });
-  } catch (error) {
-    if (!(error instanceof ShellError)) throw error; // a note, and the reboot goes on
-  } finally {
-    target.helper = undefined;
-    run.disconnect(target);
-  }
 }

@@ -61,6 +61,20 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   }],
   [/metadata\.clusters/, ({ server }, answer) => answer(clusterRows(server))],
   [/metadata\.instances/, ({ server }, answer) => answer(instanceRows(server))],
+  [/^(START|STOP) REPLICA SQL_THREAD/, ({ server, sql }, answer) => {
+    if (server.group.state !== "OFFLINE") {
+      return answer(new Refusal(3139, "Not allowed while Group Replication is running"));
+    }
+    server.group.appliesAlone = sql.startsWith("START");
+    answer([]);
+  }],
+  [/gtid_executed\) backlog/, ({ server: { group, volume } }, answer) => {
+    const backlog = subtractSets(volume.relay.text, volume.executed.text);
+    answer([{ backlog, state: group.appliesAlone ? "ON" : "OFF" }]);
+  }],
+  [/^SELECT WAIT_FOR_EXECUTED_GTID_SET/, ({ server, world }, answer) => {
+    world.later(server, 1_000, () => answer([]));
+  }],
   [/GTID_SUBTRACT\(\?, \?\) beyond_/, ({ server, sql, values }, answer) => {
     if (server.comparesSlowly) return;
     const names = sql.match(/beyond_\d+_\d+/g) ?? [];

@@ -205,6 +205,7 @@ export class Actor {
       failures: { ...this.#history.failures, [action.type]: failures },
       retryAt: clock.monotonic() + delayMs,
       lastFailure,
+      streak: (this.#history.streak ?? 0) + 1,
     };
     log.warn("instance action failed", {
       action: action.type,

@@ -17,7 +17,7 @@ import type { Discarded } from "./save-errant.ts";
 const MOST_RESTARTS = 32;
 
 export async function rebootCluster(
-  plan: RecoveryPlan | undefined,
+  { force, plan }: Extract<AgentAction, { type: "reboot-cluster" }>,
   facts: Facts,
   how: How,
 ): Promise<void> {
@@ -26,8 +26,6 @@ export async function rebootCluster(
   const seed = ownEndpoint(how.options.identity);
   const beyond = plan?.members.find(({ fate }) => fate === "Seed")?.beyond;
   if (beyond !== undefined) await giveUpReceived(beyond, how);
-  // Without force the Shell itself refuses when anybody is silent or holds more.
-  const force = plan?.members.some(({ fate }) => fate === "Absent" || fate === "Diverges") ?? false;
   await call({ type: "reboot-cluster", name, seed, force }, address(seed), how);
 }
 

@@ -23,6 +23,7 @@ import type { Facts } from "../decide/facts.ts";
 import { evaluateGroup } from "../decide/group.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { parseAddress } from "../observe/peers.ts";
+import { applyReceived } from "./apply-received.ts";
 import {
   ActionError,
   assertMine,
@@ -88,8 +89,10 @@ export async function perform(
     }
     case "keep-account":
       return await options.local.withSession(expireNever);
+    case "apply-received":
+      return await options.local.withSession((session) => applyReceived(session, permit));
     case "reboot-cluster":
-      return await byPlan(action.plan, how, () => rebootCluster(action.plan, facts, how));
+      return await byPlan(action.plan, how, () => rebootCluster(action, facts, how));
     case "reclone-instance":
       return await byPlan(action.plan, how, () => recloneInstance(action, how));
     default:

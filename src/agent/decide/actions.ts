@@ -33,8 +33,10 @@ export type AgentAction =
     readonly via: string;
     readonly method?: RecoveryMethod | undefined;
   }
+  /** Before a reboot: the seed applies the transactions in its relay log. */
+  | { readonly type: "apply-received" }
   /** No member is in a group: start it again from this one, which holds everything, or by an approved plan. */
-  | { readonly type: "reboot-cluster"; readonly plan?: RecoveryPlan }
+  | { readonly type: "reboot-cluster"; readonly force: boolean; readonly plan?: RecoveryPlan }
   /** Save what the group does not have, then replace the own data by a copy of the group's. */
   | {
     readonly type: "reclone-instance";
@@ -75,6 +77,7 @@ export const ACTION_TYPES = [
   "leave-group",
   "rejoin-instance",
   "remove-instance",
+  "apply-received",
   "reboot-cluster",
   "reclone-instance",
   "remove-member",

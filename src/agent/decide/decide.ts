@@ -9,6 +9,7 @@ import { type AgentAction, isChore, isEffect, wait } from "./actions.ts";
 import { decideWithoutGroup } from "./bootstrap.ts";
 import { besideDisk } from "./disk.ts";
 import { decideMember, decideUnregistered } from "./member.ts";
+import { describeFailure } from "./remedy.ts";
 import { decideSteady } from "./steady.ts";
 import {
   type Facts,
@@ -28,12 +29,13 @@ export function decide(facts: Facts): AgentAction {
 }
 
 /** After a failure nothing is tried again before its time. */
-function afterFailure(action: AgentAction, { history, now }: Facts): AgentAction {
+function afterFailure(action: AgentAction, facts: Facts): AgentAction {
+  const { history, now } = facts;
   const tooEarly = isEffect(action) && now < history.retryAt;
   if (!tooEarly) return action;
   return isChore(action)
     ? { type: "steady", postponed: true }
-    : wait("ActionFailed", history.lastFailure);
+    : wait("ActionFailed", describeFailure(action.type, facts));
 }
 
 /** The ladder: the first of these situations that is there decides. */

@@ -106,6 +106,10 @@ export type OutageFacts = {
   }[];
   /** `beyond[i][j]`: what server i executed or received and holding j has not; `[i][i]` is what it cannot apply. */
   readonly beyond: readonly (readonly string[])[];
+  /** What the local server has received and not executed. */
+  readonly unapplied: string;
+  /** Addresses of the peers that have not executed everything that the local server has purged. */
+  readonly lackPurged: readonly string[];
 };
 
 /** What failed lately; forgotten when the member is ONLINE. */
@@ -113,6 +117,8 @@ export type History = {
   readonly failures: Readonly<Partial<Record<string, number>>>;
   readonly retryAt: number;
   readonly lastFailure: string;
+  /** Consecutive failures of any action, including those that `failures` does not count. */
+  readonly streak?: number;
   /** Since when the server has been trying to come back by itself. */
   readonly autoRejoinSince?: number | undefined;
 };

@@ -17,6 +17,8 @@ type Holding = OutageFacts["holdings"][number];
 export type Outage = {
   readonly holdings: readonly Holding[];
   readonly beyond: OutageFacts["beyond"];
+  readonly unapplied: OutageFacts["unapplied"];
+  readonly lackPurged: OutageFacts["lackPurged"];
   /** Index of the holding that would become the group's data; undefined: no server is this group's. */
   readonly seed: number | undefined;
   /** Whether the seed holds everything that anybody who answers holds. */
@@ -30,6 +32,9 @@ export type Outage = {
   /** Servers outside the group whose part of it may still be at work. */
   readonly leaving: readonly string[];
 };
+
+/** Why a server without an applier error cannot apply what it received. */
+const RESET = "its GTID set was reset";
 
 /** The outage as this agent sees it; undefined while the servers' data has not been compared. */
 export function judgeOutage(facts: Facts, cluster: ClusterFacts): Outage | undefined {
@@ -56,7 +61,9 @@ export function judgeOutage(facts: Facts, cluster: ClusterFacts): Outage | undef
     stuck: servers.flatMap(({ address, data: { conflict } }) => {
       const index = outage.holdings.findIndex((holding) => holding.address === address);
       const gtids = outage.beyond[index]?.[index] ?? "";
-      return gtids === "" ? [] : [{ name: nameOf(facts, address), gtids, conflict }];
+      return gtids === ""
+        ? []
+        : [{ name: nameOf(facts, address), gtids, conflict: conflict || RESET }];
     }),
     unsettled: servers.filter(({ member, data }) => !isSettled(member, data))
       .map(({ address, member }) => `${nameOf(facts, address)} (${stateOf(member)})`),

@@ -16,6 +16,7 @@ import {
 } from "./facts.ts";
 import { judgeOutage, nameOf, type Outage, planRestart } from "./outage.ts";
 import { approval, describePlan, isApproved } from "./plan.ts";
+import { rebootStep } from "./seed.ts";
 
 type LocalWithData = UpView & { readonly data: DataFacts };
 
@@ -95,8 +96,8 @@ function restartGroup(facts: Facts, local: LocalWithData, cluster: ClusterFacts)
   }
   const doubt = doubtsOf(facts, outage, cluster);
   const mine = seed.address === facts.self.address;
-  if (doubt !== undefined) return restartByPlan(facts, { outage, cluster, doubt, mine });
-  if (mine) return restartHere(facts, outage, { type: "reboot-cluster" });
+  if (doubt !== undefined) return restartByPlan(facts, { local, outage, cluster, doubt, mine });
+  if (mine) return restartHere(facts, outage, rebootStep(facts, { local, outage }));
   return leaveFirst(facts) ?? wait(
     "CompleteOutage",
     `every member is up and none is in the group; ${nameOf(facts, seed.address)} holds ` +
@@ -160,7 +161,8 @@ function doubtsOf(facts: Facts, outage: Outage, cluster: ClusterFacts): string |
 
 function restartByPlan(
   facts: Facts,
-  { outage, cluster, doubt, mine }: {
+  { local, outage, cluster, doubt, mine }: {
+    local: LocalWithData;
     outage: Outage;
     cluster: ClusterFacts;
     doubt: string;
@@ -184,7 +186,7 @@ function restartByPlan(
       `(${describePlan(plan)})`;
     return { ...wait("CompleteOutage", message), plan };
   }
-  return restartHere(facts, outage, { type: "reboot-cluster", plan });
+  return restartHere(facts, outage, rebootStep(facts, { local, outage, plan }));
 }
 
 function held(local: LocalWithData): string {

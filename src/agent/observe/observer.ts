@@ -11,7 +11,7 @@ import {
   readRecoveryLogin,
   subtractGtids,
 } from "../../mysql/queries.ts";
-import { ACCESS_DENIED, type Login, sqlErrno } from "../../mysql/session.ts";
+import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell-request.ts";
 import {
   addressOf,
@@ -173,8 +173,10 @@ export class Observer {
     const holding = (address: string, uuid: string, data: DataFacts) => {
       if (!hasData(data)) return [];
       const all = unionGtidSets(data.executed, data.received);
-      // What its applier failed at it cannot bring into a group, nor what comes after that.
-      const gtids = data.conflict === "" ? all : unionGtidSets(data.executed);
+      // What its applier failed at it cannot bring into a group, nor what comes after that. A server whose
+      // GTID set was reset for a clone still lists what it once received, and has none of it to apply.
+      const canApply = data.conflict === "" && data.executed !== "";
+      const gtids = canApply ? all : unionGtidSets(data.executed);
       return [{ address, uuid, all, gtids }];
     };
     const holdings = [
@@ -192,7 +194,7 @@ export class Observer {
       const held = holdings.map(({ gtids }) => gtids);
       const beyond = (await compareGtids(session, sets, held))
         .map((row, i) => row.map((own, j) => i === j ? own : givenUp[i] || own));
-      return { holdings, beyond };
+      return { holdings, beyond, ...await compareExecuted(session, local.data, peers) };
     } catch (error) {
       log.debug("members not compared", { err: describeError(error) });
       return undefined;
@@ -255,4 +257,19 @@ export class Observer {
       return undefined;
     }
   }
+}
+
+/** What MySQL Shell checks by executed transactions alone before it reboots from the local server. */
+async function compareExecuted(
+  session: Session,
+  local: DataFacts,
+  peers: readonly PeerView[],
+): Promise<Pick<OutageFacts, "unapplied" | "lackPurged">> {
+  const reachable = peers.filter((peer) => peer.reachable);
+  const executed = [local.executed, ...reachable.map(({ data }) => data.executed)];
+  const [received, purged] = await compareGtids(session, [local.received, local.purged], executed);
+  return {
+    unapplied: received?.[0] ?? "",
+    lackPurged: reachable.filter((_, i) => purged?.[i + 1] !== "").map(({ address }) => address),
+  };
 }

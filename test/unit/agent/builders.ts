@@ -65,6 +65,7 @@ export function data(changes: Partial<DataFacts> = {}): DataFacts {
     executed: DATA,
     purged: "",
     received: "",
+    hasApplier: true,
     groupName: GROUP,
     viewUuid: "",
     starting: "no",

@@ -14,8 +14,9 @@ import { LEAVE } from "./table-leave.ts";
 import { MEMBER } from "./table-member.ts";
 import { OUTAGE, withoutMain2 } from "./table-outage.ts";
 import { RETURN } from "./table-return.ts";
+import { SEED } from "./table-seed.ts";
 
-const TABLE = [...MEMBER, ...LEAVE, ...RETURN, ...JOIN, ...OUTAGE, ...APART, ...DISK];
+const TABLE = [...MEMBER, ...LEAVE, ...RETURN, ...JOIN, ...OUTAGE, ...SEED, ...APART, ...DISK];
 testDecisions(TABLE);
 
 /** What the table decides, as the README spells it: actions, and reasons of waits. */

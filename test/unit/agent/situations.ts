@@ -70,6 +70,8 @@ export function compared(held: Held): NonNullable<Facts["outage"]> {
         )
       )
     ),
+    unapplied: "",
+    lackPurged: [],
   };
 }
 
@@ -109,6 +111,7 @@ export type Expected = {
   conflict?: string;
   registered?: boolean;
   postponed?: boolean;
+  force?: boolean;
   plan?: { action?: string; seed?: string; members?: readonly object[] };
 };
 export type Row = { name: string; facts: Facts; expect: Expected };

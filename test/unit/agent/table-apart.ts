@@ -2,7 +2,7 @@
 
 import type { Facts } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
-import { approved, type Held, outage, type Row, wait } from "./situations.ts";
+import { approved, compared, type Held, outage, type Row, wait } from "./situations.ts";
 
 const EQUAL = { 0: 10, 1: 10, 2: 10 };
 const OWN = `${a.uuidOf(2)}:1`;
@@ -26,7 +26,7 @@ const stuck = (ordinal: number, held: Held, elsewhere: readonly number[] = []): 
     peers: facts.peers.map((peer) =>
       peer.address === a.addressOfOrdinal(1) && peer.reachable ? { ...peer, data } : peer
     ),
-    outage: { holdings: facts.outage?.holdings ?? [], beyond },
+    outage: { ...compared(held), beyond, unapplied: ordinal === 1 ? GHOST : "" },
   };
 };
 
@@ -100,7 +100,7 @@ export const APART: readonly Row[] = [
   {
     name: "it cannot apply what nobody has executed, and the plan to give that up is approved",
     facts: approved(stuck(1, { 0: 10, 1: 12, 2: 10 })),
-    expect: { ...REBOOT, plan: { seed: "main-1" } },
+    expect: { ...REBOOT, force: true, plan: { seed: "main-1" } },
   },
   {
     name:

@@ -4,11 +4,13 @@ import type { Facts } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
 import { approved, failed, offline, out, outage, type Row, wait } from "./situations.ts";
 
-const EQUAL = { 0: 10, 1: 10, 2: 10 };
+export const EQUAL = { 0: 10, 1: 10, 2: 10 };
 const stopped = (...ordinals: number[]) =>
   a.cluster({ stopped: ordinals.map((ordinal) => `main-${ordinal}`) });
 const REBOOT = { type: "reboot-cluster" } as const;
-const LEAVE = { type: "leave-group" } as const;
+export const UNFORCED = { ...REBOOT, force: false } as const;
+export const FORCED = { ...REBOOT, force: true } as const;
+export const LEAVE = { type: "leave-group" } as const;
 const single = (changes: Partial<Facts> = {}): Facts =>
   outage(0, { 0: 10 }, {
     local: a.up(a.outside(0), a.data({ metadata: a.metadata(0) })),
@@ -16,7 +18,7 @@ const single = (changes: Partial<Facts> = {}): Facts =>
     cluster: a.cluster({ members: 1 }),
     ...changes,
   });
-const peers = (...views: [number, Parameters<typeof a.peer>[1]?][]) =>
+export const peers = (...views: [number, Parameters<typeof a.peer>[1]?][]) =>
   views.map(([ordinal, changes]) => a.peer(ordinal, { member: a.outside(ordinal), ...changes }));
 export const withoutMain2 = (ordinal: number, cluster = stopped(2)) =>
   outage(ordinal, { 0: 10, 1: 12 }, { cluster });
@@ -35,7 +37,11 @@ export const OUTAGE: readonly Row[] = [
     expect: wait("WaitingForPeers"),
   },
   // nothing can be lost
-  { name: "all equal: the first starts the group again", facts: outage(0, EQUAL), expect: REBOOT },
+  {
+    name: "all equal: the first starts the group again",
+    facts: outage(0, EQUAL),
+    expect: UNFORCED,
+  },
   {
     name: "all equal: the second waits for the first",
     facts: outage(1, EQUAL),
@@ -242,7 +248,7 @@ export const OUTAGE: readonly Row[] = [
       plan: { members: [{ fate: "Rejoin" }, { fate: "Seed" }, { fate: "Absent", stopped: true }] },
     },
   },
-  { name: "the plan is approved", facts: approved(withoutMain2(1)), expect: REBOOT },
+  { name: "the plan is approved", facts: approved(withoutMain2(1)), expect: FORCED },
   {
     name: "the plan is approved, and was carried out before",
     facts: approved(withoutMain2(1), {

@@ -1,0 +1,37 @@
+// Applies the relay log of a server that is in no group. Only transactions that the group has
+// certified are in that log, so applying them is safe at any time.
+//
+// A failure leaves the applier running, as does the death of the agent: stopping it would roll a
+// long transaction back. The next attempt finds it at work, and START GROUP_REPLICATION stops it.
+
+import { readApplierError, readBacklog, waitForExecuted } from "../../mysql/applier.ts";
+import { describeGtidSet } from "../../mysql/gtid.ts";
+import type { Session } from "../../mysql/session.ts";
+import { startApplier, stopApplier } from "../../mysql/statements.ts";
+import { ActionError, assertMine, type Permit } from "./call.ts";
+
+/** An applier that commits nothing for this long is reported. */
+const STALLED_SECONDS = 60;
+
+/** Returns when everything received is executed. @throws ActionError, SqlError */
+export async function applyReceived(session: Session, permit: Permit): Promise<void> {
+  assertMine(permit);
+  await startApplier(session);
+  let backlog = await readBacklog(session);
+  let idleSeconds = 0;
+  while (backlog.gtids !== "") {
+    if (!backlog.isApplying || idleSeconds >= STALLED_SECONDS) {
+      const cause = backlog.isApplying
+        ? `the applier has committed nothing for ${STALLED_SECONDS} s`
+        : await readApplierError(session) ?? "the applier has stopped";
+      const rest = describeGtidSet(backlog.gtids);
+      throw new ActionError("other", `the received transactions ${rest} are not applied: ${cause}`);
+    }
+    assertMine(permit);
+    await waitForExecuted(session, backlog.gtids, 1);
+    const before = backlog.gtids;
+    backlog = await readBacklog(session);
+    idleSeconds = backlog.gtids === before ? idleSeconds + 1 : 0;
+  }
+  await stopApplier(session);
+}

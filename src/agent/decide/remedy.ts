@@ -1,0 +1,31 @@
+// Pure: the message of an `ActionFailed` wait. The agent retries without end, so once an action
+// keeps failing, the message also tells the user what to do about it.
+
+import type { ActionType } from "./actions.ts";
+import type { Facts } from "./facts.ts";
+
+const REMEDY_AFTER_FAILURES = 3;
+
+const JOIN = "If this member cannot be repaired, delete its volume claim and its Pod while the " +
+  "other members are ONLINE: it is then provisioned from the group";
+
+const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
+  "apply-received": "If the relay log is damaged, copy the volume, then run STOP REPLICA " +
+    "SQL_THREAD and RESET REPLICA ALL, both FOR CHANNEL 'group_replication_applier', on this " +
+    "member. That discards what it has not applied; the agents then choose the seed again",
+  "reboot-cluster": "To recover by hand, set spec.paused, run " +
+    "dba.rebootClusterFromCompleteOutage() in MySQL Shell on this member, and unset spec.paused",
+  "start-group-replication": JOIN,
+  "rejoin-instance": JOIN,
+  "add-instance": JOIN,
+  "leave-group": "Deleting the Pod restarts mysqld outside the group",
+};
+
+/** The last failure, with a remedy if it was not the first few. `next` is the action to retry. */
+export function describeFailure(next: ActionType, { history, self }: Facts): string {
+  if ((history.streak ?? 0) < REMEDY_AFTER_FAILURES) return history.lastFailure;
+  const retry = "This keeps failing; the agent retries about once a minute until the cause is " +
+    `fixed. For details: kubectl logs -n ${self.namespace} ${self.pod} --all-containers`;
+  const cause = history.lastFailure.replace(/\.$/, "");
+  return [cause, retry, REMEDIES[next] ?? []].flat().join(". ");
+}
