@@ -52,8 +52,9 @@ COPY src /app/src
 USER 27:27
 WORKDIR /tmp
 ENV PATH=/usr/local/bin:/usr/bin HOME=/tmp LD_LIBRARY_PATH=/usr/local/lib
-# The Shell starts from what was collected, or there is no image.
-RUN ["/usr/bin/mysqlsh", "--version"]
+# The Shell starts from what was collected, or there is no image. Left to itself it would create ~/.mysqlsh and a log file there.
+ARG MYSQLSH_USER_CONFIG_HOME=/dev
+RUN ["/usr/bin/mysqlsh", "--log-file=/dev/null", "--version"]
 
 # Without the cache every start would strip the types from every file again: half a second of CPU. One file that it lacks
 # costs 13 MB for the stripper.
