@@ -1,0 +1,75 @@
+// Pure: draws the steps of a history from the table of operations. A seed always gives the same plan.
+
+import { Chance } from "../../model/chance.ts";
+import { type Model, type Operation, type OperationName, OPERATIONS } from "./operations.ts";
+
+export type Step = {
+  readonly name: OperationName;
+  /** For the step's own choices, such as which member is killed. */
+  readonly seed: number;
+  readonly before: Model;
+};
+
+export type Plan = {
+  readonly seed: number;
+  /** At the start. */
+  readonly members: number;
+  readonly encrypted: "nothing" | "backups" | "archive" | "both";
+  readonly steps: readonly Step[];
+};
+
+/** No further operation is drawn once their estimates add up to this. */
+const DRAWN_SECONDS = 125;
+
+const NAMES = Object.keys(OPERATIONS) as OperationName[];
+const operationOf = (name: OperationName): Operation => OPERATIONS[name];
+
+export function drawPlan(seed: number): Plan {
+  const chance = new Chance(seed);
+  const members = 1 + chance.below(2);
+  const encrypted = chance.pick({ nothing: 2, backups: 1, archive: 1, both: 2 });
+  const steps: Step[] = [];
+  let model: Model = {
+    members,
+    backups: 0,
+    isRestorable: false,
+    storageFails: false,
+    joinersClone: false,
+    hasNewMember: false,
+  };
+  const add = (name: OperationName): void => {
+    steps.push({ name, seed: chance.below(2 ** 31), before: model });
+    model = { ...model, ...operationOf(name).effect?.(model) };
+  };
+  const draw = (names: readonly OperationName[]): void => {
+    const weights = names.map((name) => [name, operationOf(name).weight(model)]);
+    add(chance.pick(Object.fromEntries(weights) as Record<OperationName, number>));
+  };
+  const writes = NAMES.filter((name) => operationOf(name).seconds === 0);
+  const others = NAMES.filter((name) => !writes.includes(name));
+  const drawWrites = (): void => {
+    for (let left = 2 + chance.below(4); left > 0; left--) {
+      // No kind is repeated before all have been drawn, so most histories have them all.
+      const counts = writes.map((name) => steps.filter((step) => step.name === name).length);
+      draw(writes.filter((_, index) => counts[index] === Math.min(...counts)));
+    }
+  };
+
+  drawWrites();
+  while (secondsOf(steps) < DRAWN_SECONDS) {
+    draw(others);
+    drawWrites();
+  }
+  // Every history ends with a recovery window that has writes in it.
+  if (model.storageFails) add("storage recovers");
+  if (!model.isRestorable) {
+    add("backup");
+    drawWrites();
+  }
+  return { seed, members, encrypted, steps };
+}
+
+/** An estimate for an idle machine with two cores. */
+export function secondsOf(steps: readonly Step[]): number {
+  return steps.reduce((sum, { name }) => sum + operationOf(name).seconds, 0);
+}

@@ -1,0 +1,13 @@
+// A change that no longer fits its file would only be noticed in the next run of mutate.ts.
+
+import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
+import t from "tap";
+import { MUTATIONS } from "../../e2e/history/mutations.ts";
+
+t.test("each change of the history test's mutations.ts fits exactly one place", async (t) => {
+  for (const [name, { file, from }] of Object.entries(MUTATIONS)) {
+    const text = readFileSync(resolve(import.meta.dirname, "../../..", file), "utf8");
+    t.equal(text.split(from).length, 2, `${name}: ${file} contains this once: ${from}`);
+  }
+});

@@ -1,0 +1,50 @@
+// The generator of the history test (test/e2e/history.test.ts).
+
+import t from "tap";
+import { type OperationName, OPERATIONS } from "../../e2e/history/operations.ts";
+import { drawPlan, type Plan, secondsOf } from "../../e2e/history/plan.ts";
+import { CI_SEED, SEQUENCES, sequencesOf } from "../../e2e/history/sequences.ts";
+
+const PLANS = Array.from({ length: 30 }, (_, index) => drawPlan(index + 1));
+const NAMES = Object.keys(OPERATIONS) as OperationName[];
+const CI_SECONDS = 150;
+
+const namesIn = (...plans: Plan[]): OperationName[] =>
+  plans.flatMap(({ steps }) => steps.map(({ name }) => name));
+
+t.test("a seed always gives the same plan, and other seeds give others", async (t) => {
+  for (const plan of PLANS) t.strictSame(drawPlan(plan.seed), plan);
+  t.equal(new Set(PLANS.map((plan) => namesIn(plan).join())).size, PLANS.length);
+});
+
+t.test("seeds 1 to 30 have every operation, sequence and use of encryption", async (t) => {
+  const drawn = namesIn(...PLANS);
+  t.strictSame(NAMES.filter((name) => !drawn.includes(name)), []);
+  t.strictSame(new Set(PLANS.flatMap(sequencesOf)), new Set(Object.keys(SEQUENCES)));
+  t.equal(new Set(PLANS.map(({ encrypted }) => encrypted)).size, 4);
+});
+
+t.test("only possible operations are drawn, and a plan ends restorable", async (t) => {
+  for (const { seed, steps } of PLANS) {
+    const impossible = steps.filter(({ before, name }) => OPERATIONS[name].weight(before) === 0);
+    t.strictSame(impossible, [], `seed ${seed}`);
+    const last = steps.at(-1);
+    const end = last && { ...last.before, ...OPERATIONS[last.name].effect?.(last.before) };
+    t.match(end, { isRestorable: true, storageFails: false });
+  }
+});
+
+function suitsCi(plan: Plan): boolean {
+  const drawn = namesIn(plan);
+  return sequencesOf(plan).length === Object.keys(SEQUENCES).length &&
+    NAMES.every((name) => OPERATIONS[name].seconds > 0 || drawn.includes(name)) &&
+    secondsOf(plan.steps) <= CI_SECONDS;
+}
+
+t.test("the seed that CI runs is short, and has every sequence and every write", async (t) => {
+  if (suitsCi(drawPlan(CI_SEED))) return void t.pass(`seed ${CI_SEED}`);
+  // Any change of the table changes what every seed draws.
+  let seed = 1;
+  while (seed < 30_000 && !suitsCi(drawPlan(seed))) seed++;
+  t.fail(suitsCi(drawPlan(seed)) ? `set CI_SEED to ${seed}` : "no seed suits: adjust the weights");
+});
