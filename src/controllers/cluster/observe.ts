@@ -53,6 +53,7 @@ import { observeRestore } from "./observe-restore.ts";
 import { formerObjects, idOf, type Needed, neededObjects, objectId } from "./needs.ts";
 import { podProblem } from "../pod-problem.ts";
 import type { ClusterSnapshot, ConfigChange } from "./snapshot.ts";
+import { observeClaimHolders } from "./release-claim.ts";
 import { reasonToRestart } from "./rollout.ts";
 import { leftBehind } from "./stopped.ts";
 import { isAwaited, observeWarnings } from "./warnings.ts";
@@ -135,12 +136,15 @@ export async function observeCluster(
   const restoring = asked === undefined
     ? undefined
     : await observer.client.of(restores).get({ namespace, name: asked }, signal);
+  const subject = { cluster, spec: parsed.spec, members: pods };
+  const claimHolders = await observeClaimHolders(observer.client, subject, signal);
   const late = { pods, statefulSet, now: observer.clock.now() };
   const warnings = await observeWarnings(observer.client, late, signal);
   const restart = await observeRestart(observer.client, { ...seen, reports, statefulSet }, signal);
   return {
     ...{ ...seen, reports, live, claims, warnings, missingReferences, userText, configChanges },
     remembers,
+    claimHolders,
     nodes: new Map([...nodes, ...restart.nodes]),
     trialPod: restart.trialPod,
     ...(backup !== undefined && { restore: backup }),

@@ -33,6 +33,7 @@ import { findOutdated, type OutdatedPod } from "./outdated.ts";
 import { growClaims, grownClaims } from "./growth.ts";
 import { exchangeAgents } from "./exchange.ts";
 import { findRollout, markPods, type Rollout } from "./rollout.ts";
+import { releaseClaim } from "./release-claim.ts";
 import { resizeNext } from "./resize.ts";
 import { planRestore } from "./restore.ts";
 import { endRestore } from "./restoring.ts";
@@ -105,7 +106,10 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
         recheckAfterMs: BLOCKED_RECHECK_MS,
       };
     case "free": {
-      const ground = groundActions(snapshot, settled.context, options);
+      const ground = [
+        ...groundActions(snapshot, settled.context, options),
+        ...releaseClaim(snapshot.claimHolders),
+      ];
       const restore = planRestore(snapshot, settled);
       if (restore !== undefined) {
         const { actions, ...why } = restore;

@@ -48,6 +48,8 @@ export type ClusterSnapshot = {
   readonly userText?: string | undefined;
   /** The members' volume claims. Looked at only when they may have to change: the Cluster is being deleted, or wants larger ones. */
   readonly claims: readonly PersistentVolumeClaim[];
+  /** Finished Job Pods that keep a deleted claim from being removed. */
+  readonly claimHolders?: readonly Pod[];
   /** The Pod in which a change is tried; looked at only while a member may have to be restarted. */
   readonly trialPod?: Pod | undefined;
   /** Only while the Cluster is to start from a backup and has no members yet. */
