@@ -2,6 +2,7 @@
 // no server restarts, and they heal, also with agents of both versions side by side. This version replaces the agents.
 // Then /drain refuses other callers, and a Pod that 696730c made still switches over when it is deleted.
 
+import process from "node:process";
 import t, { type Test } from "tap";
 import { hasShortPause } from "./checked.ts";
 import {
@@ -33,27 +34,20 @@ import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 
 t.test("an upgrade and the way back", async (t) => {
   const made = await standingCluster(t);
-  const released = await releasedVersion("bbaabcc");
   const previous = await releasedVersion("696730c");
   t.teardown(() => install(TODAY));
-  await takeOver(t, released, made);
   const old: Database = { namespace: await restrictedNamespace(t, "upgrade"), name: "old" };
-  await apply(manifest(old)); // comes up while the other one heals
-  const [replaced = ""] = await secondariesOf(made);
-  await heal(t, made, `deletion of ${replaced}`, () => deletePod(made, replaced));
-  const three = { "main-0": TODAY.image, "main-1": TODAY.image, "main-2": TODAY.image };
-  t.strictSame(
-    await agents(made),
-    { ...three, [replaced]: released.image },
-    "both versions' agents",
-  );
-  const last = await primaryOf(made);
-  await heal(t, made, `SIGKILL of ${last}'s mysqld`, () => killServer(made, last));
+  let replaced: string | undefined;
+  if (process.env["REAL_MYSQLSH"]) {
+    t.comment("left out: bbaabcc, whose option file a real MySQL Shell rejects");
+    await install(previous);
+    await apply(manifest(old));
+  } else replaced = await backToFirstRelease(t, made, old);
 
   await waitUntilRight(old, 3);
   const writer = await startWriter(t, old, { hosts: ["old-primary"], clients: 2 });
   const before = await lives(old, "mysql");
-  // Paused, so that its agents go straight from bbaabcc to this version.
+  // Paused, so that its agents go straight to this version.
   await patchSpec(old, { paused: true });
   await install(previous);
   await hasTakenOver(previous, made);
@@ -82,6 +76,24 @@ t.test("an upgrade and the way back", async (t) => {
   await waitUntilRight(made, 3);
   await everyRowIsEverywhere(t, made, await madeWriter.stop());
 });
+
+/** bbaabcc takes `made` over and creates `old`. Returns the Pod of `made` that it recreated. */
+async function backToFirstRelease(t: Test, made: Database, old: Database): Promise<string> {
+  const released = await releasedVersion("bbaabcc");
+  await takeOver(t, released, made);
+  await apply(manifest(old)); // comes up while the other one heals
+  const [replaced = ""] = await secondariesOf(made);
+  await heal(t, made, `deletion of ${replaced}`, () => deletePod(made, replaced));
+  const three = { "main-0": TODAY.image, "main-1": TODAY.image, "main-2": TODAY.image };
+  t.strictSame(
+    await agents(made),
+    { ...three, [replaced]: released.image },
+    "both versions' agents",
+  );
+  const last = await primaryOf(made);
+  await heal(t, made, `SIGKILL of ${last}'s mysqld`, () => killServer(made, last));
+  return replaced;
+}
 
 /** Installs a version and asserts that it knows the Cluster as it is, and that nothing restarted. */
 async function takeOver(t: Test, version: Version, database: Database): Promise<void> {
