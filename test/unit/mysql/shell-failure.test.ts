@@ -129,6 +129,18 @@ t.test("parseShellFailure() without any output", (t) => {
   t.end();
 });
 
+t.test("parseShellFailure() of errors that no transcript has", (t) => {
+  const kindOf = (error: string) => {
+    const stdout = `${JSON.stringify({ error })}\n`;
+    return parseShellFailure({ code: 1, signal: null, stdout, stderr: "", timedOut: false })?.kind;
+  };
+  const tls = "MySQL Error 2026 (HY000): SSL connection error: error:";
+  t.equal(kindOf(`${tls}00000000:lib(0)::reason(0)`), "unreachable", "the server died meanwhile");
+  t.equal(kindOf(`${tls}0A000086:SSL routines::certificate verify failed`), "incompatible");
+  t.equal(kindOf("RuntimeError: To reboot a Cluster with GTID conflits, both"), "diverged");
+  t.end();
+});
+
 t.test("parseShellOutput()", (t) => {
   const text = [
     '{"info":"a\\n"}',
