@@ -105,6 +105,16 @@ export async function untilRestarted(
   await untilHealthy(world, namespace, HEAL_MS);
 }
 
+/** Waits until no agent reports an action: MySQL Shell still works when all members are ONLINE. */
+export async function untilIdle(world: World, namespace: string): Promise<void> {
+  await waitFor("no agent acts", HEAL_MS, async () => {
+    const actions = (await world.list(pods, namespace)).flatMap(({ metadata }) =>
+      parseInstanceReport(metadata.annotations?.[INSTANCE_ANNOTATION])?.action ?? []
+    );
+    return actions.length === 0 || JSON.stringify(actions);
+  });
+}
+
 /** How many members an instance sees ONLINE. */
 export async function onlineIn(instance: Instance): Promise<number> {
   const [row] = await instance.sql(

@@ -12,6 +12,7 @@ import {
   rowsOf,
   startInstances,
   untilHealthy,
+  untilIdle,
   untilRestarted,
 } from "./agent-cluster.ts";
 import { type Instance, PASSWORDS } from "./agent-instance.ts";
@@ -136,7 +137,7 @@ async function crashWithBacklog(instances: readonly Instance[], scenario: Scenar
   }
 }
 
-t.test("complete outages with unapplied backlogs", { bail: true }, async (t) => {
+t.test("complete outages with unapplied backlogs", async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = NAMESPACE;
@@ -150,9 +151,10 @@ t.test("complete outages with unapplied backlogs", { bail: true }, async (t) => 
     return !found.includes(undefined) || "not yet";
   });
 
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < ROUNDS && t.passing(); round++) {
     const scenario = SCENARIOS[round % SCENARIOS.length] as Scenario;
     await t.test(`outage ${round + 1}: ${JSON.stringify(scenario)}`, async (t) => {
+      await untilIdle(world, namespace);
       await switchOver(world, instances[scenario.primary] as Instance);
       const before = await groupStart(first);
       const logged = instances.map(({ lines }) => lines.length);

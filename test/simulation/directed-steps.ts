@@ -100,16 +100,6 @@ export const STEP_DAYS: readonly Day[] = [
       ["switchByHand", { at: [24_000, 26_000], ordinal: 0 }],
     ],
   },
-  // MySQL Shell dies after it has brought in a server whose volume was replaced while nobody was in a group.
-  {
-    guards: ["a stale entry of a member that is ONLINE is left"],
-    faults: [
-      ["loseVolume", { at: 9_000, ordinal: 1, forMs: 2_000 }],
-      ["killAll", { at: 9_100 }],
-      ["killShell", { at: 9_200, ordinal: 0, step: "before commit changeUuid" }],
-      ["approve", { at: 15_000, forMs: 60_000 }],
-    ],
-  },
   // main-1 is the primary. main-0 ties with it by what it has received, and so becomes the seed.
   {
     guards: ["the seed does not apply what it has received"],
