@@ -62,7 +62,7 @@ FROM program AS program-node
 # The flags keep the heap near what is in use; V8's optimising compiler would take 5 MB and save no time. Node.js 22 does not
 # know --memory-saver-mode: with it the build ends here. malloc uses zlib's buffers again, and gives larger ones back at once.
 ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=300000 MALLOC_TRIM_THRESHOLD_=1000000
-RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--heap-growing-percent=15", "--no-incremental-marking", "--no-opt", "--import=/app/src/run-operator.ts", "--import=/app/src/run-agent.ts", "--import=/app/src/run-backup.ts", "/app/src/main.ts", "--version"]
+RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--heap-growing-percent=15", "--no-incremental-marking", "--no-opt", "--import=/app/src/run-operator.ts", "--import=/app/src/run-agent.ts", "--import=/app/src/run-backup.ts", "--import=/app/src/run-offline.ts", "/app/src/main.ts", "--version"]
 ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--heap-growing-percent=15", "--no-incremental-marking", "--no-opt", "/app/src/main.ts"]
 
 FROM program AS program-deno
