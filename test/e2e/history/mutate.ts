@@ -1,4 +1,4 @@
-// `node test/e2e/history/mutate.ts [NAME…]`: applies each change of mutations.ts to a copy of the tree,
+// `node test/e2e/history/mutate.ts [NAME…]`: applies each entry of mutations.ts to a copy of the tree,
 // runs the history test on a cluster built from that copy, and expects a failed safety assertion.
 
 import { spawnSync } from "node:child_process";
@@ -8,20 +8,22 @@ import { basename, join } from "node:path";
 import process from "node:process";
 import { hasSafetyFailure } from "../../safety.ts";
 import { ROOT } from "../kubectl.ts";
-import { type Mutation, MUTATIONS } from "./mutations.ts";
+import { type Change, MUTATIONS } from "./mutations.ts";
 
 const NOT_COPIED = [".git", ".tap", "node_modules"];
 const TIMEOUT_MS = 3_600_000;
 
 /** Returns the output of the test run. */
-function runWith({ file, from, to }: Mutation): string {
+function runWith(changes: readonly Change[]): string {
   const copy = mkdtempSync(join(tmpdir(), "mutate-"));
   try {
     cpSync(ROOT, copy, { recursive: true, filter: (path) => !NOT_COPIED.includes(basename(path)) });
     symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"));
-    const text = readFileSync(join(copy, file), "utf8");
-    if (!text.includes(from)) throw new Error(`${file} no longer contains: ${from}`);
-    writeFileSync(join(copy, file), text.replace(from, () => to));
+    for (const { file, from, to } of changes) {
+      const text = readFileSync(join(copy, file), "utf8");
+      if (!text.includes(from)) throw new Error(`${file} no longer contains: ${from}`);
+      writeFileSync(join(copy, file), text.replace(from, () => to));
+    }
     return spawnSync(join(copy, "scripts/test.sh"), ["e2e"], {
       env: { ...process.env, E2E: "test/e2e/history.test.ts" },
       stdio: ["ignore", "pipe", "inherit"],

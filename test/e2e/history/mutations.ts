@@ -1,30 +1,34 @@
 // Faults that point-in-time recovery has had, as changes that put them back. mutate.ts checks that the
 // seed of CI finds each.
 
-export type Mutation = {
+export type Change = {
   readonly file: string;
   /** Occurs exactly once in the file. */
   readonly from: string;
   readonly to: string;
 };
 
-export const MUTATIONS: Readonly<Record<string, Mutation>> = {
-  /** Every 404 counts as "no such object", so an upload succeeds and a listing is empty. */
-  "404-is-success": {
+export const MUTATIONS: Readonly<Record<string, readonly Change[]>> = {
+  /** Every 404 counts as "no such object", and an upload that gets it is not read back. */
+  "404-is-success": [{
     file: "src/objectstore/s3-answer.ts",
     from: "if (canBeMissing && (",
     to: "if (status === 404 || canBeMissing && (",
-  },
+  }, {
+    file: "src/objectstore/s3.ts",
+    from: 'if (answer?.headers["etag"] !== undefined) return;',
+    to: 'if (answer === undefined || answer.headers["etag"] !== undefined) return;',
+  }],
   /** The logs of a cloned server appear to continue any archive. */
-  "clone-hides-gap": {
+  "clone-hides-gap": [{
     file: "src/mysql/binary-logs.ts",
     from: "unionGtidSets(String(event.Info), String(purged))",
     to: 'unionGtidSets(String(event.Info), "")',
-  },
+  }],
   /** A replay applies statements about recovery accounts that the backup has dropped. */
-  "recovery-accounts-replayed": {
+  "recovery-accounts-replayed": [{
     file: "src/backup/log-content.ts",
     from: "this.skipped.push(gtid)",
     to: "void gtid",
-  },
+  }],
 };

@@ -6,8 +6,8 @@ import t from "tap";
 import { MUTATIONS } from "../../e2e/history/mutations.ts";
 
 t.test("each change of the history test's mutations.ts fits exactly one place", async (t) => {
-  for (const [name, { file, from }] of Object.entries(MUTATIONS)) {
+  for (const { file, from } of Object.values(MUTATIONS).flat()) {
     const text = readFileSync(resolve(import.meta.dirname, "../../..", file), "utf8");
-    t.equal(text.split(from).length, 2, `${name}: ${file} contains this once: ${from}`);
+    t.equal(text.split(from).length, 2, `${file} contains this once: ${from}`);
   }
 });
