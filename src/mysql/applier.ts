@@ -75,7 +75,9 @@ export async function readJoinProgress(session: Session): Promise<string | undef
   }
   const seconds = await readBehind(session, "group_replication_recovery");
   if (seconds !== undefined) return `recovery: applies what is ${roughly(seconds)} old`;
-  const isApplying = await readLagSeconds(session) !== undefined;
+  // A worker that has failed still lists its transaction.
+  const isApplying = await readLagSeconds(session) !== undefined &&
+    (await readBacklog(session)).isApplying;
   return isApplying ? "relay log: applying received transactions" : undefined;
 }
 

@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { applyReceived } from "../../src/agent/act/apply-received.ts";
-import { CONFLICT_SQL } from "../../src/mysql/applier.ts";
+import { CONFLICT_SQL, readJoinProgress } from "../../src/mysql/applier.ts";
 import { forgetReceived } from "../../src/mysql/statements.ts";
 import { dataOf, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
@@ -94,6 +94,11 @@ await t.test("a member with other rows", async (t) => {
   t.match(await conflict(stage), /^error 1062: .*Duplicate entry '3' for key 't.PRIMARY'/);
   await member.query("STOP GROUP_REPLICATION");
   t.match(await conflict(stage), /^error 1062: /, "it is still known");
+  t.equal(
+    await withSession(member, readJoinProgress),
+    undefined,
+    "a failed applier reports no progress",
+  );
   await t.rejects(member.query("START GROUP_REPLICATION"), "the same again in recovery");
   t.match(await conflict(stage), /^error 1062: /);
 
