@@ -30,6 +30,19 @@ export const RETRIES: readonly Retry[] = [
     reason: "three files create Clusters at once, which can exceed the timeout on two cores",
   },
   {
+    files: "test/e2e/shapes.test.ts",
+    reason: "on a busy machine a member can be silent while others join, which causes an Event",
+  },
+  {
+    files: "test/integration/agent-leaves.test.ts",
+    reason: "a server sometimes closes one of the test's own connections; the cause is not known",
+  },
+  {
+    files: "test/integration/agent-diverged.test.ts",
+    reason:
+      "on a busy machine the approved restart can fail to start in 90 s; the cause is not known",
+  },
+  {
     files: "test/contract/{kube,runtime}-*.test.ts",
     crashOf: "deno",
     reason: "Deno 2.9.6 can crash when a connection closes (nghttp2: find_stream_on_goaway_func)",

@@ -2,6 +2,7 @@
 // namespace, one of the same name in another, and growth from one member to three without a restart.
 
 import t, { type Test } from "tap";
+import { safety } from "../safety.ts";
 import type { Event } from "../../src/api/kinds.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import { EXPORTER_PORT } from "../../src/api/places.ts";
@@ -47,7 +48,7 @@ t.test("two Clusters in one namespace and one of the same name in another", asyn
   ]);
   const objects = await Promise.all([one, other, five].map(getCluster));
   const groups = new Set(objects.map(({ status }) => status?.bootstrap?.groupName));
-  t.equal(groups.size, 3, "each Cluster is a group of its own");
+  t.equal(groups.size, 3, safety("each Cluster is a group of its own"));
   for (const object of objects) t.equal(condition(object, "Available")?.status, "True");
   t.strictSame(objects.map(({ status }) => status?.onlineMembers), [1, 1, 5]);
   for (const namespace of [first, second]) {

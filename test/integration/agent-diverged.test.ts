@@ -3,6 +3,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
+import { safety } from "../safety.ts";
 import { approve, isProven, noteStopped, planOf, untilPlan } from "./agent-plans.ts";
 import {
   actionsSince,
@@ -34,13 +35,13 @@ t.test("three members", async (t) => {
     await diverge(third, "errant");
     const plan = await untilPlan(world, namespace, ({ action }) => action === "Reclone");
     t.match(plan.members, [{ name: third.pod, fate: "Reclone", beyond: String }]);
-    t.same(await third.sql("SELECT @@super_read_only ro"), [{ ro: 1 }], "it is fenced");
+    t.same(await third.sql("SELECT @@super_read_only ro"), [{ ro: 1 }], safety("it is fenced"));
     await approve(world, namespace, plan);
     await untilHealthy(world, namespace, HEAL_MS);
     t.same(await third.sql("SHOW DATABASES LIKE 'errant'"), []);
     const { files, list } = await savedBy(third, 0);
     t.match(files, [/^binlog\./, /^transactions\.txt$/]);
-    t.match(list, /CREATE DATABASE errant/);
+    t.match(list, /CREATE DATABASE errant/, safety("its transaction is saved"));
     t.match(list, plan.members[0]?.beyond);
     t.notMatch(list, /CREATE DATABASE app/, "only its own");
   });
@@ -51,7 +52,7 @@ t.test("three members", async (t) => {
     const since = third.lines.length;
     await diverge(third, "stray");
     const { list } = await savedBy(third, since);
-    t.match(list, /CREATE DATABASE stray/);
+    t.match(list, /CREATE DATABASE stray/, safety("its transaction is saved"));
     await untilHealthy(world, namespace, HEAL_MS);
     t.same(await third.sql("SHOW DATABASES LIKE 'stray'"), []);
     t.equal(await planOf(world, namespace), undefined);
@@ -67,14 +68,18 @@ t.test("three members", async (t) => {
     await writes.sql("INSERT INTO app.t VALUES (-2)");
     const plan = await untilPlan(world, namespace, ({ members: [one] }) => one?.fate === "Differs");
     t.match(plan, { action: "Reclone", members: [{ name: other.pod }] });
-    t.ok((await rowsOf(other)).has(-2));
-    t.same(actionsSince(other, since), ["start-group-replication"], "it came back once, to fail");
+    t.ok((await rowsOf(other)).has(-2), safety("its row stays until the approval"));
+    t.same(
+      actionsSince(other, since),
+      ["start-group-replication"],
+      safety("it came back once, to fail"),
+    );
     await approve(world, namespace, plan);
     const { files, list } = await savedBy(other, since);
     await untilHealthy(world, namespace, HEAL_MS);
     t.match(list, /error 1062: .*Duplicate entry '-2'/);
     for (const log of [/^binlog\./, /-group_replication_applier\./]) {
-      t.ok(files.some((name) => log.test(name)), `${log} is saved`);
+      t.ok(files.some((name) => log.test(name)), safety(`${log} is saved`));
     }
   });
 
@@ -103,7 +108,7 @@ t.test("three members", async (t) => {
     const [before, since] = [await groupStart(left), left.lines.length];
     await approve(world, namespace, plan);
     const { files } = await savedBy(left, since);
-    t.ok(files.some((name) => name.includes("-group_replication_applier.")), "it is saved");
+    t.ok(files.some((name) => name.includes("-group_replication_applier.")), safety("it is saved"));
     await waitFor("it started the group again", HEAL_MS, async () => {
       const start = await groupStart(left);
       return start !== "" && start !== before || start;
@@ -114,7 +119,7 @@ t.test("three members", async (t) => {
       async () => (await fetch(await left.url("/ready"))).ok || "not ready",
     );
     await left.sql("INSERT INTO app.t VALUES (-4)"); // its GTID may be that of the one that was given up
-    t.ok((await rowsOf(left)).has(-4));
+    t.ok((await rowsOf(left)).has(-4), safety("an acknowledged row is there"));
   });
 });
 
@@ -143,7 +148,7 @@ async function savedBy(
       msg === "errant transactions saved"
     );
     folder = String(saved?.folder ?? "");
-    return Promise.resolve(folder !== "" || "not yet");
+    return Promise.resolve(folder !== "" || JSON.stringify(instance.lines.slice(-10)));
   });
   const list = await readFile(`${folder}/transactions.txt`, "utf8");
   return { files: (await readdir(folder)).sort(), list };

@@ -2,6 +2,7 @@
 // operator lets a Pod go when its member has left.
 
 import t from "tap";
+import { safety } from "../safety.ts";
 import { clusters } from "../../src/api/group.ts";
 import { SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
 import { statefulSets } from "../../src/api/kinds.ts";
@@ -57,7 +58,11 @@ t.test("members leave", async (t) => {
     const [row] = await third?.sql(online) ?? [];
     return row?.n === 0 || `${row?.n} ONLINE`;
   });
-  t.match(await third?.sql("SELECT COUNT(*) n FROM app.t"), [{ n: 1 }], "it keeps its data");
+  t.match(
+    await third?.sql("SELECT COUNT(*) n FROM app.t"),
+    [{ n: 1 }],
+    safety("it keeps its data"),
+  );
 
   // The one that is to go is the primary.
   await patch({ spec: { members: 1 } });
