@@ -28,8 +28,8 @@ const CLUSTER = { PREFIX: process.env["PREFIX"] ?? "e2e" };
 const FILES = { runtime: { name: "node", argv: ["node"] }, jobs: 1, env: CLUSTER };
 
 export async function endToEnd(whenLast: () => void): Promise<Count> {
-  const { E2E } = process.env;
-  const files = { ...FILES, limitSeconds: 1800 };
+  const { E2E, HISTORY_SEEDS = "1" } = process.env;
+  const files = { ...FILES, limitSeconds: Math.max(1800, 600 * Number(HISTORY_SEEDS)) };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
     const total = await runFiles({ ...files, patterns: OWN.map(file), jobs: 3 });
