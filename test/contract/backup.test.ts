@@ -85,7 +85,7 @@ t.test("a member's copy is stored and restored", async (t) => {
     encryptionDirectory: `${folder}/encryption`,
   };
   const scratch = await startMysqld({
-    port: 13_730,
+    port: 14_460,
     serverId: 99,
     options: { "plugin-load-add": "mysql_clone.so", "event-scheduler": "OFF", "skip-log-bin": "" },
   });
@@ -97,7 +97,7 @@ t.test("a member's copy is stored and restored", async (t) => {
     server: { host: scratch.host, port: scratch.port },
     exitCode: () => Promise.resolve(scratch.pid === undefined ? "0" : undefined),
     // The first one that is asked does not run.
-    members: [{ host: "127.0.0.1", port: 13_731 }, { host: primary.host, port: primary.port }],
+    members: [{ host: "127.0.0.1", port: 14_461 }, { host: primary.host, port: primary.port }],
     dataDirectory: `${scratch.directory}/data`,
   };
   await primary.query(
@@ -127,7 +127,7 @@ t.test("a member's copy is stored and restored", async (t) => {
     message:
       /^the volume has room for 0\.0\d GiB, and the backup has \d\.\d+ GiB: ask for a larger/,
   });
-  const server = await createMysqld({ port: 13_731, serverId: 5 });
+  const server = await createMysqld({ port: 14_461, serverId: 5 });
   t.teardown(() => server.destroy());
   await rm(`${server.directory}/data`, { recursive: true });
   await rename(`${volume}/data.restored`, `${server.directory}/data`);
