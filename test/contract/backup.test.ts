@@ -65,6 +65,8 @@ t.test("a member's copy is stored and restored", async (t) => {
   await stage.formCluster([4101, 4102]);
   const primary = stage.server(4101);
   for (const sql of EVERY_KIND) await primary.query(sql);
+  // CLONE throttles only after its first 100 ms, in which a small copy can finish.
+  await primary.query("CREATE TABLE shop.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
   await withSession(primary, keepEvents);
   await stage.eventuallySome(4102, "information_schema.VIEWS WHERE TABLE_NAME = 'totals'");
 
