@@ -41,6 +41,8 @@ export type RestoreOptions = StorageOptions & {
   readonly target?: TargetServer | undefined;
   /** Called before the previous data is deleted, and by later tries that find it gone. */
   readonly reportDeletion?: () => Promise<void>;
+  /** The free bytes of a volume. Default: what its file system reports. */
+  readonly freeSpace?: (volume: string) => Promise<number>;
   readonly log: Logger;
 };
 
@@ -123,12 +125,12 @@ async function makeRoom(
   place: Place,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, log, until, volumeDirectory: volume } = options;
+  const { clock, freeSpace = roomOn, log, until, volumeDirectory: volume } = options;
   const data = dataDirectoryOn(volume);
   const { logBytes } = until === "" ? { logBytes: 0 } : await checkRecoveryTarget(options, signal);
   const { total } = layOut(manifest);
   const needed = total + logBytes + SERVER_BYTES;
-  const free = await roomOn(volume);
+  const free = await freeSpace(volume);
   if (free > needed) return;
   const available = free + await diskUsage(data);
   if (available <= needed) {

@@ -2,7 +2,6 @@
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import fs from "node:fs/promises";
-import { syncBuiltinESMExports } from "node:module";
 import t, { type Test } from "tap";
 import { type Manifest, manifestKey, writeManifest } from "../../../src/backup/manifest.ts";
 import { pack } from "../../../src/backup/pack.ts";
@@ -44,6 +43,8 @@ async function stage(t: Test) {
   };
   await store.put(manifestKey(PATH), bodyOf(await writeManifest(manifest)), signal);
   const reports: boolean[] = [];
+  let free = (): number => Infinity;
+  const limitFreeSpace = (limit: () => number) => free = limit;
   const has = (path: string): boolean => existsSync(`${root}/volume/${path}`);
   const restore = (more: Partial<RestoreOptions> = {}): Promise<void> =>
     restoreBackup({
@@ -58,20 +59,10 @@ async function stage(t: Test) {
       clock,
       log,
       reportDeletion: async () => void reports.push(has("data/old.ibd")),
+      freeSpace: async () => free(),
       ...more,
     }, signal);
-  return { has, reports, restore, root };
-}
-
-/** Replaces the free space that the file system reports, for this test. */
-function limitFreeSpace(t: Test, free: () => number): void {
-  const { statfs } = fs;
-  fs.statfs = (() => Promise.resolve({ bavail: free(), bsize: 1 })) as unknown as typeof statfs;
-  syncBuiltinESMExports();
-  t.teardown(() => {
-    fs.statfs = statfs;
-    syncBuiltinESMExports();
-  });
+  return { has, limitFreeSpace, reports, restore, root };
 }
 
 /** A restore needs 128 MiB beside the backup, so this is enough only without the previous data. */
@@ -86,8 +77,8 @@ t.test("with room for both the previous data stays, and the backup waits for a s
 });
 
 t.test("without room for both the deletion is reported first, and by every later try", async (t) => {
-  const { has, reports, restore } = await stage(t);
-  limitFreeSpace(t, () => TIGHT);
+  const { limitFreeSpace, has, reports, restore } = await stage(t);
+  limitFreeSpace(() => TIGHT);
   await restore(DELETE);
   const paths = ["data", "data.replaying/previous", "data.replaying/new.ibd"];
   t.strictSame(paths.map(has), [false, false, true]);
@@ -96,9 +87,9 @@ t.test("without room for both the deletion is reported first, and by every later
 });
 
 t.test("what a failed try left behind is no reason to delete the previous data", async (t) => {
-  const { has, restore, root } = await stage(t);
+  const { limitFreeSpace, has, restore, root } = await stage(t);
   mkdirSync(`${root}/volume/data.replaying`);
-  limitFreeSpace(t, () => has("data.replaying") ? TIGHT : 2 * TIGHT);
+  limitFreeSpace(() => has("data.replaying") ? TIGHT : 2 * TIGHT);
   await restore(DELETE);
   t.ok(has("data/old.ibd"));
 });
@@ -134,8 +125,8 @@ const FAULTS: readonly Fault[] = [
 
 for (const { name, error, options, damage, free = TIGHT } of FAULTS) {
   t.test(`without room for both, ${name} is found before anything is deleted`, async (t) => {
-    const { has, reports, restore, root } = await stage(t);
-    limitFreeSpace(t, () => free);
+    const { limitFreeSpace, has, reports, restore, root } = await stage(t);
+    limitFreeSpace(() => free);
     damage?.(`${root}/storage/${PATH}/data/000000`);
     await t.rejects(restore({ ...DELETE, ...options }), { message: error });
     t.ok(has("data/old.ibd"));
@@ -144,8 +135,8 @@ for (const { name, error, options, damage, free = TIGHT } of FAULTS) {
 }
 
 t.test("a member that has started meanwhile keeps its data", async (t) => {
-  const { has, restore, root } = await stage(t);
-  limitFreeSpace(t, () => TIGHT);
+  const { limitFreeSpace, has, restore, root } = await stage(t);
+  limitFreeSpace(() => TIGHT);
   const reportDeletion = () => fs.rm(`${root}/volume/data.restoring`, { recursive: true });
   await t.rejects(restore({ ...DELETE, reportDeletion }), { message: /cannot remove/ });
   t.ok(has("data/old.ibd"));
