@@ -3,8 +3,8 @@
 // equal the ledger or be refused, and no target inside status.recoveryWindow may be refused.
 //
 // HISTORY_SEEDS is the number of histories (default 1) and HISTORY_FIRST_SEED the first one's seed.
-// HISTORY_TRACE=1 prints each step as it happens. HISTORY_KEEP names a directory that gets each
-// seed's bucket and ledger.
+// HISTORY_JOBS of them run at once (default 1). HISTORY_TRACE=1 prints each step as it happens.
+// HISTORY_KEEP names a directory that gets each seed's bucket and ledger.
 
 import { cp, writeFile } from "node:fs/promises";
 import process from "node:process";
@@ -45,18 +45,18 @@ import { waitFor } from "./wait.ts";
 
 const SEEDS = Number(process.env["HISTORY_SEEDS"] ?? 1);
 const FIRST = Number(process.env["HISTORY_FIRST_SEED"] ?? CI_SEED);
+const JOBS = Number(process.env["HISTORY_JOBS"] ?? 1);
 const KEEP = process.env["HISTORY_KEEP"];
 const SEED_TIMEOUT_MS = 1_500_000;
 /** The window is updated about once a minute. */
 const WINDOW_TIMEOUT_MS = 180_000;
-/** The proxy listens in the control plane's network, the others on 127.0.0.1. */
-const PORTS = { proxy: 9100, s3: 14_910, mysqld: 14_911 };
 const KEYS = {
   backups: "the key with which the backups are encrypted",
   archive: "the key with which the binary logs are encrypted",
 };
 
 t.setTimeout(SEEDS * SEED_TIMEOUT_MS);
+t.jobs = JOBS;
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
   t.test(`the history of seed ${seed}`, { timeout: SEED_TIMEOUT_MS }, async (t) => {
@@ -74,6 +74,12 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
   });
 }
 
+/** The proxy listens in the control plane's network, the others on 127.0.0.1. */
+function portsOf(seed: number): Record<"proxy" | "s3" | "mysqld", number> {
+  const slot = (seed - FIRST) % 40;
+  return { proxy: 9100 + slot, s3: 14_910 + 2 * slot, mysqld: 14_911 + 2 * slot };
+}
+
 async function keep(directory: string, bucket: string, history: History): Promise<void> {
   const { archivedAt, backups, ledger: { entries }, outages, trace, windows } = history;
   await cp(bucket, `${directory}/backups`, { recursive: true });
@@ -85,19 +91,20 @@ type Stage = { readonly history: History; readonly restorer: LocalRestorer };
 
 async function setUp(t: Test, plan: Plan): Promise<Stage & { readonly bucket: string }> {
   const { encrypted, members, seed } = plan;
-  const server = await startS3Server({ port: PORTS.s3, buckets: ["backups"] });
+  const ports = portsOf(seed);
+  const server = await startS3Server({ port: ports.s3, buckets: ["backups"] });
   t.teardown(() => server.destroy());
   const proxy = await startFaultProxy({
     upstream: server.endpoint,
     address: IPV4.api,
-    port: PORTS.proxy,
+    port: ports.proxy,
     within: controlPlaneNetwork(),
   });
   t.teardown(() => proxy.close());
   const keyOf = (what: keyof typeof KEYS): string | undefined =>
     encrypted === what || encrypted === "both" ? KEYS[what] : undefined;
   const restorer = await LocalRestorer.create({
-    port: PORTS.mysqld,
+    port: ports.mysqld,
     storage: storage(server, "keys"),
     keys: { backups: keyOf("backups"), archive: keyOf("archive") },
   });

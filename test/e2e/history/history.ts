@@ -84,7 +84,9 @@ export class History implements Past {
   note(text: string): void {
     const line = `${new Date().toISOString()} ${text}`;
     this.trace.push(line);
-    if (process.env["HISTORY_TRACE"] === "1") process.stderr.write(`${line}\n`);
+    if (process.env["HISTORY_TRACE"] === "1") {
+      process.stderr.write(`${this.database.namespace} ${line}\n`);
+    }
   }
 
   /** Starts the load that runs during all operations, and the watch of the recovery window. */
