@@ -1,6 +1,6 @@
 // `backup replay`: brings a restored backup to its recovery target, on a server that runs on the data, and verifies the result.
 
-import { access, readFile, rename, writeFile } from "node:fs/promises";
+import { readFile, rename, writeFile } from "node:fs/promises";
 import { dataDirectoryOn, RESTORED, restoredDirectory } from "../api/places.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../api/recovery-point.ts";
 import { TerminalError } from "../base/errors.ts";
@@ -9,7 +9,7 @@ import { readEventStates, restoreEventStates } from "../mysql/events.ts";
 import { describeGtidSet } from "../mysql/gtid.ts";
 import { GtidSet } from "../mysql/gtid-set.ts";
 import type { Session } from "../mysql/session.ts";
-import { syncFolder } from "../objectstore/folder.ts";
+import { exists, syncFolder } from "../objectstore/folder.ts";
 import { applyLogs, relayLogName } from "./apply-logs.ts";
 import { prepareRecovery, type TargetOptions } from "./recovery-target.ts";
 import { leaveGroup, type ScratchServer, stop, whenUp } from "./scratch-server.ts";
@@ -29,7 +29,6 @@ export async function replayLogs(
   signal: AbortSignal,
 ): Promise<RecoveryPoint> {
   const { beside = "", dataDirectory, log, path, volumeDirectory: volume } = options;
-  const exists = (directory: string) => access(directory).then(() => true, () => false);
   const isTakenUp = beside === "" && await exists(dataDirectoryOn(volume));
   if (isTakenUp || await exists(restoredDirectory(volume))) {
     log.info("replayed already");

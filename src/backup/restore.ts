@@ -5,7 +5,7 @@
 // Existing data is deleted only for `previousData: Delete`, only if the volume has no room for
 // both, and only after every check that needs no server has passed.
 
-import { access, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import {
   dataDirectoryOn,
   replayingDirectory,
@@ -19,7 +19,7 @@ import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
 import { startProgress } from "../base/progress.ts";
-import { syncFolder } from "../objectstore/folder.ts";
+import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { SealKey } from "../objectstore/seal.ts";
 import { layOut, type Manifest, manifestKey, readManifest, timeOfBackup } from "./manifest.ts";
 import { type Place, roomOn, unpack } from "./pack.ts";
@@ -51,7 +51,6 @@ const FIRST_MS = 20_000;
 /** For the redo log and the temporary tablespaces of a server that starts on the data. */
 const SERVER_BYTES = 128 << 20;
 
-const exists = (path: string): Promise<boolean> => access(path).then(() => true, () => false);
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 
 /** Does nothing if it has been done. @throws with what stood in the way */

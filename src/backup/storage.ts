@@ -1,10 +1,10 @@
 // From what a manifest says of a storage to something that objects can be put into.
 
-import { access, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
-import { FolderStore } from "../objectstore/folder.ts";
+import { exists, FolderStore } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { keysOf } from "../objectstore/s3-keys.ts";
 import { type S3Place, S3Store } from "../objectstore/s3.ts";
@@ -63,7 +63,6 @@ function encryptionHeaders(
 export async function readSealKey(
   { encryptionDirectory }: StorageOptions,
 ): Promise<SealKey | undefined> {
-  const isThere = await access(encryptionDirectory).then(() => true, () => false);
-  if (!isThere) return undefined;
+  if (!await exists(encryptionDirectory)) return undefined;
   return sealKey((await readFile(`${encryptionDirectory}/key`, "utf8")).trim());
 }

@@ -123,6 +123,11 @@ function unlessGone(error: unknown): undefined {
   throw error;
 }
 
+/** @throws if that cannot be known: a path that cannot be read is not a missing one */
+export async function exists(path: string): Promise<boolean> {
+  return await stat(path).catch(unlessGone) !== undefined;
+}
+
 /** Only then a new name in it survives a power cut. */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path);
