@@ -38,7 +38,7 @@ export async function runOffline(
 }
 
 /** The remedies of the shared code name fields of the resources, which do not exist here. */
-const REMEDIES: readonly (readonly [RegExp, string])[] = [
+export const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/name the archive's Secret as until\.encryptionKeySecret/, "add its key to --key-file"],
   [/in the credentials' Secret/, "in --credentials"],
   [/the credentials' Secret/, "--credentials"],

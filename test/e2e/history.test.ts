@@ -76,7 +76,7 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
 
 /** The proxy listens in the control plane's network, the others on 127.0.0.1. */
 function portsOf(seed: number): Record<"proxy" | "s3" | "mysqld", number> {
-  const slot = (seed - FIRST) % 40;
+  const slot = seed % 40;
   return { proxy: 9100 + slot, s3: 14_910 + 2 * slot, mysqld: 14_911 + 2 * slot };
 }
 

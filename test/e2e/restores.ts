@@ -79,7 +79,7 @@ export async function keepsDataOfFailedRestore(
   );
   const ended = await waitUntilEnded(database, ["mysqlrestores", "broken"], 240_000);
   t.equal(ended.reason, "JobFailed", safety("a backup on which no server starts is not restored"));
-  t.match(ended.message, /MY-\d+ .*goes on with the data of its members/);
+  t.match(ended.message, /MY-\d+ .*keeps the data of its members/);
   await waitUntilRight(database, 1, 240_000);
   const rows = await sql(database, `${database.name}-0`, KEPT);
   t.strictSame(rows, ["1"], safety("the member has the data that it had"));

@@ -68,7 +68,7 @@ async function rejoinAfterReboot(run: ShellRun, seed: Mysqld, target: Mysqld): P
     const { address, uuid } = target;
     await run.commit(seed, { type: "changeUuid", uuid, address });
   } catch (error) {
-    if (!(error instanceof ShellError)) throw error; // a note, and the reboot goes on
+    if (!(error instanceof ShellError)) throw error; // only a note; the reboot continues
   } finally {
     target.helper = undefined;
     run.disconnect(target);

@@ -20,7 +20,7 @@ export function describePreviousData(
   }
   const tries = (job.status?.failed ?? 0) + (job.status?.succeeded ?? 0);
   const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive);
-  if (previousData === "Keep" || isKnown) return "The Cluster goes on with the data of its members";
+  if (previousData === "Keep" || isKnown) return "The Cluster keeps the data of its members";
   return "The first member's previous data may be gone: it is deleted if the volume has no room " +
     `for both, and the Job's Pods do not report whether that happened. ${OTHER_MEMBERS}`;
 }

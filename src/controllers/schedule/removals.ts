@@ -110,7 +110,7 @@ function findObstacle(
   if (statefulSet === undefined || historyStart(cluster) === undefined) {
     return "the Cluster exists and has a group";
   }
-  // The advertised window would go on naming a backup that is gone.
+  // The advertised window would still name a backup that is gone.
   const { primary, recoveryWindow } = cluster?.status ?? {};
   return recoveryWindow !== undefined && primary === undefined
     ? "the Cluster has a primary, which keeps its recovery window up to date"

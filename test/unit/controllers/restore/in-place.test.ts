@@ -71,12 +71,12 @@ t.test("a Cluster begins anew, step by step", async (t) => {
         ...{ cluster: waits, jobs: [aCopy("failed")] },
         pods: [aTry(RESTORE_CONTAINER, 1, [1, "no room"])],
       }),
-      ...["JobFailed", /no room.*goes on with the data of its members/, ""] as const,
+      ...["JobFailed", /no room.*keeps the data of its members/, ""] as const,
     ],
     [
       "somebody has let the members start meanwhile",
       given({ jobs: [aCopy("complete")] }),
-      ...["JobFailed", /do not wait any more.*goes on with the data/, ""] as const,
+      ...["JobFailed", /do not wait any more.*keeps the data/, ""] as const,
     ],
     [
       "the data is there, and so is a member",

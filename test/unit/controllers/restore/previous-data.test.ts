@@ -57,12 +57,12 @@ t.test("a failed Restore says what is left of the previous data", async (t) => {
   });
   const lost = unpacked({ terminated: { exitCode: 137, reason: "ContainerStatusUnknown" } });
   const rows: [name: string, previousData: string, pods: Pod[], tries: number, said: RegExp][] = [
-    ["there was room", "Delete", [kept], 1, /MY-011087.*goes on with the data/],
-    ["the download never began", "Delete", [unpacked({ waiting: {} })], 1, /goes on with the data/],
+    ["there was room", "Delete", [kept], 1, /MY-011087.*keeps the data/],
+    ["the download never began", "Delete", [unpacked({ waiting: {} })], 1, /keeps the data/],
     ["it was deleted", "Delete", [deleted, lost], 2, /previous data is gone/],
     ["a node was lost", "Delete", [lost], 1, /may be gone/],
     ["a Pod was removed", "Delete", [kept], 2, /may be gone/],
-    ["Keep never deletes", "Keep", [], 2, /goes on with the data/],
+    ["Keep never deletes", "Keep", [], 2, /keeps the data/],
   ];
   for (const [name, previousData, pods, failed, said] of rows) {
     const job = aCopy("failed");
