@@ -13,17 +13,17 @@ export const BUDGETS: readonly {
 }[] = [
   { part: "agent/decide", of: /^agent\/decide\//, most: 1_450 },
   { part: "agent/observe", of: /^agent\/observe\//, most: 900 },
-  { part: "agent/act", of: /^agent\/act\//, most: 2_100 },
+  { part: "agent/act", of: /^agent\/act\//, most: 2_150 },
   { part: "agent/tell", of: /^agent\/tell\//, most: 530 },
   { part: "agent, agent/init", of: /^agent\//, most: 750 },
-  { part: "controllers", of: /^controllers\//, most: 6_950 },
+  { part: "controllers", of: /^controllers\//, most: 7_000 },
   { part: "api", of: /^api\//, most: 2_250 },
   { part: "kube, access, runtime, base", of: /^(kube|access|runtime|base)\//, most: 3_100 },
-  { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 6_550 },
+  { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 6_700 },
   { part: "plugin", of: /^plugin\//, most: 250 },
-  { part: "top level", of: /^[^/]+$/, most: 1_850 },
+  { part: "top level", of: /^[^/]+$/, most: 1_900 },
 ];
-const ALL = { part: "all", most: 26_500 };
+const ALL = { part: "all", most: 26_800 };
 
 /** Lines that are neither empty nor only a comment. */
 export function countCode(text: string): number {
