@@ -9,15 +9,31 @@ import module from "node:module";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { PERMANENT_FAILURE } from "./api/places.ts";
-import { systemClock } from "./base/clock.ts";
+import { setBackgroundTimer, systemClock } from "./base/clock.ts";
 import { abortReason, describeError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
 import { type Command, type OfflineCommand, parseCommandLine, UsageError } from "./config.ts";
 
 const FAILED = 1;
 const USAGE = 2;
+/** For handles that a finished role has left open. */
+const EXIT_GRACE_MS = 250;
 
-process.exit(await main());
+exitWhenIdle(await main());
+
+/**
+ * process.exit() waits for V8's background compilers, and deadlocks if one of them is waiting for a
+ * garbage collection (seen with Node.js 26). So the event loop ends the process, or first lets them finish.
+ */
+function exitWhenIdle(code: number): void {
+  process.exitCode = code;
+  disableCompilers();
+  setBackgroundTimer(EXIT_GRACE_MS, () => process.exit(code));
+}
+
+function disableCompilers(): void {
+  for (const flag of ["--no-opt", "--no-maglev", "--no-sparkplug"]) setFlagsFromString(flag);
+}
 
 async function main(): Promise<number> {
   let command: Command;
@@ -78,7 +94,7 @@ async function run(command: Role, log: Logger, signal: AbortSignal): Promise<voi
     return await runBackup(command.verb, { ...command.config, env }, { log, clock }, signal);
   }
   // An agent does little, but beside every mysqld: V8's compilers would cost it 12 MB, most of it for the import.
-  for (const flag of ["--no-opt", "--no-maglev", "--no-sparkplug"]) setFlagsFromString(flag);
+  disableCompilers();
   setFlagsFromString("--no-parallel-scavenge"); // for so little garbage it costs more to wake a thread
   const { runAgent, runAgentInit } = await import("./run-agent.ts");
   const config = { ...command.config, env };

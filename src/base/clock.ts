@@ -2,6 +2,8 @@
 // plain number (pure functions), so that tests decide what time it is. Wall-clock times are milliseconds
 // since 1970 and end in At; durations end in Ms; monotonic() is for measuring, never for showing.
 
+import timers from "node:timers";
+
 /** Time, timers and randomness as one injectable port. */
 export interface Clock {
   /** Wall clock, milliseconds since 1970. May jump. */
@@ -29,6 +31,11 @@ function setTimer(ms: number, run: () => void): () => void {
   };
   arm(ms);
   return () => clearTimeout(handle);
+}
+
+/** Runs only if something else keeps the process alive for that long. */
+export function setBackgroundTimer(ms: number, run: () => void): void {
+  timers.setTimeout(run, ms).unref();
 }
 
 /** sleep() for any clock that has timers. */
