@@ -56,6 +56,13 @@ export const backupTable = {
     description: "create: of the archive of binary logs that goes on from the backup.",
     schema: anyText,
   },
+  sha256: {
+    name: "sha256",
+    type: "text",
+    default: "",
+    description: "load: the SHA-256 that the stored dump must have.",
+    schema: anyText,
+  },
   until: {
     name: "until",
     type: "time|GTID",

@@ -330,3 +330,6 @@ spec:
                 storedSize:
                   type: string
                   description: Of what is stored.
+                sha256:
+                  type: string
+                  description: Of a stored dump. A Restore loads no object with another one.

@@ -100,6 +100,8 @@ export const backupStatusSchema = z.object({
   ).optional(),
   size: z.string().describe("Of the data, such as 12.3 GiB.").optional(),
   storedSize: z.string().describe("Of what is stored.").optional(),
+  sha256: z.string().describe("Of a stored dump. A Restore loads no object with another one.")
+    .optional(),
 }).describe("What was observed. Never written by users.");
 
 /** What the program of a Job says at its end, where the operator reads it: the termination message of its container. */
@@ -110,6 +112,7 @@ const resultSchema = z.object({
   gtidExecuted: z.string().optional(),
   bytes: z.number(),
   storedBytes: z.number(),
+  sha256: z.string().optional(),
   completedAt: z.string(),
   /** Views that nobody can read. */
   leftOut: z.array(z.string()).optional(),

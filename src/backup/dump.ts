@@ -1,7 +1,8 @@
 // `backup dump` and `backup load`: SQL of some databases as one compressed object, the way the original operator made it.
 // mysqldump and mysql do the work; nothing lies on a disk in between.
 
-import { Readable } from "node:stream";
+import { createHash } from "node:crypto";
+import { pipeline as connect, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
 import type { BackupResult } from "../api/backup.ts";
@@ -62,6 +63,7 @@ export async function dumpDatabases(
     args: [...DUMP_FLAGS, ...ignored, "--databases", "--", ...databases],
   }, signal);
   let [bytes, storedBytes] = [0, 0];
+  const hash = createHash("sha256");
   async function* text(): AsyncGenerator<Buffer> {
     const report = startProgress({ clock, log, activity: "dumping the databases", unit: "bytes" });
     // The end is held back, so that the closing line can stay the last one.
@@ -84,9 +86,13 @@ export async function dumpDatabases(
   }
   const store = openStore(options, PATIENCE_MS);
   try {
-    await pipeline(Readable.from(text()), createGzip({ level: 1 }), async (packed) => {
-      await store.putParts(path, inParts(packed, (length) => storedBytes += length), signal);
-    });
+    // An error reaches putParts() through the stream, so that it can discard its upload before the store is closed.
+    const packed = connect(Readable.from(text()), createGzip({ level: 1 }), () => {});
+    const count = (part: Buffer): void => {
+      storedBytes += part.length;
+      hash.update(part);
+    };
+    await store.putParts(path, inParts(packed, count), signal);
     const problem = await sizeProblem(store, { key: path, bytes: storedBytes }, signal);
     if (problem !== undefined) {
       throw new StoreError(
@@ -98,7 +104,7 @@ export async function dumpDatabases(
   }
   return {
     ...{ location: path, instance: member.host.split(".")[0] ?? "", version: member.version },
-    ...{ bytes, storedBytes, completedAt: formatTime(clock.now()) },
+    ...{ bytes, storedBytes, sha256: hash.digest("hex"), completedAt: formatTime(clock.now()) },
     ...(broken.length > 0 && { leftOut: broken }),
   };
 }
@@ -114,7 +120,7 @@ async function checkReach(options: DumpOptions, signal: AbortSignal): Promise<vo
 
 async function* inParts(
   source: AsyncIterable<Buffer>,
-  count: (length: number) => void,
+  count: (part: Buffer) => void,
 ): AsyncGenerator<Buffer> {
   const part = Buffer.alloc(PART_BYTES);
   let length = 0;
@@ -123,16 +129,19 @@ async function* inParts(
       const copied = chunk.copy(part, length, at);
       [at, length] = [at + copied, length + copied];
       if (length < PART_BYTES) continue;
-      count(length);
+      count(part);
       yield part;
       length = 0;
     }
   }
-  count(length);
+  count(part.subarray(0, length));
   yield part.subarray(0, length);
 }
 
-type LoadOptions = Omit<DumpOptions, "databases">;
+type LoadOptions = Omit<DumpOptions, "databases"> & {
+  /** Of the stored object, as its Backup recorded it; "" for a dump of an earlier release. */
+  readonly sha256?: string;
+};
 
 /** Runs the dump on the primary, over whatever is there. @throws with what stood in the way */
 export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<void> {
@@ -150,17 +159,19 @@ type Checked = { readonly bytes: number; readonly hashes: readonly string[] };
 
 /** Reads the whole dump once before any of it runs, because it drops each table before it fills it. */
 async function checkDump(
-  { clock, log, path }: LoadOptions,
+  { clock, log, path, sha256: expected }: LoadOptions,
   store: ObjectStore,
   signal: AbortSignal,
 ): Promise<Checked> {
   log.info("checking", { path });
   const report = startProgress({ clock, log, activity: "checking the dump", unit: "bytes" });
   const hashes: string[] = [];
+  const whole = createHash("sha256");
   let bytes = 0;
   async function* parts(): AsyncGenerator<Buffer> {
     for await (const part of partsOf(store, path, signal)) {
       hashes.push(sha256(part));
+      whole.update(part);
       bytes += part.length;
       report(bytes);
       yield part;
@@ -179,6 +190,9 @@ async function checkDump(
   }
   if (!tail.isComplete) {
     throw new Error(refusal(`is incomplete (it does not end with the line "${CLOSING_LINE}")`));
+  }
+  if (expected && whole.digest("hex") !== expected) {
+    throw new Error(refusal("is not the one that its Backup stored (the SHA-256 differs)"));
   }
   return { bytes, hashes };
 }

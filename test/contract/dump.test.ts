@@ -1,16 +1,25 @@
 // SQL of some databases, by the real mysqldump, goes back into the group by the real mysql: with rows, routines, triggers and
 // events that run. So does a dump of the original operator's time, and one that would tell the group about foreign GTIDs.
 
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import t from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
+import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import { dumpDatabases, loadDump } from "../../src/backup/dump.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { keepEvents } from "../../src/mysql/events.ts";
 import { renderOptionFile } from "../../src/mysql/accounts.ts";
+import { storage } from "../e2e/backups.ts";
 import { safety } from "../safety.ts";
 import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
@@ -60,34 +69,41 @@ t.test("a dump brings databases back", async (t) => {
 
   await primary.query("DROP DATABASE `gröbe-Näme`");
   await primary.query("DELETE FROM shop.people");
-  await loadDump(options, signal);
+  await loadDump({ ...options, sha256: result.sha256 }, signal);
   const kept = (rows: object[][]) =>
     rows.map((some) => some.filter((row) => !JSON.stringify(row).includes("broken")));
   t.strictSame(kept(await look()), kept(before), "everything is back");
   await stage.eventuallySome(4102, "`gröbe-Näme`.`a ``table```");
 
-  await t.test(safety("an incomplete dump is refused before any of it is loaded"), async (t) => {
-    const stored = readFileSync(`${folder}/store/${PATH}`);
-    const text = gunzipSync(stored);
-    t.match(
-      String(text.subarray(-300)),
-      /ENABLE;\n-- Dump completed.*\n$/,
-      "the closing line is last",
-    );
-    const beforeRows = text.subarray(0, text.indexOf("-- Dumping data for table `orders`"));
-    const rows: [Buffer, RegExp][] = [
-      [gzipSync(beforeRows), /is incomplete .* nothing was loaded/],
-      [gzipSync(""), /is incomplete/],
-      [stored.subarray(0, stored.length / 2), /is damaged .* nothing was loaded/],
-    ];
-    const executed = () => primary.query("SELECT @@gtid_executed");
-    const gtids = await executed();
-    for (const [data, message] of rows) {
-      writeFileSync(`${folder}/store/cut.sql.gz`, data);
-      await t.rejects(loadDump({ ...options, path: "cut.sql.gz" }, signal), { message });
-    }
-    t.strictSame(await executed(), gtids, "nothing was written");
-  });
+  await t.test(
+    safety("an incomplete or replaced dump is refused before any of it is loaded"),
+    async (t) => {
+      const stored = readFileSync(`${folder}/store/${PATH}`);
+      const text = gunzipSync(stored);
+      t.match(
+        String(text.subarray(-300)),
+        /ENABLE;\n-- Dump completed.*\n$/,
+        "the closing line is last",
+      );
+      const beforeRows = text.subarray(0, text.indexOf("-- Dumping data for table `orders`"));
+      const rows: [Buffer, RegExp][] = [
+        [gzipSync(beforeRows), /is incomplete .* nothing was loaded/],
+        [gzipSync(""), /is incomplete/],
+        [stored.subarray(0, stored.length / 2), /is damaged .* nothing was loaded/],
+      ];
+      const executed = () => primary.query("SELECT @@gtid_executed");
+      const gtids = await executed();
+      for (const [data, message] of rows) {
+        writeFileSync(`${folder}/store/cut.sql.gz`, data);
+        await t.rejects(loadDump({ ...options, path: "cut.sql.gz" }, signal), { message });
+      }
+      writeFileSync(`${folder}/store/cut.sql.gz`, gzipSync(text, { level: 9 }));
+      await t.rejects(loadDump({ ...options, path: "cut.sql.gz", sha256: result.sha256 }, signal), {
+        message: /is not the one that its Backup stored .* nothing was loaded/,
+      });
+      t.strictSame(await executed(), gtids, "nothing was written");
+    },
+  );
 
   await t.test("a dump with GTIDs of another server", async () => {
     const old = [
@@ -111,6 +127,12 @@ t.test("a dump brings databases back", async (t) => {
     const unknown = dumpDatabases({ ...options, path: "x.sql.gz", databases: ["nope"] }, signal);
     await t.rejects(unknown, { message: /Unknown database 'nope'/ });
     t.notOk(existsSync(`${folder}/store/x.sql.gz`), "nothing is stored");
+    const s3 = await startS3Server({ port: 13_789, buckets: ["backups"] });
+    t.teardown(() => s3.destroy());
+    const keysDirectory = t.testdir({ accessKey: ACCESS_KEY, secretKey: SECRET_KEY });
+    const toS3 = { ...options, keysDirectory, storage: storage(s3, "keys"), databases: ["nope"] };
+    await t.rejects(dumpDatabases(toS3, signal), { message: /Unknown database 'nope'/ });
+    t.strictSame(readdirSync(`${s3.folder}/backups`), [], "its upload is discarded");
     await t.rejects(loadDump({ ...options, path: "y.sql.gz" }, signal), {
       message: "there is no dump at y.sql.gz",
     });

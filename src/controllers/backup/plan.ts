@@ -97,6 +97,7 @@ export function deriveBackupStatus(
     ...begun,
     ...{ instance, version, outcome: { location }, timeCompleted: completedAt },
     ...(gtidExecuted !== undefined && { gtidExecuted }),
+    ...(result.sha256 !== undefined && { sha256: result.sha256 }),
     ...{ size: describeBytes(bytes), storedSize: describeBytes(storedBytes) },
   };
 }

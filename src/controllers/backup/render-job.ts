@@ -15,6 +15,12 @@ import type { BackupSnapshot } from "./snapshot.ts";
 
 export const BACKUP_CONTAINER = "backup";
 
+/**
+ * Each finished Pod holds a volume as large as a member's. If the operator misses the result, the
+ * next Job finds the backup in the storage.
+ */
+const KEPT_SECONDS = 900;
+
 export function renderBackupJob(
   { backup, cluster, jobs, parsed, statefulSet }: BackupSnapshot & {
     readonly cluster: Cluster;
@@ -46,7 +52,7 @@ export function renderBackupJob(
   const { container, volumes } = program(BACKUP_CONTAINER, [
     ...["create", "--backup-name", backup.metadata.name, "--verify", verify, "--epoch", epoch],
   ]);
-  return renderJob(metadata, template, spec, {
+  const job = renderJob(metadata, template, spec, {
     initContainers: [
       program("check", ["check"]).container, // a storage that cannot be used costs no server
       filesContainer(template, cluster.metadata.name, PROGRAM_RESOURCES),
@@ -56,17 +62,25 @@ export function renderBackupJob(
     containers: [container],
     volumes: [...template.spec.volumes ?? [], ...scratchVolume(template, cluster), ...volumes],
   });
+  return { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: KEPT_SECONDS } };
 }
 
-/** What the folder of every try begins with; of a dump its key, as the original operator named it. */
+/**
+ * What the folder of every try begins with, or the key of a dump. That key starts and ends like the original operator's, and
+ * is unique among the namespaces and Kubernetes clusters that share a bucket.
+ */
 export function pathOf(
-  { metadata: { creationTimestamp = "", name, uid = "" } }: BackupSnapshot["backup"],
+  { metadata: { creationTimestamp = "", name, namespace, uid = "" }, status }:
+    BackupSnapshot["backup"],
   { metadata: cluster }: Cluster,
   spec: BackupSpec,
 ): string {
   const time = creationTimestamp.replace(/[-:]/g, "");
   const prefix = prefixOf(spec.storageProvider);
-  if (isDump(spec)) return `${prefix}${cluster.name}-${name}.${time.replace(/[TZ]/g, "")}.sql.gz`;
+  if (isDump(spec)) {
+    const unique = `${namespace}-${uid.slice(0, 8)}.${time.replace(/[TZ]/g, "")}`;
+    return status?.path ?? `${prefix}${cluster.name}-${name}.${unique}.sql.gz`;
+  }
   const root = archiveRoot(prefix, cluster);
   return `${root}/backups/${time}-${uid.slice(0, 8)}`;
 }

@@ -208,7 +208,7 @@ t.test("the Job of a dump has a key as the original had it, and no volume but th
   t.strictSame([initContainers.length, containers.length], [0, 1]);
   t.strictSame(container?.args?.slice(0, 6), [
     ...["backup", "dump", "--databases", '["$$(a)"]'],
-    ...["--path", "a/b/main-nightly.20260102030405.sql.gz"],
+    ...["--path", "a/b/main-nightly.db-11111111.20260102030405.sql.gz"],
   ]);
   const names = new Set(volumes.map(({ name }) => name));
   t.strictSame(container?.volumeMounts?.filter(({ name }) => !names.has(name)), []);
@@ -238,4 +238,20 @@ t.test("Jobs have names that Kubernetes takes, whatever the Backup is called", a
     t.match(job, /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/);
     t.ok(job.length <= 63 && job.startsWith(name.slice(0, 30)), job);
   }
+});
+
+t.test("a finished Job releases its volume after 15 minutes", async (t) => {
+  t.equal(planBackup(snapshot()).create?.spec.ttlSecondsAfterFinished, 900);
+});
+
+t.test("a dump has a key of its own, keeps an earlier one, and records its hash", async (t) => {
+  const dump = { executor: { mysqldump: { databases: [{ name: "shop" }] } } };
+  const keyOf = (backup: Backup) => {
+    const args = planBackup(snapshot({ backup })).create?.spec.template.spec?.containers[0]?.args;
+    return args?.[args.indexOf("--path") + 1];
+  };
+  const one = aBackup(dump);
+  t.not(keyOf({ ...one, metadata: { ...one.metadata, uid: "22222222" } }), keyOf(one));
+  t.equal(keyOf(aBackup(dump, { path: "begun.sql.gz" })), "begun.sql.gz");
+  t.equal(deriveBackupStatus(snapshot(), { result: { ...result, sha256: "ab" } }).sha256, "ab");
 });
