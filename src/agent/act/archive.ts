@@ -11,6 +11,7 @@ import { describeError } from "../../base/errors.ts";
 import { Rounds } from "../../base/rounds.ts";
 import { readLogPosition, settledGtids } from "../../mysql/binary-logs.ts";
 import type { Session } from "../../mysql/session.ts";
+import { StoreError } from "../../objectstore/object-store.ts";
 import type { Uses } from "../context.ts";
 import { BackupFinder } from "./archive-window.ts";
 import { type ArchivePlace, ArchiveWriter, type Sample } from "./archive-writer.ts";
@@ -50,6 +51,7 @@ export class LogArchive {
   #isWriterStale = false;
   #sample: Sample | undefined;
   #error = "";
+  #isErrorOfStorage = false;
   /** Monotonic time by which the next checkpoint must be stored. */
   #lagsAt = Infinity;
   #reachedAt: number | undefined;
@@ -151,8 +153,11 @@ export class LogArchive {
       return this.#place.intervalMs * 0.4; // two rounds fit into one interval
     } catch (error) {
       this.#isWriterStale = true;
-      // Only the first error is reported: later ones differ in detail, and each change is a write to the API server.
-      if (this.#error !== "") return RETRY_MS;
+      // Later errors differ in detail, and each change is a write to the API server. So the first one is reported, until the
+      // storage fails: that cause is the user's to repair.
+      const isOfStorage = error instanceof StoreError;
+      if (this.#error !== "" && (this.#isErrorOfStorage || !isOfStorage)) return RETRY_MS;
+      this.#isErrorOfStorage = isOfStorage;
       this.#error = describeError(error);
       log.warn("binary logs not archived", { err: this.#error });
       this.#publishWindow(epoch, { isUrgent: true });

@@ -95,6 +95,8 @@ const NOTHING: Due = { actions: [], begun: {} };
 
 /** The primary's agent has this long to find a new backup, before another is made out of turn. */
 const SETTLE_MS = 600_000;
+/** A working agent reports a new backup within this time, plus the archive's interval. */
+const SEEN_MS = 30_000;
 
 /** Whether the Cluster's archive has no backup from which it can be replayed. */
 export function lacksBackup(cluster: Cluster | undefined): boolean {
@@ -113,7 +115,11 @@ function backupOutOfTurn(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: nu
   }
   if (archive === undefined || isDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
-  const isRecent = (time: number): boolean => now - time <= SETTLE_MS;
+  // The agent had seen a backup that is well older than the failure, so that one does not help.
+  const archiving = findCondition(cluster?.status?.conditions, "Archiving");
+  const failedAt = parseTime(archiving?.lastTransitionTime) ?? -Infinity;
+  const seenUntil = failedAt - SEEN_MS - (archive.intervalSeconds ?? 0) * 1000;
+  const isRecent = (time: number): boolean => now - time <= SETTLE_MS && time >= seenUntil;
   // By the status too: the watch may not have delivered the last Backup yet.
   const last = parseTime(status?.lastBackup) ?? now;
   const mayHelpYet = isRecent(last) && last >= (historyStart(cluster) ?? 0) ||

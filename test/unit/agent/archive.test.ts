@@ -5,7 +5,7 @@ import { LogArchive } from "../../../src/agent/act/archive.ts";
 import { parseCheckpoint } from "../../../src/api/log-archive.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import type { Session } from "../../../src/mysql/session.ts";
-import type { Body, ObjectStore } from "../../../src/objectstore/object-store.ts";
+import { type Body, type ObjectStore, StoreError } from "../../../src/objectstore/object-store.ts";
 import { UUID } from "../backup/binlog-builder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
@@ -13,12 +13,18 @@ const HISTORY = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-
 
 function start(t: Test) {
   const clock = new FakeClock();
-  const world = { executed: `${UUID}:1-5`, hasBacklog: false, hangs: false, fails: false };
+  const world = {
+    executed: `${UUID}:1-5`,
+    hasBacklog: false,
+    hangs: false,
+    fails: false,
+    isDown: false,
+  };
   const objects = new Map<string, Buffer>();
   const store = {
     async put(key: string, { data }: Body) {
       if (world.hangs) await new Promise(() => {});
-      if (world.fails) throw new Error("503");
+      if (world.fails) throw new StoreError("503");
       objects.set(key, data);
     },
     get: async (key: string) => objects.get(key),
@@ -28,12 +34,13 @@ function start(t: Test) {
     close: async () => {},
   } as unknown as ObjectStore;
   // One row that answers every query. The log stays empty, so no file is read.
-  const query = async () => [{
-    ...{ server: UUID, version: "9.7.4", Log_name: "binlog.1", File: "binlog.1", Position: 0 },
-    ...{ Event_type: "Previous_gtids", Info: "", purged: "" },
-    executed: world.executed,
-    timedOut: Number(world.hasBacklog),
-  }];
+  const query = async () =>
+    world.isDown ? Promise.reject(new Error("no answer")) : [{
+      ...{ server: UUID, version: "9.7.4", Log_name: "binlog.1", File: "binlog.1", Position: 0 },
+      ...{ Event_type: "Previous_gtids", Info: "", purged: "" },
+      executed: world.executed,
+      timedOut: Number(world.hasBacklog),
+    }];
   const archive = new LogArchive({
     clock,
     log,
@@ -102,4 +109,16 @@ t.test("a failure lasts until a checkpoint is stored, and only on the primary", 
   t.equal(archive.window?.latest, latest);
   await run(1, "secondary");
   t.match(archive, { failure: /^$/, lacksBackup: false, window: undefined });
+});
+
+t.test("a failing storage replaces an earlier cause, and is not replaced", async (t) => {
+  const { archive, run, world } = start(t);
+  await run(10);
+  const causes = [];
+  for (const isDown of [true, false, true]) {
+    Object.assign(world, { isDown, fails: true });
+    await run(20);
+    causes.push(archive.failure.split(";")[0]);
+  }
+  t.strictSame(causes, ["no answer", "503", "503"]);
 });

@@ -40,7 +40,19 @@ t.test("when a backup out of turn is made", async (t) => {
   const justDone = { ...slow, status: { ...slow.status, timeCompleted: "2026-01-10T11:59:50Z" } };
   const alias = { storageProvider: { s3: { bucket: "b", endpoint: "s3.other-name" } } };
   const NEW = ["create nightly-20260110120000"];
+  const failedAt = (lastTransitionTime: string) =>
+    archiving(
+      "NoBackup",
+      { conditions: [{ ...cluster.status?.conditions?.[0], lastTransitionTime }] } as never,
+    );
+  const earlier = { ...slow, status: { ...slow.status, timeCompleted: "2026-01-10T11:55:00Z" } };
+  const recent = { backups: [earlier], last: "2026-01-10T11:54:00Z" };
   const rows: [string, Given, string[]][] = [
+    ["at once after a gap", { ...recent, cluster: failedAt("2026-01-10T11:59:00Z") }, NEW],
+    ["not if the last one may close the gap", {
+      ...recent,
+      cluster: failedAt("2026-01-10T11:55:10Z"),
+    }, []],
     ["not while one runs", { cluster, backups: [aBackup("10")] }, []],
     ["not before the agent has seen a slow one", { cluster, backups: [justDone] }, []],
     ["not in place of a regular one", { cluster, last: "2026-01-09T03:00:00Z" }, [
