@@ -91,7 +91,8 @@ function restartGroup(facts: Facts, local: LocalWithData, cluster: ClusterFacts)
     return wait(
       "ForeignData",
       `no server that answers belongs to the recorded group ${cluster.bootstrap.groupName}; nothing ` +
-        `is changed. This one has ${held(local)}`,
+        `is changed. This one has ${held(local)}. Bring back the volume of a current member, or ` +
+        "replace the data with a Restore",
     );
   }
   const doubt = doubtsOf(facts, outage, cluster);

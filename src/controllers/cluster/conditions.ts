@@ -57,6 +57,15 @@ const GRAVE: readonly WaitReason[] = [
   "ActionFailed",
 ];
 
+/** Grave waits that no ordinary start of stopped members passes through. */
+const LASTING: readonly WaitReason[] = [
+  "SplitBrain",
+  "DataLost",
+  "Diverged",
+  "ForeignData",
+  "DiskFull",
+];
+
 type Verdict = Pick<NewCondition, "status" | "reason" | "message">;
 type Facts = Pass & Census & {
   readonly created: boolean;
@@ -185,7 +194,11 @@ function progressing(facts: Facts): Verdict {
 function degraded(facts: Facts, archiving: Verdict): Verdict {
   const { created, absent, instances, members, plan: { settled }, stopping } = facts;
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
-  if (startsAgain(facts)) return no("Rejoining", "The members that were stopped are starting");
+  if (startsAgain(facts)) {
+    const lasting = gravest(facts, LASTING);
+    if (lasting !== undefined) return yes(lasting, explain(facts));
+    return no("Rejoining", "The members that were stopped are starting; see the condition Ready");
+  }
   if (created && absent.length > 0 && lostMembers(facts)) {
     return yes(gravest(facts) ?? "MemberDown", explain(facts));
   }
@@ -279,9 +292,9 @@ function isStuck({ report }: Instance): boolean {
   return report?.waiting !== undefined && DISK.includes(report.waiting.reason);
 }
 
-function gravest({ instances }: Facts): WaitReason | undefined {
+function gravest({ instances }: Facts, among = GRAVE): WaitReason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
-  return GRAVE.find((reason) => waits.has(reason));
+  return among.find((reason) => waits.has(reason));
 }
 
 /** One clause for each instance that is not ONLINE, waits for something or takes no writes though it is a primary, then what becomes of outdated Pods. */

@@ -158,6 +158,12 @@ const rows: Row[] = [
     message: /main-2 is Starting \(its agent has not reported yet\)/,
   },
   {
+    name: "a member that cannot return after a stop",
+    cluster: aCluster({}, { ...established, stopped: "2026-01-01T00:00:00Z" }),
+    pods: [...online.slice(0, 2), aPod(2, { report: waiting("Diverged", "has 1 transaction") })],
+    conditions: { Ready: "False Diverged", Degraded: "True Diverged" },
+  },
+  {
     name: "diverged data needs a person",
     cluster: aCluster({}, established),
     pods: [...online.slice(0, 2), aPod(2, { report: waiting("Diverged", "has 1 transaction") })],
