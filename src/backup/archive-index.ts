@@ -30,7 +30,7 @@ export type ArchiveIndex = {
   readonly checkpoints: readonly Checkpoint[];
   /** What `alive` holds. An agent of release 696730c wrote only a time. */
   readonly head: Checkpoint | { readonly until: string } | undefined;
-  /** Whether a Restore or a recovery plan has started a later epoch. */
+  /** Whether a Restore or a recovery plan has started a later epoch. See also namesakes.ts. */
   readonly isSuperseded: boolean;
 };
 

@@ -10,6 +10,7 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import { isEncrypted, type SealKey, unsealWithAny } from "../objectstore/seal.ts";
 import { readArchiveIndex } from "./archive-index.ts";
 import type { LogContent } from "./log-content.ts";
+import { readNamesakes, withSuccessors } from "./namesakes.ts";
 import { type ChainStart, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
 import type { Until } from "./until.ts";
 
@@ -38,7 +39,10 @@ const MIN_CHUNK_WEIGHT = 1 << 20;
 export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Promise<FetchedLogs> {
   const { backup, clock, fileOf, log: logger, root, store, until } = options;
   const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
-  const chain = new RecoveryChain(index, backup, until);
+  const isLatest = "time" in until && until.time === Infinity;
+  const namesakes = isLatest ? await readNamesakes(store, root, signal) : [];
+  const history = withSuccessors(index, namesakes, { ...backup, root });
+  const chain = new RecoveryChain(history, backup, until);
   const report = startProgress({
     clock,
     log: logger,

@@ -187,8 +187,8 @@ export class RecoveryChain {
       const cause = obstacle ?? "the archive ends before that";
       return `cannot restore to ${formatExactTime(until.time)}: ${cause}`;
     }
-    const superseded = "a Restore or a recovery plan ended this backup's history, and later " +
-      "writes need a later backup";
+    const superseded = "a Restore, a recovery plan or the re-creation of the Cluster ended this " +
+      "backup's history, and later writes need a later backup";
     const cause = obstacle ?? (this.#index.isSuperseded ? superseded : undefined);
     return cause && `cannot restore to the latest time: ${cause}`;
   }

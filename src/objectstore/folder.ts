@@ -88,6 +88,13 @@ export class FolderStore implements ObjectStore {
     }
   }
 
+  async folders(prefix: string): Promise<string[]> {
+    const parent = prefix.slice(0, prefix.lastIndexOf("/") + 1);
+    const read = () => readdir(join(this.#root, parent), { withFileTypes: true }).catch(unlessGone);
+    return (await this.#try("list", prefix, read) ?? []).filter((entry) => entry.isDirectory())
+      .map(({ name }) => parent + name).filter((folder) => folder.startsWith(prefix));
+  }
+
   close(): Promise<void> {
     return Promise.resolve();
   }

@@ -25,6 +25,8 @@ export interface ObjectStore {
   delete(key: string, signal: AbortSignal): Promise<void>;
   /** Everything whose key begins so, in no order. @throws StoreError */
   list(prefix: string, signal: AbortSignal): AsyncIterable<StoredObject>;
+  /** The folders directly at this prefix, without their last slash and in no order. @throws StoreError */
+  folders(prefix: string, signal: AbortSignal): Promise<string[]>;
   close(): Promise<void>;
 }
 

@@ -11,8 +11,18 @@ export function parseListing(xml: string): {
     key: textOf(item, "Key"),
     bytes: parseInt(textOf(item, "Size"), 10),
   }));
-  const isPart = textOf(xml, "IsTruncated") === "true";
-  return { objects, next: isPart ? textOf(xml, "NextContinuationToken") : undefined };
+  return { objects, next: nextToken(xml) };
+}
+
+/** Undefined on the last page of a listing. */
+export function nextToken(xml: string): string | undefined {
+  return textOf(xml, "IsTruncated") === "true" ? textOf(xml, "NextContinuationToken") : undefined;
+}
+
+/** The folders on one page of a listing with the delimiter "/", without their last slash. */
+export function parseFolders(xml: string): string[] {
+  return [...xml.matchAll(/<CommonPrefixes>(.*?)<\/CommonPrefixes>/gs)]
+    .map(([, item = ""]) => textOf(item, "Prefix").replace(/\/$/, ""));
 }
 
 /** Why this is not a complete page of the listing of `prefix`; undefined if it is one. */

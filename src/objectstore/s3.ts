@@ -27,7 +27,7 @@ import { exchange } from "./s3-exchange.ts";
 import { KeysUnavailableError } from "./s3-keys.ts";
 import { discardParts, getPart, putParts } from "./s3-parts.ts";
 import { encodeQuery, type S3Keys, signedHeaders } from "./s3-signature.ts";
-import { parseListing } from "./s3-xml.ts";
+import { nextToken, parseFolders, parseListing } from "./s3-xml.ts";
 
 export type S3Place = {
   readonly bucket: string;
@@ -128,19 +128,15 @@ export class S3Store implements ObjectStore {
   }
 
   async *list(prefix: string, signal: AbortSignal): AsyncGenerator<StoredObject> {
-    const tokens = new Set<string>();
-    let token: string | undefined;
-    do {
-      const call = listCall(prefix, token);
-      const { objects, next } = parseListing(String((await this.#call(call, signal))?.body));
-      if (next !== undefined && tokens.has(next)) {
-        const remedy = "check that the storage and any proxy in front of it support ListObjectsV2";
-        throw this.#error(call, { seen: "the listing repeats a page", remedy });
-      }
-      if (next !== undefined) tokens.add(next);
-      yield* objects;
-      token = next;
-    } while (token !== undefined);
+    for await (const page of this.#pages({ prefix }, signal)) yield* parseListing(page).objects;
+  }
+
+  async folders(prefix: string, signal: AbortSignal): Promise<string[]> {
+    const folders: string[] = [];
+    for await (const page of this.#pages({ prefix, delimiter: "/" }, signal)) {
+      folders.push(...parseFolders(page));
+    }
+    return folders.filter((folder) => folder.startsWith(prefix));
   }
 
   async close(): Promise<void> {
@@ -149,6 +145,22 @@ export class S3Store implements ObjectStore {
 
   get #headers(): Readonly<Record<string, string>> {
     return this.#options.place.headers ?? {};
+  }
+
+  async *#pages(query: ListQuery, signal: AbortSignal): AsyncGenerator<string> {
+    const tokens = new Set<string>();
+    let token: string | undefined;
+    do {
+      const call = listCall(query, token);
+      const page = String((await this.#call(call, signal))?.body);
+      token = nextToken(page);
+      if (token !== undefined && tokens.has(token)) {
+        const remedy = "check that the storage and any proxy in front of it support ListObjectsV2";
+        throw this.#error(call, { seen: "the listing repeats a page", remedy });
+      }
+      if (token !== undefined) tokens.add(token);
+      yield page;
+    } while (token !== undefined);
   }
 
   /** Undefined if a GET or DELETE finds no such object. */
@@ -183,7 +195,7 @@ export class S3Store implements ObjectStore {
 
   /** True if a listing proves that there is no such object. Some proxies replace the storage's 404 by their own page. */
   async #isUnlisted(key: string, thisTry: Try): Promise<boolean> {
-    const verdict = await this.#attempt(listCall(key), thisTry);
+    const verdict = await this.#attempt(listCall({ prefix: key }), thisTry);
     if (verdict.type !== "done") return false;
     const { next, objects } = parseListing(String(verdict.answer.body));
     return next === undefined && objects.every((object) => object.key !== key);
@@ -259,9 +271,11 @@ export class S3Store implements ObjectStore {
   }
 }
 
-function listCall(prefix: string, token?: string): Call {
+type ListQuery = { readonly prefix: string; readonly delimiter?: string };
+
+function listCall(query: ListQuery, token?: string): Call {
   const page = token === undefined ? {} : { "continuation-token": token };
-  return { method: "GET", key: "", query: { "list-type": "2", prefix, ...page } };
+  return { method: "GET", key: "", query: { "list-type": "2", ...query, ...page } };
 }
 
 function md5Of(data: Buffer): string {

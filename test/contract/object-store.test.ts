@@ -44,6 +44,12 @@ async function storesObjects(t: Test, options: StorageOptions): Promise<void> {
   const sizes: Record<string, number> = {};
   for await (const { bytes, key } of store.list("a/", signal)) sizes[key] = bytes;
   t.strictSame(sizes, { "a/empty": 0, "a/error.xml": 37, "a/large": 3_000_001 });
+  for (const key of ["f/x.1/a/b", "f/x.1/c", "f/x.2/a", "f/x.3", "f/y.1/a"]) {
+    await store.put(key, bodyOf(Buffer.from(key)), signal);
+  }
+  t.strictSame((await store.folders("f/x.", signal)).sort(), ["f/x.1", "f/x.2"]);
+  t.strictSame(await store.folders("f/x.1/", signal), ["f/x.1/a"]);
+  t.strictSame(await store.folders("no/such/", signal), []);
   await store.delete("a/large", signal);
   t.equal(await store.get("a/large", signal), undefined, "deleted");
 }

@@ -165,12 +165,25 @@ t.test("a damaged or broken archive", async (t) => {
     await write(first, "DO 0");
     await recovery.archive(first, { history });
     const refusal = await outcome("latest");
-    t.match(refusal, /^refused: .*a Restore or a recovery plan ended this backup's history/);
+    t.match(refusal, /^refused: .*a Restore, .* ended this backup's history/);
     const limit = LIMIT.exec(refusal)?.[1] ?? "";
     t.equal(Date.parse(limit), time);
     t.equal(await outcome(limit), result, "the time that it names gives all of that history");
     rmSync(`${store}/logs/bbbbbbbb-0`, { recursive: true });
   });
+
+  await t.test(
+    safety("latest, with a backup from before the Cluster was re-created"),
+    async (t) => {
+      const { result } = await prepare("latest");
+      await write(first, "DO 0");
+      await recovery.archive(first, { root: "db.main.99999999" });
+      const refusal = await outcome("latest");
+      t.match(refusal, /^refused: .*the re-creation of the Cluster ended this backup's history/);
+      t.equal(await outcome(LIMIT.exec(refusal)?.[1] ?? ""), result);
+      rmSync(`${recovery.place.backupsDirectory}/db.main.99999999`, { recursive: true });
+    },
+  );
 
   await t.test(safety("a gap behind a cloned primary"), async (t) => {
     const idle = await write(first, "DO 0");

@@ -64,6 +64,7 @@ export async function write(server: Mysqld, sql: string): Promise<{ gtid: string
 type ArchiveOptions = {
   readonly intervalMs?: number;
   readonly history?: typeof HISTORY;
+  readonly root?: string;
   readonly key?: SealKey;
   readonly reached?: (until: number) => void;
 };
@@ -94,12 +95,15 @@ export class Recovery {
   }
 
   /** The caller drives and closes it. */
-  archiver(server: Mysqld, { intervalMs = 200, key, reached }: ArchiveOptions = {}): LogArchive {
+  archiver(
+    server: Mysqld,
+    { intervalMs = 200, key, reached, root = ROOT }: ArchiveOptions = {},
+  ): LogArchive {
     const store = new FolderStore(this.place.backupsDirectory);
     return new this.#programs.LogArchive({
       clock,
       log,
-      place: () => Promise.resolve({ store, root: ROOT, intervalMs, key }),
+      place: () => Promise.resolve({ store, root, intervalMs, key }),
       openSession: () => openTestSession(server, clock),
       isRunning: () => Promise.resolve(true),
       dataDirectory: `${server.directory}/data`,

@@ -8,7 +8,8 @@ const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 const LIMITS: Readonly<Record<NonNullable<BackupWindow["limit"]>, string | undefined>> = {
   noArchive: undefined,
   gap: "the archive has a gap or lacks an object after the time shown",
-  superseded: "a Restore or a recovery plan ended this history; later writes need a later backup",
+  superseded:
+    "a Restore, a recovery plan or a re-creation ended this history; later writes need a later backup",
 };
 
 export function renderInventory({ clusters, dumps }: Inventory): string {

@@ -10,6 +10,7 @@ import { StoreError } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 import { type ArchiveIndex, readArchiveIndex } from "../archive-index.ts";
 import { chunkName, layOut, type Manifest, manifestKey } from "../manifest.ts";
+import { namePrefixOf, type Namesake, readNamesakes, withSuccessors } from "../namesakes.ts";
 import type { ChainStart } from "../recovery-chain.ts";
 import type { Access } from "./access.ts";
 import { openManifest } from "./open-manifest.ts";
@@ -99,9 +100,13 @@ export async function readInventory(
     cluster.folders.set(location, (cluster.folders.get(location) ?? new Map()).set(object, bytes));
   }
   const clusters: ListedCluster[] = [];
+  const namesakesByName = new Map<string, Namesake[]>();
   for (const { folders, ...cluster } of roots.values()) {
     log.info("reading manifests and archive records", { cluster: cluster.root });
-    const findWindow = windowFinder(options, signal);
+    const name = namePrefixOf(cluster.root);
+    const namesakes = namesakesByName.get(name) ?? await readNamesakes(store, cluster.root, signal);
+    namesakesByName.set(name, namesakes);
+    const findWindow = windowFinder(options, namesakes, signal);
     const backups: ListedBackup[] = [];
     for (const [location, sizes] of folders) {
       backups.push(await readBackup(options, { location, sizes, findWindow }, signal));
@@ -170,15 +175,20 @@ function findChunkProblem({ chunks }: Manifest, sizes: Sizes): string | undefine
 }
 
 /** For the backups of one Cluster: reads the records of each epoch once. */
-function windowFinder({ store }: Access, signal: AbortSignal): FindWindow {
+function windowFinder(
+  { store }: Access,
+  namesakes: readonly Namesake[],
+  signal: AbortSignal,
+): FindWindow {
   const indexes = new Map<string, Promise<ArchiveIndex>>();
   return async (location, source) => {
     const { epoch = "none" } = source;
-    const index = indexes.get(epoch) ??
-      readArchiveIndex({ store, root: rootOf(location), epoch }, signal);
+    const root = rootOf(location);
+    const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal);
     indexes.set(epoch, index);
     try {
-      return { window: deriveWindow(await index, source) };
+      const history = withSuccessors(await index, namesakes, { ...source, root });
+      return { window: deriveWindow(history, source) };
     } catch (error) {
       // An archive that cannot be understood must not hide the backups.
       if (error instanceof StoreError || signal.aborted) throw error;

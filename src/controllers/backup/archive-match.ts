@@ -4,6 +4,7 @@
 
 import { type Backup, isDump } from "../../api/backup.ts";
 import type { Cluster } from "../../api/cluster.ts";
+import { archiveRoot, rootOf } from "../../api/log-archive.ts";
 
 type Template = NonNullable<Backup["spec"]>;
 type Provider = Template["storageProvider"];
@@ -41,6 +42,25 @@ export function findMismatches(
     });
   }
   return found;
+}
+
+/** Whether the backup is of this very Cluster, and not of an earlier one with its name. */
+export function isBackupOf({ status }: Backup, { metadata }: Cluster): boolean {
+  return rootOf(status?.path ?? "").endsWith(archiveRoot("", metadata));
+}
+
+/** Why `latest` would drop writes that the backup's Cluster has archived elsewhere; undefined if it would not. */
+export function describeMovedArchive(
+  backup: Backup | undefined,
+  source: Cluster | undefined,
+): string | undefined {
+  const archive = source?.spec?.archive?.storageProvider;
+  const stored = backup?.spec?.storageProvider;
+  if (!backup || !source || !archive || !stored || !isBackupOf(backup, source)) return undefined;
+  if (mayBeSameStorage(stored, archive)) return undefined;
+  return `Backup ${backup.metadata.name} cannot be restored to the latest time: it is in ` +
+    `${describe(stored)}, and Cluster ${source.metadata.name} archives to ${describe(archive)}. ` +
+    "Use a backup from there, or an until.time within the window that `backup list` shows";
 }
 
 /** Credentials, region, addressing style and the spelling of the endpoint do not matter. */

@@ -2,7 +2,7 @@
 // a Cluster without spec.initFrom works also where the operator may not read them.
 
 import type { Cluster, ClusterSpec } from "../../api/cluster.ts";
-import { backups } from "../../api/group.ts";
+import { backups, clusters } from "../../api/group.ts";
 import { jobs, persistentVolumeClaims } from "../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
@@ -40,7 +40,9 @@ export async function observeRestore(
     ),
     ...archiveKeyReferences(initFrom?.until, "spec.initFrom.until"),
   ];
+  const sourceName = initFrom?.until?.latest ? backup?.spec?.cluster.name : undefined;
   return {
+    sourceCluster: sourceName ? await client.of(clusters).get(of(sourceName), signal) : undefined,
     ...{ backup, job: live, pods: await podsOf(client, live === undefined ? [] : [live], signal) },
     claims: found.flatMap((claim) => claim ?? []),
     missing: await missingReferences(client, { namespace, references }, signal),

@@ -17,6 +17,7 @@ import { restoreJobName } from "../../api/names.ts";
 import { parseRecoveryPoint } from "../../api/recovery-point.ts";
 import { describeUntilProblem } from "../../api/until.ts";
 import type { Action } from "../apply.ts";
+import { describeMovedArchive } from "../backup/archive-match.ts";
 import { fingerprint } from "../fingerprint.ts";
 import { renderRestoreJob, RESTORE_CONTAINER, type Source } from "../restore-job.ts";
 import { describePoint, recordPoint } from "../restored-point.ts";
@@ -157,7 +158,7 @@ function waitForBackup(
 function begin(
   snapshot: ClusterSnapshot,
   settled: Settled,
-  { backup, claim, job: previous, missing }: RestoreFacts & {
+  { backup, claim, job: previous, missing, sourceCluster }: RestoreFacts & {
     readonly claim: PersistentVolumeClaim | undefined;
   },
 ): RestorePlan {
@@ -168,6 +169,8 @@ function begin(
   if (problem !== undefined) return say("RestoreFailed", problem);
   const source = sourceOf(spec, backup);
   if (source === undefined) return { ...waitForBackup(snapshot, backup), actions: [] };
+  const moved = until?.latest && describeMovedArchive(backup, sourceCluster);
+  if (moved) return say("RestoreFailed", moved);
   if (missing.length > 0) return say("ReferenceMissing", missing.join(". "));
   const clusterName = cluster.metadata.name;
   const suffix = previous === undefined ? "" : `-${restoreJobNumber(clusterName, previous) + 1}`;

@@ -24,6 +24,8 @@ export type ConfigChange = {
 export type RestoreFacts = {
   /** That spec.initFrom names. */
   readonly backup?: Backup | undefined;
+  /** The Cluster that the Backup names; read only for `until.latest`. */
+  readonly sourceCluster?: Cluster | undefined;
   readonly job?: Job | undefined;
   readonly pods: readonly Pod[];
   /** Claims under the names of the members' volumes. */

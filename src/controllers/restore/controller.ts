@@ -68,7 +68,9 @@ export function createRestoreController(options: ControllerOptions): Controller 
         ]
         : [];
       const { statefulSet } = clusterFacts(reconciler, restore, spec.cluster.name);
+      const source = clusterFacts(reconciler, restore, backup?.spec?.cluster.name ?? "");
       return {
+        sourceCluster: source.cluster,
         ...{ restore, parsed, backup, cluster, statefulSet, members, jobs: own },
         pods: await podsOf(client, own, signal),
         missing: await missingReferences(client, { namespace, references }, signal),

@@ -71,9 +71,13 @@ export function whenBack(snapshot: RestoreSnapshot, spec: RestoreSpec): RestoreP
     ? ""
     : `. Each member's previous data stays in ${folder} until you delete it`;
   const point = restoredTo === undefined ? "" : `, restored to ${describePoint(restoredTo)}`;
+  const others = instances.some(({ state }) => state !== "Online")
+    ? ". The other members are cloned next: until the Cluster is Ready, it tolerates fewer failures"
+    : "";
   return {
     reason: "Restored",
-    message: `The Cluster runs with the data of Backup ${spec.backup.name}${point}${before}`,
+    message:
+      `The Cluster runs with the data of Backup ${spec.backup.name}${point}${others}${before}`,
     restoredTo,
   };
 }

@@ -18,6 +18,7 @@ import { describeIssues } from "../../api/parse-spec.ts";
 import type { RestoreSpec, RestoreStatus } from "../../api/restore.ts";
 import { describeUntilProblem } from "../../api/until.ts";
 import { parseTime } from "../../base/clock.ts";
+import { describeMovedArchive } from "../backup/archive-match.ts";
 import { renderPlainJob } from "../plain-job.ts";
 import { readyCluster } from "../once.ts";
 import { describeDelay, jobMetadata, jobOutcome } from "../storage-job.ts";
@@ -87,7 +88,7 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
   );
   const source = `Backup ${namespace}/${spec.backup.name}`;
   if (backup === undefined) return wait("BackupNotReady", `${source} does not exist`);
-  const { conditions, outcome } = backup.status ?? {};
+  const { conditions, outcome, sha256 } = backup.status ?? {};
   const told = findCondition(conditions, "Complete")?.message ?? "nothing is known of it yet";
   if (isTrue(conditions, "Failed")) {
     return { reason: "Refused", message: `${source} has failed: ${told}. Take another one` };
@@ -100,6 +101,8 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
     return { reason: "Refused", message: `${source}: ${describeIssues(made.issues)}` };
   }
   if (!isDump(made.spec)) {
+    const moved = spec.until?.latest && describeMovedArchive(backup, snapshot.sourceCluster);
+    if (moved) return { reason: "Refused", message: `${moved}. Then ${AGAIN}` };
     return beginCopy(snapshot, spec, { ...made.spec, path: outcome.location });
   }
   if (spec.until !== undefined) {
@@ -113,7 +116,7 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
   const metadata = jobMetadata(loadJobName(restore.metadata), restore, cluster.metadata.name);
   const job = renderPlainJob(metadata, statefulSet.spec.template, {
     name: CONTAINER,
-    args: ["backup", "load", "--path", outcome.location],
+    args: ["backup", "load", "--path", outcome.location, ...sha256 ? ["--sha256", sha256] : []],
     storage: made.spec,
   });
   // It stays, because it is the record that the dump was loaded.

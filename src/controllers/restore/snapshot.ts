@@ -1,6 +1,7 @@
 // What a pass over a Restore knows, and what comes of it.
 
 import type { Backup } from "../../api/backup.ts";
+import type { Cluster } from "../../api/cluster.ts";
 import type { RestoreReason } from "../../api/conditions.ts";
 import type { Pod } from "../../api/kinds.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
@@ -12,6 +13,8 @@ export type RestoreSnapshot = OnceFacts & {
   readonly restore: Restore;
   readonly parsed: Parsed<RestoreSpec>;
   readonly backup?: Backup | undefined;
+  /** The Cluster that the Backup names. */
+  readonly sourceCluster?: Cluster | undefined;
   /** What the Backup's storage needs and is missing, as sentences. */
   readonly missing: readonly string[];
   /** The Pods of the Cluster's members, as they are now. */

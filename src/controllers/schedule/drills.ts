@@ -9,11 +9,10 @@ import type { ScheduleStatus } from "../../api/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
-import { archiveRoot, rootOf } from "../../api/log-archive.ts";
 import { isDrill } from "../../api/names.ts";
 import { parseRecoveryPoint } from "../../api/recovery-point.ts";
 import { parseTime } from "../../base/clock.ts";
-import { isSameStorage } from "../backup/archive-match.ts";
+import { isBackupOf, isSameStorage } from "../backup/archive-match.ts";
 import { describeDelay, jobOutcome } from "../storage-job.ts";
 import { isOfCurrentHistory } from "./history.ts";
 import { type Drill, DRILL_ANNOTATIONS, drillContainer } from "./render-jobs.ts";
@@ -46,7 +45,7 @@ function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
   const archive = cluster?.spec?.archive;
   if (cluster === undefined || archive === undefined || backup.spec === undefined) return false;
   return isSameStorage(backup.spec.storageProvider, archive.storageProvider) &&
-    rootOf(backup.status?.path ?? "").endsWith(archiveRoot("", cluster.metadata)) &&
+    isBackupOf(backup, cluster) &&
     isOfCurrentHistory(backup, cluster);
 }
 

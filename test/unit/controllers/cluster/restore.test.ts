@@ -273,3 +273,16 @@ t.test("the Job has the first member's volume", async (t) => {
     persistentVolumeClaim: { claimName: "data-main-0" },
   });
 });
+
+t.test("latest is refused if the source's archive has moved", async (t) => {
+  const archive = { storageProvider: { s3: { bucket: "other" } } };
+  const sourceCluster = aCluster({ archive } as never);
+  sourceCluster.metadata.uid = "0a1b2c3d";
+  const complete = aBackup("Complete");
+  const backup = { ...complete, status: { ...complete.status, path } };
+  t.match(pass({ backup, sourceCluster }, { ...fromBackup, until: { latest: true } }), {
+    reason: "RestoreFailed",
+    message: /it is in volume claim backups, and Cluster main archives to bucket other/,
+    made: { length: 0 },
+  });
+});

@@ -4,6 +4,7 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
+import { archiveRoot } from "../../../../src/api/log-archive.ts";
 import { PLACES } from "../../../../src/api/places.ts";
 import type { Restore } from "../../../../src/api/restore.ts";
 import { endRestore, restoreUnderWay } from "../../../../src/controllers/cluster/restoring.ts";
@@ -12,7 +13,7 @@ import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapsh
 import { RESTORE_CONTAINER } from "../../../../src/controllers/restore-job.ts";
 import { liveObjects } from "../cluster/builders.ts";
 import { aTry } from "../jobs.ts";
-import { aRestore, holds, MADE, statefulSet } from "./builders.ts";
+import { aBackup, aRestore, holds, MADE, statefulSet } from "./builders.ts";
 import {
   aClusterWith,
   aCopy,
@@ -222,4 +223,26 @@ t.test("restoreUnderWay(), and the end of it", async (t) => {
     );
   }
   t.strictSame(endRestore({ cluster: aClusterWith({}), restoring: undefined }), []);
+});
+
+t.test("latest is refused before members stop if the archive has moved", async (t) => {
+  const archivingTo = (bucket: string) =>
+    aClusterWith({}, {}, { archive: { storageProvider: { s3: { bucket } } } });
+  const own = `${archiveRoot("", waits.metadata)}/backups/x`;
+  const rows: [string, string, string, object, string][] = [
+    ["it has moved", "other", own, { latest: true }, "Refused"],
+    ["a time is checked by the Job", "other", own, { time: MADE }, "Running"],
+    ["it has not moved", "b", own, { latest: true }, "Running"],
+    ["a backup of an earlier Cluster", "other", "db.main.0/backups/x", { latest: true }, "Running"],
+  ];
+  for (const [name, bucket, path, until, reason] of rows) {
+    const backup = aBackup({ ...holds("Complete"), path }, { executor: undefined });
+    const facts = given({
+      backup,
+      sourceCluster: archivingTo(bucket),
+      restore: aRestore({ until }),
+    });
+    const plan = planRestore(facts, Date.parse(MADE));
+    t.strictSame([plan.reason, plan.patch !== undefined], [reason, reason === "Running"], name);
+  }
 });

@@ -107,3 +107,9 @@ t.test("isOver()", async (t) => {
   ];
   for (const [name, restore, expected] of rows) t.equal(isOver(restore), expected, name);
 });
+
+t.test("the Job gets the hash that the Backup recorded", async (t) => {
+  const backup = aBackup({ ...holds("Complete"), sha256: "ab" });
+  const { create } = planRestore(snapshot({ backup }), Date.parse(MADE));
+  t.match(create?.spec.template?.spec?.containers[0]?.args?.join(" "), " --sha256 ab ");
+});
