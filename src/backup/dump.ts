@@ -140,7 +140,7 @@ async function* inParts(
 
 type LoadOptions = Omit<DumpOptions, "databases"> & {
   /** Of the stored object, as its Backup recorded it; "" for a dump of an earlier release. */
-  readonly sha256?: string;
+  readonly sha256?: string | undefined;
 };
 
 /** Runs the dump on the primary, over whatever is there. @throws with what stood in the way */
