@@ -6,6 +6,7 @@
 //     manifest.json     this; sealed too if there is a key
 
 import { z } from "zod";
+import { parseJson } from "../base/json.ts";
 import { seal, type SealKey, unseal } from "../objectstore/seal.ts";
 
 /** Of the whole layout. A newer one is refused. */
@@ -80,10 +81,18 @@ export async function readManifest(data: Buffer, key?: SealKey): Promise<Manifes
     throw new Error("it is encrypted: name the Secret with its key as encryptionKeySecret");
   }
   if (key.id !== sealed.data.key) {
-    throw new Error("it is encrypted with another key than that in encryptionKeySecret");
+    throw new Error(
+      "it is encrypted with a key that encryptionKeySecret lacks: add it there, under any name",
+    );
   }
   const text = await unseal(Buffer.from(sealed.data.sealed, "base64"), "manifest", key);
   return contentSchema.parse(JSON.parse(text.toString()));
+}
+
+/** The one of these keys with which the stored manifest is encrypted. */
+export function keyOfManifest(data: Buffer, keys: readonly SealKey[]): SealKey | undefined {
+  const id = sealedSchema.safeParse(parseJson(data.toString())).data?.key;
+  return keys.find((key) => key.id === id);
 }
 
 export type Piece = {

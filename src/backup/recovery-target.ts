@@ -1,13 +1,17 @@
 // Opens a backup and its archive for a point-in-time recovery. It needs no server.
 
-import { readdir, readFile } from "node:fs/promises";
 import { rootOf } from "../api/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/gtid-set.ts";
-import { type SealKey, sealKey, SHORTEST_KEY } from "../objectstore/seal.ts";
 import { type FetchedLogs, fetchLogs, type FetchOptions } from "./logs.ts";
-import { type Manifest, manifestKey, readManifest, timeOfBackup } from "./manifest.ts";
-import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
+import {
+  keyOfManifest,
+  type Manifest,
+  manifestKey,
+  readManifest,
+  timeOfBackup,
+} from "./manifest.ts";
+import { openStore, readKeys, type StorageOptions } from "./storage.ts";
 import { parseUntil } from "./until.ts";
 
 export type TargetOptions = StorageOptions & {
@@ -41,33 +45,17 @@ export async function prepareRecovery(
   try {
     const data = await store.get(manifestKey(path), signal);
     if (data === undefined) throw new Error(`there is no backup at ${path}`);
-    const backup = await readManifest(data, await readSealKey(options));
+    const backupKeys = await readKeys(encryptionDirectory);
+    const backup = await readManifest(data, keyOfManifest(data, backupKeys) ?? backupKeys[0]);
     if (until === undefined) {
       const target = new GtidSet(backup.gtidExecuted);
       const time = Date.parse(timeOfBackup(backup));
       return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
     }
-    const keys = [...await readKeys(archiveKeyDirectory), ...await readKeys(encryptionDirectory)];
+    const keys = [...await readKeys(archiveKeyDirectory), ...backupKeys];
     const place = { store, root: rootOf(path), keys };
     return { ...await fetchLogs({ ...options, ...place, backup, until }, signal), backup };
   } finally {
     await store.close();
   }
-}
-
-/** Every entry of a mounted Secret that can be a key, so that a Secret can keep former keys beside the current one. */
-async function readKeys(directory: string | undefined): Promise<SealKey[]> {
-  const names = directory === undefined ? [] : await readdir(directory).catch(emptyIfMissing);
-  const keys: SealKey[] = [];
-  // The kubelet's own entries start with two dots.
-  for (const name of names.filter((one) => !one.startsWith(".."))) {
-    const text = (await readFile(`${directory}/${name}`, "utf8")).trim();
-    if (text.length >= SHORTEST_KEY) keys.push(sealKey(text));
-  }
-  return keys;
-}
-
-function emptyIfMissing(error: unknown): string[] {
-  if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
-  throw error;
 }

@@ -21,11 +21,18 @@ import type { Logger } from "../base/log.ts";
 import { startProgress } from "../base/progress.ts";
 import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { SealKey } from "../objectstore/seal.ts";
-import { layOut, type Manifest, manifestKey, readManifest, timeOfBackup } from "./manifest.ts";
+import {
+  keyOfManifest,
+  layOut,
+  type Manifest,
+  manifestKey,
+  readManifest,
+  timeOfBackup,
+} from "./manifest.ts";
 import { type Place, roomOn, unpack } from "./pack.ts";
 import { describeMismatch, diskUsage, type TargetServer, verifyChunks } from "./preflight.ts";
 import { checkRecoveryTarget } from "./recovery-target.ts";
-import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
+import { openStore, readKeys, readSealKey, type StorageOptions } from "./storage.ts";
 
 export type RestoreOptions = StorageOptions & {
   /** Of the backup: the location in its Backup's status. */
@@ -71,8 +78,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   }
   if (isRepeated && await exists(restoredDirectory(volume))) return log.info("restored already");
 
-  const key = await readSealKey(options);
-  const manifest = await fetchManifest(options, key, signal);
+  const { key, manifest } = await fetchManifest(options, signal);
   const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
   log.info("restoring", { backup, cluster, completedAt, serverVersion });
   const mismatch = target && describeMismatch(manifest, target);
@@ -101,10 +107,10 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
 
 async function fetchManifest(
   options: RestoreOptions,
-  key: SealKey | undefined,
   signal: AbortSignal,
-): Promise<Manifest> {
-  const { path } = options;
+): Promise<{ key: SealKey | undefined; manifest: Manifest }> {
+  const { encryptionDirectory, path } = options;
+  const current = await readSealKey(options);
   const store = openStore(options, FIRST_MS);
   const data = await store.get(manifestKey(path), signal).finally(() => store.close());
   if (data === undefined) {
@@ -112,9 +118,11 @@ async function fetchManifest(
       `there is no backup at ${path}: correct the path, which ends before /manifest.json`,
     );
   }
-  return await readManifest(data, key).catch((cause: unknown) => {
+  const key = keyOfManifest(data, await readKeys(encryptionDirectory)) ?? current;
+  const manifest = await readManifest(data, key).catch((cause: unknown) => {
     throw new TerminalError(`cannot use the backup at ${path}`, { cause });
   });
+  return { key, manifest };
 }
 
 /** Gives up the previous data if the restore needs its space and is expected to succeed. */

@@ -1,6 +1,6 @@
 // From what a manifest says of a storage to something that objects can be put into.
 
-import { readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
@@ -8,7 +8,7 @@ import { exists, FolderStore } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { keysOf } from "../objectstore/s3-keys.ts";
 import { type S3Place, S3Store } from "../objectstore/s3.ts";
-import { type SealKey, sealKey } from "../objectstore/seal.ts";
+import { type SealKey, sealKey, SHORTEST_KEY } from "../objectstore/seal.ts";
 
 export type StorageOptions = {
   readonly storage: StorageProvider;
@@ -65,4 +65,21 @@ export async function readSealKey(
 ): Promise<SealKey | undefined> {
   if (!await exists(encryptionDirectory)) return undefined;
   return sealKey((await readFile(`${encryptionDirectory}/key`, "utf8")).trim());
+}
+
+/** Every entry of a mounted Secret that can be a key, so that a Secret can keep former keys beside the current one. */
+export async function readKeys(directory: string | undefined): Promise<SealKey[]> {
+  const names = directory === undefined ? [] : await readdir(directory).catch(emptyIfMissing);
+  const keys: SealKey[] = [];
+  // The kubelet's own entries start with two dots.
+  for (const name of names.filter((one) => !one.startsWith(".."))) {
+    const text = (await readFile(`${directory}/${name}`, "utf8")).trim();
+    if (text.length >= SHORTEST_KEY) keys.push(sealKey(text));
+  }
+  return keys;
+}
+
+function emptyIfMissing(error: unknown): string[] {
+  if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
+  throw error;
 }

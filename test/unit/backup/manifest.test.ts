@@ -61,7 +61,7 @@ t.test("a manifest comes back as it was, and sealed nobody can read it", async (
   t.notMatch(sealed.toString(), /customers|db\/main/);
   t.strictSame(await readManifest(sealed, key), manifest);
   await t.rejects(readManifest(sealed), { message: /name the Secret/ });
-  await t.rejects(readManifest(sealed, other), { message: /with another key/ });
+  await t.rejects(readManifest(sealed, other), { message: /encryptionKeySecret lacks/ });
 });
 
 t.test("a manifest that is newer or leads out of its folder is refused", async (t) => {

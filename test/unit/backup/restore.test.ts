@@ -11,6 +11,7 @@ import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { bodyOf } from "../../../src/objectstore/object-store.ts";
+import { sealKey } from "../../../src/objectstore/seal.ts";
 
 const signal = new AbortController().signal;
 const PATH = "db.main.0a1b2c3d/backups/x";
@@ -175,4 +176,26 @@ t.test("describeMismatch()", async (t) => {
     const seen = describeMismatch({ serverVersion, ...settings }, target);
     t.match(seen ?? "fits", said ?? /^fits$/, `${serverVersion} to ${version} ${options}`);
   }
+});
+
+t.test("a backup is read with a former key of its Secret", async (t) => {
+  const { has, restore, root } = await stage(t);
+  const [former, current] = ["f", "c"].map((letter) => letter.repeat(32)) as [string, string];
+  const key = sealKey(former);
+  const store = new FolderStore(`${root}/storage`);
+  const plain = JSON.parse(readFileSync(`${root}/storage/${manifestKey(PATH)}`, "utf8"));
+  const manifest = {
+    ...plain,
+    ...await pack(`${root}/source`, { store, folder: PATH, key }, signal),
+  };
+  await store.put(manifestKey(PATH), bodyOf(await writeManifest(manifest, key)), signal);
+  const encryptionDirectory = `${root}/secret`;
+  mkdirSync(encryptionDirectory);
+  writeFileSync(`${encryptionDirectory}/key`, current);
+  await t.rejects(restore({ ...DELETE, encryptionDirectory }), {
+    cause: { message: /lacks: add it/ },
+  });
+  writeFileSync(`${encryptionDirectory}/former`, former);
+  await restore({ ...DELETE, encryptionDirectory });
+  t.ok(has("data.replaying/new.ibd"));
 });
