@@ -2,6 +2,7 @@
 
 import { writeFile } from "node:fs/promises";
 import type { Clock } from "../base/clock.ts";
+import { TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { startProgress } from "../base/progress.ts";
 import { executedGtids } from "../mysql/binary-logs.ts";
@@ -47,9 +48,10 @@ export async function applyLogs(
   await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_TIMEOUT_MS);
 }
 
-/** A worker's error has the cause; the coordinator's only refers to it. */
+/** The first failed worker has the cause. The coordinator's error, and error 3030 of the other workers, only refer to it. */
 const STATE_SQL = `
-  SELECT MAX(APPLYING_TRANSACTION <> '') isBusy, COALESCE(NULLIF(MAX(LAST_ERROR_MESSAGE), ''),
+  SELECT MAX(APPLYING_TRANSACTION <> '') isBusy, MAX(NULLIF(LAST_ERROR_NUMBER, 3030)) errno,
+    COALESCE(NULLIF(MAX(IF(LAST_ERROR_NUMBER = 3030, '', LAST_ERROR_MESSAGE)), ''),
     (SELECT MAX(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_coordinator
       WHERE CHANNEL_NAME = '${CHANNEL}')) error
   FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '${CHANNEL}'`;
@@ -67,8 +69,8 @@ async function waitForTarget(
   const total = missing.size;
   const report = startProgress({ clock, log, activity: "replaying", unit: "transactions", total });
   while (missing.size > 0) {
-    const [{ error, isBusy } = {}] = await session.query(STATE_SQL);
-    if (error) throw new Error(`the archived logs cannot be applied: ${withoutQuery(error)}`);
+    const [{ errno, error, isBusy } = {}] = await session.query(STATE_SQL);
+    if (error) throw applierError(Number(errno), String(error));
     const timeoutMs = Number(isBusy) === 1 ? BUSY_TIMEOUT_MS : IDLE_TIMEOUT_MS;
     if (clock.monotonic() - progressAt > timeoutMs) {
       throw new Error(
@@ -83,5 +85,15 @@ async function waitForTarget(
   }
 }
 
-/** The statement that MySQL quotes may hold a password hash or user data, and this text becomes a condition. */
-const withoutQuery = (error: unknown): string => String(error).replace(/ Query: '[\s\S]*/, "");
+/** An unknown database, table or account: every try would fail in the same way. */
+const PERMANENT_ERRORS = [1049, 1146, 1396];
+
+function applierError(errno: number, text: string): Error {
+  // The statement that MySQL quotes may hold a password hash or user data, and this text becomes a condition.
+  const message = `the archived logs cannot be applied: ${text.replace(/\.? Query: '[\s\S]*/, "")}`;
+  const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
+  if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) return new Error(message);
+  return new TerminalError(
+    `${message}. until.gtid ${gtid} restores everything before it; later writes need a later backup`,
+  );
+}

@@ -1,6 +1,7 @@
 // The throw-away server of a Pod that makes or restores a backup. It runs beside the program and is of no group.
 
 import type { Clock } from "../base/clock.ts";
+import { isRecoveryAccount } from "../mysql/logged-statements.ts";
 import {
   ACCESS_DENIED,
   type Login,
@@ -72,7 +73,7 @@ export async function leaveGroup(session: Session): Promise<void> {
     await session.query(`DROP SCHEMA \`${name}\``);
   }
   const accounts = await session.query(RECOVERY_ACCOUNTS_SQL);
-  for (const { user, host } of accounts) {
+  for (const { user, host } of accounts.filter(({ user }) => isRecoveryAccount(String(user)))) {
     await session.query("DROP USER ?@?", [String(user), String(host)]);
   }
   await session.query("RESET REPLICA ALL");

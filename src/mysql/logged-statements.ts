@@ -105,10 +105,15 @@ function readClauses(
   return { renamedTo, enabled: undefined };
 }
 
+/** MySQL Shell names them by the server ID; older releases used "r" and random digits. */
+export function isRecoveryAccount(user: string): boolean {
+  return /^mysql_innodb_cluster_r?\d+$/.test(user);
+}
+
 /** The tokens start with a list of accounts. */
 function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
   const users = tokens.filter((_, index) => index === 0 || tokens[index - 1]?.word === ",");
-  return users.length > 0 && users.every(({ text }) => text.startsWith("mysql_innodb_cluster_"));
+  return users.length > 0 && users.every(({ text }) => isRecoveryAccount(text));
 }
 
 /**

@@ -21,7 +21,7 @@ async function contentOf(server: Mysqld) {
     (SELECT IFNULL(GROUP_CONCAT(id ORDER BY id), '') FROM shop.t) ids,
     (SELECT COUNT(*) FROM shop.many) many,
     (SELECT GROUP_CONCAT(CONCAT(EVENT_NAME, ' ', STATUS) ORDER BY EVENT_NAME) FROM information_schema.EVENTS) events,
-    (SELECT IFNULL(GROUP_CONCAT(user), '') FROM mysql.user WHERE user = 'app' OR user LIKE 'mysql\\_innodb%') users`);
+    (SELECT IFNULL(GROUP_CONCAT(user ORDER BY user), '') FROM mysql.user WHERE user = 'app' OR user LIKE 'mysql\\_innodb%') users`);
   return { ...row, many: Number(row?.many) };
 }
 
@@ -60,6 +60,7 @@ t.test("each moment after a backup can be restored", async (t) => {
   const two = await write(first, "INSERT INTO shop.t VALUES (2)");
   await first.query("FLUSH BINARY LOGS");
   await first.query("CREATE USER app IDENTIFIED BY 'x'");
+  await first.query("CREATE USER mysql_innodb_cluster_admin IDENTIFIED BY 'x'");
   await first.query(`CREATE EVENT shop.off ${DAILY} DISABLE DO DO 0`);
   await first.query(`CREATE EVENT shop.draft ${DAILY} COMMENT 'DISABLE' DO DO 0`);
   await first.query("ALTER EVENT shop.draft RENAME TO shop.`new one`");
@@ -92,7 +93,11 @@ t.test("each moment after a backup can be restored", async (t) => {
   t.equal(await prune(), 0, "and no other");
 
   const before = { many: MANY, events: "old ENABLED", users: "" };
-  const later = { many: MANY, events: "new one ENABLED,off DISABLED,old ENABLED", users: "app" };
+  const later = {
+    many: MANY,
+    events: "new one ENABLED,off DISABLED,old ENABLED",
+    users: "app,mysql_innodb_cluster_admin",
+  };
   const last = { ...later, ids: "", many: MANY + 300 };
   const tagGtid = `${mistake.gtid.split(":")[0]}:batch:101`;
   const oldArchive = new Recovery(`${folder}/old`, 13_770);
@@ -163,5 +168,14 @@ t.test("each moment after a backup can be restored", async (t) => {
     await server.query("SET GLOBAL gtid_purged = '+bbbbbbbb-0000-0000-0000-000000000000:1'");
     const differs = /differs from the backup's manifest.*extra transactions bbbbbbbb/;
     await t.rejects(replay(""), { message: differs }, "a server with other transactions");
+  });
+  await t.test("a statement that needs the group's metadata is refused with a remedy", async (t) => {
+    const view = "CREATE VIEW shop.v AS SELECT 1 one FROM mysql_innodb_cluster_metadata.clusters";
+    const { gtid } = await write(second, view);
+    for (let row = 0; row < 20; row++) await second.query("INSERT INTO shop.many VALUES ()");
+    await current.archive(second);
+    const { replay } = await current.unpack(t, backup);
+    const message = RegExp(`Unknown database.*until.gtid ${gtid} restores everything before it`);
+    await t.rejects(replay("latest"), { code: "TERMINAL", message });
   });
 });

@@ -12,7 +12,7 @@ import { waitFor } from "./wait.ts";
 const ROWS = "SELECT id FROM shop.undo ORDER BY id";
 /** As the documentation has it. */
 const LOOK = `
-  old=$(ls -d /var/lib/mysql/data.before-*) &&
+  old=$(ls -dt /var/lib/mysql/data.before-* | head -1) &&
   mysqld --no-defaults --persisted-globals-load=OFF --datadir="$old" --skip-grant-tables --skip-networking \
     --mysqlx=OFF --secure-file-priv=NULL --socket=/tmp/old.sock --pid-file=/tmp/old.pid --log-error=/tmp/old.log --daemonize &&
   mysql --socket=/tmp/old.sock -N -e "${ROWS}; SHUTDOWN"`;
