@@ -49,11 +49,11 @@ export type Checker = { readonly writer: Writer; verdict(): Promise<Watched> };
 export async function startChecker(
   t: Test,
   database: Database,
-  say: (text: string) => void,
+  { pauseMs = LOAD.pauseMs, say }: { readonly pauseMs?: number; say(text: string): void },
 ): Promise<Checker> {
   const members = (await getPods(database)).map(({ metadata }) => metadata.name);
   const behind = watchPrimaryService(t, database);
-  const writer = await startWriterOutside(t, database, { ...LOAD, members });
+  const writer = await startWriterOutside(t, database, { ...LOAD, pauseMs, members });
   const verdict = async () => ({
     ...await judge(database, await writer.stop(), say),
     ...behind(),
@@ -69,7 +69,7 @@ export async function runChaos(
   const ends: (() => Promise<void>)[] = [];
   try {
     const t = { teardown: (end: () => Promise<void>) => void ends.push(end) };
-    const { verdict, writer } = await startChecker(t, database, options.say);
+    const { verdict, writer } = await startChecker(t, database, { say: options.say });
     const outcomes: Outcome[] = [];
     let faults = 0;
     let unhealed = "";

@@ -277,7 +277,7 @@ spec:
     return done.length === 2 || JSON.stringify(dumps.map(({ status }) => status?.conditions));
   });
   const { status } = await getBackup(database, "snapshot");
-  t.match(status?.outcome?.location, /^main-snapshot\.\d{14}\.sql\.gz$/);
+  t.match(status?.outcome?.location, /^main-snapshot\.backup-[\da-f]{8}\.\d{14}\.sql\.gz$/);
   await kubectl(["-n", namespace, "delete", "mysqlbackupschedule", "dumps"]);
 
   await sql(database, primary, "DROP DATABASE test");

@@ -27,8 +27,11 @@ export function hasShortPause(
 }
 
 /** Clients that write and read from now on; end() asserts what they saw. */
-export async function checkedLoad(t: Test, database: Database) {
-  const checker: Checker = await startChecker(t, database, (text) => t.comment(text));
+export async function checkedLoad(t: Test, database: Database, load: { pauseMs?: number } = {}) {
+  const checker: Checker = await startChecker(t, database, {
+    ...load,
+    say: (text) => t.comment(text),
+  });
   return {
     writer: checker.writer,
     end: async () => nothingIsWrong(t, await checker.verdict()),

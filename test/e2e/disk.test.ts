@@ -25,6 +25,8 @@ import { countOf, type Writer } from "./writer.ts";
 
 /** A server that waits for room looks again once a minute, and then has all to catch up with that was written meanwhile. */
 const HEAL_MS = 600_000;
+/** A member becomes ONLINE only if it applies faster than the clients write, and this file shares two cores with two others. */
+const PAUSE_MS = 400;
 const FROZEN_SECONDS = Number(process.env["DISK_FROZEN_SECONDS"] ?? 30);
 
 t.test("disks", { jobs: 2 }, async (t) => {
@@ -47,7 +49,7 @@ t.test("disks", { jobs: 2 }, async (t) => {
 
 /** A Cluster of three under the write checker. */
 async function written(t: Test, database: Database) {
-  return { database, ...await checkedLoad(t, database) };
+  return { database, ...await checkedLoad(t, database, { pauseMs: PAUSE_MS }) };
 }
 
 async function anotherCluster(t: Test): Promise<Database> {
