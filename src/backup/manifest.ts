@@ -91,8 +91,8 @@ export async function readManifest(data: Buffer, key?: SealKey): Promise<Manifes
 
 /** The one of these keys with which the stored manifest is encrypted. */
 export function keyOfManifest(data: Buffer, keys: readonly SealKey[]): SealKey | undefined {
-  const id = sealedSchema.safeParse(parseJson(data.toString())).data?.key;
-  return keys.find((key) => key.id === id);
+  const outer: { key?: unknown } = Object(parseJson(data.toString()));
+  return keys.find(({ id }) => id === outer.key);
 }
 
 export type Piece = {

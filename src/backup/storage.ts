@@ -4,7 +4,7 @@ import { readdir, readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
-import { exists, FolderStore } from "../objectstore/folder.ts";
+import { exists, FolderStore, unlessGone } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { keysOf } from "../objectstore/s3-keys.ts";
 import { type S3Place, S3Store } from "../objectstore/s3.ts";
@@ -69,7 +69,7 @@ export async function readSealKey(
 
 /** Every entry of a mounted Secret that can be a key, so that a Secret can keep former keys beside the current one. */
 export async function readKeys(directory: string | undefined): Promise<SealKey[]> {
-  const names = directory === undefined ? [] : await readdir(directory).catch(emptyIfMissing);
+  const names = directory === undefined ? [] : await readdir(directory).catch(unlessGone) ?? [];
   const keys: SealKey[] = [];
   // The kubelet's own entries start with two dots.
   for (const name of names.filter((one) => !one.startsWith(".."))) {
@@ -77,9 +77,4 @@ export async function readKeys(directory: string | undefined): Promise<SealKey[]
     if (text.length >= SHORTEST_KEY) keys.push(sealKey(text));
   }
   return keys;
-}
-
-function emptyIfMissing(error: unknown): string[] {
-  if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
-  throw error;
 }

@@ -125,7 +125,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EACCES: "user 27 may not write there: set the folder's owner or mode",
 };
 
-function unlessGone(error: unknown): undefined {
+/** For catch(): undefined for a missing path. @throws every other error */
+export function unlessGone(error: unknown): undefined {
   if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
   throw error;
 }

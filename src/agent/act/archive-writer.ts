@@ -22,7 +22,7 @@ import { fileOf, previousGtids, readLogPosition } from "../../mysql/binary-logs.
 import { MAGIC } from "../../mysql/binlog-file.ts";
 import { GtidSet } from "../../mysql/gtid-set.ts";
 import type { Session } from "../../mysql/session.ts";
-import { exists } from "../../objectstore/folder.ts";
+import { unlessGone } from "../../objectstore/folder.ts";
 import { bodyOf, listKeys, type ObjectStore } from "../../objectstore/object-store.ts";
 import { getText, putRecord } from "../../objectstore/records.ts";
 import { seal, type SealKey } from "../../objectstore/seal.ts";
@@ -164,10 +164,10 @@ export class ArchiveWriter {
 
   /** For a log that the server no longer writes. Returns its size. */
   async #sendRest(): Promise<number> {
-    if (!await exists(this.#path)) {
+    const { size } = await stat(this.#path).catch(unlessGone) ?? {};
+    if (size === undefined) {
       throw new Error(`binary log ${this.#log.number} was purged before it was archived`);
     }
-    const { size } = await stat(this.#path);
     await this.#send(size);
     return size;
   }

@@ -2,7 +2,7 @@
 
 import { parseJson } from "../../base/json.ts";
 import type { SealKey } from "../../objectstore/seal.ts";
-import { type Manifest, readManifest } from "../manifest.ts";
+import { keyOfManifest, type Manifest, readManifest } from "../manifest.ts";
 
 export type OpenedManifest =
   /** `key` is undefined if the backup is not encrypted. */
@@ -16,7 +16,7 @@ export async function openManifest(
 ): Promise<OpenedManifest> {
   const outer: { key?: unknown; format?: unknown } = Object(parseJson(data.toString()));
   const isEncrypted = typeof outer.key === "string";
-  const key = keys.find(({ id }) => id === outer.key);
+  const key = keyOfManifest(data, keys);
   if (isEncrypted && key === undefined) return { state: "locked" };
   try {
     return { state: "open", manifest: await readManifest(data, key), key };
