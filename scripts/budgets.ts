@@ -14,7 +14,7 @@ export const BUDGETS: readonly {
   { part: "agent/decide", of: /^agent\/decide\//, most: 1_450 },
   { part: "agent/observe", of: /^agent\/observe\//, most: 900 },
   { part: "agent/act", of: /^agent\/act\//, most: 2_150 },
-  { part: "agent/tell", of: /^agent\/tell\//, most: 530 },
+  { part: "agent/tell", of: /^agent\/tell\//, most: 540 },
   { part: "agent, agent/init", of: /^agent\//, most: 750 },
   { part: "controllers", of: /^controllers\//, most: 7_000 },
   { part: "api", of: /^api\//, most: 2_250 },

@@ -799,6 +799,12 @@ spec:
                             maxLength: 49
                             pattern: ^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(\/[0-9]{1,3})?$
                           x-kubernetes-list-type: atomic
+                        externalTrafficPolicy:
+                          type: string
+                          description: "For NodePort and LoadBalancer. Local preserves the client's address, which ipAllowlist needs, but only the nodes that run a selected member answer. Default: Cluster."
+                          enum:
+                            - Cluster
+                            - Local
                     replicas:
                       type: object
                       description: "The Service NAME-replicas: the ONLINE secondaries."
@@ -828,6 +834,12 @@ spec:
                             maxLength: 49
                             pattern: ^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(\/[0-9]{1,3})?$
                           x-kubernetes-list-type: atomic
+                        externalTrafficPolicy:
+                          type: string
+                          description: "For NodePort and LoadBalancer. Local preserves the client's address, which ipAllowlist needs, but only the nodes that run a selected member answer. Default: Cluster."
+                          enum:
+                            - Cluster
+                            - Local
                 recovery:
                   type: object
                   description: How failures that may cost data are handled.
@@ -883,6 +895,12 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 2016
+                    transactionSizeLimit:
+                      type: integer
+                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); a larger one fails with error 3100. 0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, so raise the memory limit with it. Default: MySQL's, 150000000."
+                      format: int64
+                      minimum: 0
+                      maximum: 2147483647
                 deletionPolicy:
                   type: string
                   description: "What happens to the data volumes when the Cluster is deleted. Default: Retain; a new Cluster of the same name would find them."

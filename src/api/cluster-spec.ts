@@ -55,6 +55,10 @@ const serviceSchema = (what: string) =>
     loadBalancerSourceRanges: z.array(z.string().max(49).regex(new RegExp(HOST_PATTERN))).max(64)
       .meta({ "x-kubernetes-list-type": "atomic" })
       .describe("CIDR blocks that may use the load balancer. Default: all.").optional(),
+    externalTrafficPolicy: z.enum(["Cluster", "Local"]).describe(
+      "For NodePort and LoadBalancer. Local preserves the client's address, which ipAllowlist needs, but only " +
+        "the nodes that run a selected member answer. Default: Cluster.",
+    ).optional(),
   }).describe(what).prefault({});
 
 const servicesSchema = z.object({
@@ -102,6 +106,11 @@ const groupReplicationSchema = z.object({
     "How often an expelled member tries to come back by itself, every five minutes after the first try. " +
       "Default: 0, its agent brings it back at once; a try of its own may hold that up for a minute.",
   ).default(0),
+  transactionSizeLimit: z.int().min(0).max(2_147_483_647).describe(
+    "Largest transaction in bytes (group_replication_transaction_size_limit); a larger one fails with error 3100. " +
+      "0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, " +
+      "so raise the memory limit with it. Default: MySQL's, 150000000.",
+  ).optional(),
 }).describe("Settings of Group Replication.").prefault({});
 
 const archiveSchema = z.object({

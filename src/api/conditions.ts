@@ -6,6 +6,10 @@
 
 import { z } from "zod";
 import { formatTime } from "../base/clock.ts";
+import { FINDING_REASONS } from "./findings.ts";
+import { WAIT_REASONS } from "./wait-reasons.ts";
+
+export { WAIT_REASONS, type WaitReason } from "./wait-reasons.ts";
 
 /** Each condition type with what its status True means. */
 export const CONDITION_TYPES = {
@@ -78,37 +82,6 @@ export const conditionsSchema = (types: object) =>
     "x-kubernetes-list-map-keys": ["type"],
   }).optional();
 
-/**
- * Why an agent waits or refuses. The agent reports them (instance-report.ts), the operator copies the
- * gravest into the Cluster's conditions with the agent's message, which says what unblocks it.
- */
-export const WAIT_REASONS = {
-  ServerDown: "mysqld does not answer; the kubelet or the restart loop starts it again",
-  ServerStarting: "mysqld is starting or initialising its data directory",
-  WaitingForLease: "another member is being created, added or moved; one such action at a time",
-  WaitingForPrimary: "the group has no primary that could admit this member yet",
-  WaitingForPeers: "other members must report or answer before it is safe to act",
-  WaitingForView:
-    "the group still holds this member's previous incarnation, or went on without it and its server does not know yet",
-  Recovering: "the member is catching up with the group: incremental recovery or clone",
-  NoQuorum: "the reachable members are no majority; nothing is acknowledged until one is back",
-  CompleteOutage: "no member is in a group any more; the one that holds everything starts it again",
-  Diverged:
-    "the member holds transactions that the group does not, or other rows; nothing is discarded unasked",
-  DataLost:
-    "the group was created once and no volume holds its data; restore, or allow a new group",
-  ForeignData: "the volume holds data that this Cluster did not make",
-  Replaced: "another server answers under this instance's name; this one must not act any more",
-  SplitBrain: "several groups with a quorum claim this Cluster; a person must choose one",
-  DiskFull: "the volume of the data has no room left: commits wait until it has",
-  DiskStalled: "the disk of the data takes no writes: commits wait until it does",
-  ApiUnavailable: "the agent cannot reach the Kubernetes API server",
-  ActionFailed: "an action failed and is tried again later; the message has the cause",
-  IncompatibleServer: "the server's version or configuration cannot join this group",
-} as const;
-
-export type WaitReason = keyof typeof WAIT_REASONS;
-
 /** The reasons that the operator itself gives. */
 const OPERATOR_REASONS = {
   AllMembersOnline: "every desired member is ONLINE",
@@ -138,6 +111,9 @@ const OPERATOR_REASONS = {
   SettingIgnored: "a server setting of the user does not count; the message says which and why",
   RestartNeeded:
     "a change waits for the restart of a member; the message says which, and how to restart it",
+  ResizePending: "a Pod's new CPU or memory waits for its node; the message quotes the kubelet",
+  VolumeExpansionPending: "a volume has not reached its requested size; the message says why",
+  BackupsDisabled: "the operator is installed without its Backup CRD, and the spec needs a Backup",
   ReconcileFailed: "a request to the API server failed; it is tried again",
   Paused: "spec.paused is set: nothing is changed, the status is still kept",
   Stopped: "spec.stopped is set: the members stop, or none runs any more",
@@ -165,7 +141,7 @@ const OPERATOR_REASONS = {
 } as const;
 
 /** Every reason that a condition of a Cluster can have, with its meaning. */
-export const REASONS = { ...OPERATOR_REASONS, ...WAIT_REASONS } as const;
+export const REASONS = { ...OPERATOR_REASONS, ...WAIT_REASONS, ...FINDING_REASONS } as const;
 
 export type Reason = keyof typeof REASONS;
 
@@ -187,6 +163,7 @@ export type BackupReason = keyof typeof BACKUP_REASONS;
 export const RESTORE_REASONS = {
   ClusterNotReady:
     "the Cluster does not exist, is paused, has no ONLINE member to load the dump into, or does not start on the restored data; the message has the cause",
+  BackupsDisabled: "the operator is installed without its Backup CRD",
   BackupNotReady: "the Backup does not exist, or is not complete yet",
   ReferenceMissing: "a Secret or volume claim that the Backup names, or a key in it, is not there",
   Running: "it is under way; the message says how far",
@@ -207,6 +184,7 @@ export const SCHEDULE_REASONS = {
   Running: "the first backup, or a drill, is under way",
   BackupFailed: "the last backup has failed; the message says which and why",
   BackupLate: "a backup cannot begin, or begins too late; the message says why",
+  BackupsDisabled: "the operator is installed without its Backup CRD",
   Suspended: "spec.suspend is set",
   InvalidSpec: "the spec is refused; the message lists path, problem and remedy",
   DrillPassed: "a server ran with the backup; the message has the time that a replay reached",

@@ -16,6 +16,7 @@ import { z } from "zod";
 import { shortHash } from "../base/hash.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import { WAIT_REASONS, type WaitReason } from "./conditions.ts";
+import { findingSchema } from "./findings.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
 import { recoveryWindowSchema } from "./recovery-point.ts";
 
@@ -65,6 +66,7 @@ const instanceReportSchema = z.object({
   pendingBy: z.string().optional(), // stands for the texts by which that was found, or nothing was (markOfTexts)
   obstacles: z.array(z.string()).optional(), // what would keep the group from being started again, with what to do
   upgradeObstacles: z.array(z.string()).optional(), // what the next series of servers would not do any more, with what to do
+  findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived
   lacksBackup: z.boolean().optional(), // no backup could go on by what is archived
   archived: recoveryWindowSchema.optional(), // from the primary, once its agent has reached the storage

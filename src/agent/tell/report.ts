@@ -1,6 +1,7 @@
 // Pure: the InstanceReport of one observation. Texts in it change only when their meaning does, because
 // every change is a write to the API server: no counters, no durations.
 
+import type { Finding } from "../../api/findings.ts";
 import type { InstanceReport, InstanceState } from "../../api/instance-report.ts";
 import { parseTime } from "../../base/clock.ts";
 import { type AgentAction, isChore, isEffect } from "../decide/actions.ts";
@@ -33,6 +34,7 @@ export type ReportInput = {
   readonly pendingBy?: string;
   /** What would keep the group from being started again, or from the next series of servers. */
   readonly obstacles?: Obstacles;
+  readonly findings?: readonly Finding[];
   /** Why the binary logs are not archived; "" if they are, or need not be. */
   readonly archive?: string;
   /** No backup could go on by what is archived. */
@@ -67,6 +69,7 @@ export function renderReport(input: ReportInput): InstanceReport {
     ...(input.pendingBy ? { pendingBy: input.pendingBy } : {}),
     ...(obstacles?.restart.length ? { obstacles: [...obstacles.restart] } : {}),
     ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
+    ...(input.findings?.length ? { findings: [...input.findings] } : {}),
     ...(input.archive ? { archive: input.archive } : {}),
     ...(input.lacksBackup ? { lacksBackup: true } : {}),
     ...(input.archived && { archived: input.archived }),

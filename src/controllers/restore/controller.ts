@@ -29,6 +29,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
     verdicts: {
       ClusterNotReady: ["waits", "Warning"],
       BackupNotReady: ["waits", "Warning"],
+      BackupsDisabled: ["waits", "Warning"],
       ReferenceMissing: ["waits", "Warning"],
       Running: ["Running", "Normal"],
       Loaded: ["Complete", "Normal"],

@@ -72,6 +72,7 @@ t.test("a peer that hangs keeps it from nothing", async (t) => {
   const local = { open, session: undefined, look: () => Promise.resolve(a.up(server.member)) };
   const hangs = () => new Promise(() => asked++);
   const loop = new AgentLoop({
+    tasks: [],
     ...{ local, expulsion: calm, clock, log: silentLogger },
     observer: { full: hangs },
     certificates: { look: () => {} },

@@ -19,6 +19,7 @@ function looping(local: LocalView, peers: Facts["peers"]) {
     a.facts(1, { now: clock.monotonic(), local: world.local, peers: world.peers });
   const nothing = () => {};
   const loop = new AgentLoop({
+    tasks: [],
     clock,
     log: silentLogger,
     identity: a.identity(1),

@@ -1,0 +1,21 @@
+// A task is periodic work beside the agent's loop. The loop gives every task the current view once
+// a tick and publishes the findings of all tasks in the report.
+
+import type { Finding } from "../../api/findings.ts";
+import type { ClusterFacts, LocalView } from "../decide/facts.ts";
+
+export type TaskView = {
+  readonly local: LocalView;
+  /** Undefined until the Cluster has been read. */
+  readonly cluster: ClusterFacts | undefined;
+  /** The agent has nothing to do or to wait for. */
+  readonly isSteady: boolean;
+  /** Steady, and the primary; in a multi-primary group, the one member that acts for all. */
+  readonly actsForGroup: boolean;
+};
+
+export type Task = {
+  readonly findings: readonly Finding[];
+  /** Starts the next round if one is due. It neither waits nor throws. */
+  look(view: TaskView): void;
+};

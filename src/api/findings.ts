@@ -1,0 +1,58 @@
+// Findings: problems that an agent sees on a running server. Unlike a wait, of which a report has one,
+// a member can have several at once. Each appears in a condition and in a Warning Event.
+
+import { z } from "zod";
+
+/** Each reason with its meaning. They are condition reasons, so they are never renamed. */
+export const FINDING_REASONS = {
+  SchemasDiffer:
+    "members with the same transactions have different databases or tables, usually after writes with sql_log_bin off",
+  AccountsDamaged: "an account that the Cluster needs was dropped, locked or overwritten",
+  MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
+  ActionFailing: "an action of an agent keeps failing; the message has the cause",
+  ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
+  SettingOverridden:
+    "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
+  SwitchoverBlocked: "a switchover waits for a long statement; the message names its connection",
+  BinaryLogsPurged:
+    "binary logs that the archive or an absent member still needed were purged to protect the volume",
+  BinaryLogsRetained:
+    "binary logs exceed their share of the volume, because the archive or an absent member needs them",
+  OutOfMemory: "mysqld was killed because its container reached the memory limit",
+  DrainRefused: "an agent refused a drain request that did not come from its own Pod",
+} as const;
+
+export type FindingReason = keyof typeof FINDING_REASONS;
+
+/**
+ * Where a finding shows:
+ *   unready    Ready=False and Degraded=True: data or the ability to recover is at risk
+ *   degraded   Degraded=True
+ *   unapplied  Applied=False
+ *   warning    in the message of Degraded, whatever its status
+ */
+export type FindingEffect = "unready" | "degraded" | "unapplied" | "warning";
+
+export const FINDING_EFFECTS: Readonly<Record<FindingReason, FindingEffect>> = {
+  SchemasDiffer: "unready",
+  AccountsDamaged: "unready",
+  MetadataDamaged: "unready",
+  ActionFailing: "degraded",
+  ConnectionsExhausted: "degraded",
+  SettingOverridden: "unapplied",
+  SwitchoverBlocked: "unapplied",
+  BinaryLogsPurged: "warning",
+  BinaryLogsRetained: "warning",
+  OutOfMemory: "warning",
+  DrainRefused: "warning",
+};
+
+/** The message names the cause and the remedy. It holds no secret, statement text or counter. */
+export type Finding = { readonly reason: FindingReason; readonly message: string };
+
+/** Any reason parses, so that the finding of a newer agent does not invalidate its whole report. */
+export const findingSchema = z.object({ reason: z.string(), message: z.string() });
+
+export function isKnownFinding(finding: z.infer<typeof findingSchema>): finding is Finding {
+  return Object.hasOwn(FINDING_REASONS, finding.reason);
+}
