@@ -901,6 +901,11 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 2147483647
+                    messageCacheSize:
+                      type: integer
+                      description: "Bytes of recent messages that each member keeps in memory for members that were briefly unreachable (group_replication_message_cache_size). Applied without a restart. Default: 128 MiB to 1 GiB, depending on the memory of the server's container."
+                      format: int64
+                      minimum: 134217728
                 deletionPolicy:
                   type: string
                   description: "What happens to the data volumes when the Cluster is deleted. Default: Retain; a new Cluster of the same name would find them."

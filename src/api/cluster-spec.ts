@@ -111,6 +111,11 @@ const groupReplicationSchema = z.object({
       "0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, " +
       "so raise the memory limit with it. Default: MySQL's, 150000000.",
   ).optional(),
+  messageCacheSize: z.int().min(134_217_728).describe(
+    "Bytes of recent messages that each member keeps in memory for members that were briefly unreachable " +
+      "(group_replication_message_cache_size). Applied without a restart. Default: 128 MiB to 1 GiB, depending on " +
+      "the memory of the server's container.",
+  ).optional(),
 }).describe("Settings of Group Replication.").prefault({});
 
 const archiveSchema = z.object({
