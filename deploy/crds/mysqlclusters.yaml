@@ -1520,6 +1520,8 @@ spec:
                         enum:
                           - ServerDown
                           - ServerStarting
+                          - ServerSlow
+                          - TooManyConnections
                           - WaitingForLease
                           - WaitingForPrimary
                           - WaitingForPeers

@@ -46,9 +46,14 @@ export type Identity = {
   readonly ordinal: number;
   /** Where the agent reaches its own server. */
   readonly local: Endpoint;
+  /** Its admin interface, which ignores max_connections. Pods of earlier versions have none. */
+  readonly admin?: Endpoint;
   /** Where all members reach the instance of an ordinal. */
   readonly endpointOf: (ordinal: number) => Endpoint;
 };
+
+/** MySQL's default. */
+const ADMIN_PORT = 33_062;
 
 /** The identity of a Pod. @throws if its name has no ordinal. */
 export function identityOf(pod: {
@@ -69,6 +74,7 @@ export function identityOf(pod: {
     podUid: pod.podUid,
     ordinal,
     local: { host: "127.0.0.1", port },
+    admin: { host: "127.0.0.1", port: ADMIN_PORT },
     endpointOf: (ordinal) => ({
       host: instanceHost({ clusterName, ordinal, namespace, domain }),
       port,

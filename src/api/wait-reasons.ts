@@ -7,6 +7,8 @@
 export const WAIT_REASONS = {
   ServerDown: "mysqld does not answer; the kubelet or the restart loop starts it again",
   ServerStarting: "mysqld is starting or initialising its data directory",
+  ServerSlow: "mysqld runs but does not answer the agent in time",
+  TooManyConnections: "mysqld has no free connection for the agent",
   WaitingForLease: "another member is being created, added or moved; one such action at a time",
   WaitingForPrimary: "the group has no primary that could admit this member yet",
   WaitingForPeers: "other members must report or answer before it is safe to act",

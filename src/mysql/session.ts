@@ -39,15 +39,24 @@ export class SqlError extends Error {
   readonly refused: boolean;
   /** A server runs there, though it lets nobody in, or has a certificate that is not trusted. */
   readonly alive: boolean;
+  /** The login or the statement got no answer in time. */
+  readonly timedOut: boolean;
 
   constructor(
     message: string,
-    options: { errno?: number; refused?: boolean; alive?: boolean; cause?: unknown },
+    options: {
+      errno?: number;
+      refused?: boolean;
+      alive?: boolean;
+      timedOut?: boolean;
+      cause?: unknown;
+    },
   ) {
     super(message, { cause: options.cause });
     this.errno = options.errno;
     this.refused = options.refused ?? false;
     this.alive = options.alive ?? options.errno !== undefined;
+    this.timedOut = options.timedOut ?? false;
   }
 }
 
@@ -64,6 +73,17 @@ const SETUP = [
 const UNKNOWN_VARIABLE = 1193;
 export const ACCESS_DENIED = 1045;
 export const ACCOUNT_LOCKED = 3118;
+/** max_connections is reached. */
+export const TOO_MANY_CONNECTIONS = 1040;
+/** max_user_connections is reached. */
+export const TOO_MANY_USER_CONNECTIONS = 1203;
+/** During a switchover the old primary refuses statements on tables outside performance_schema. */
+export const PRIMARY_IS_CHANGING = 4094;
+
+/** Whether a login failed with this number because no connection is free. */
+export function isFull(errno: number | undefined): boolean {
+  return errno === TOO_MANY_CONNECTIONS || errno === TOO_MANY_USER_CONNECTIONS;
+}
 
 /** One connection to one server. */
 export class Session {
@@ -100,7 +120,7 @@ export class Session {
       };
       const abandon = (): void => finish(new SqlError("the connection is closed", {}));
       const cancel = this.#options.clock.setTimer(limitMs, () => {
-        finish(new SqlError(`no answer within ${limitMs} ms`, {}));
+        finish(new SqlError(`no answer within ${limitMs} ms`, { timedOut: true }));
       });
       this.#abandon.add(abandon);
       // With none, mysql2 would look for question marks all the same.
@@ -143,7 +163,9 @@ async function logIn(options: SessionOptions): Promise<Session> {
   await new Promise<void>((resolve, reject) => {
     const cancel = options.clock.setTimer(options.connectTimeoutMs, () => {
       session.close();
-      reject(new SqlError(`no connection within ${options.connectTimeoutMs} ms`, {}));
+      reject(
+        new SqlError(`no connection within ${options.connectTimeoutMs} ms`, { timedOut: true }),
+      );
     });
     connection.connect((error: QueryError | null) => {
       cancel();
@@ -187,13 +209,14 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
 }
 
 function toSqlError(error: QueryError): SqlError {
-  // The driver gives its own and the network's errors no sqlState.
-  const errno = typeof error.sqlState === "string" && error.sqlState !== ""
-    ? error.errno
-    : undefined;
+  // The driver gives its own and the network's errors no sqlState. Neither does a full server
+  // that refuses a connection before the handshake.
+  const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
+  const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
   return new SqlError(error.message || error.code, {
     cause: error,
     refused: error.code === "ECONNREFUSED",
+    timedOut: error.code === "ETIMEDOUT",
     alive: errno !== undefined || error.code === "HANDSHAKE_SSL_ERROR",
     ...(errno === undefined ? {} : { errno }),
   });

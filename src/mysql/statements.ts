@@ -182,14 +182,15 @@ const GONE = 1094; // the connection ended by itself
 const NOT_OURS_TO_END = [1095, 1227]; // a system account
 
 /**
- * Ends the connections of applications; not those of the server, the group and the agent, nor one that is still logging
- * in: it may be the agent's or MySQL Shell's. @throws SqlError
+ * Ends the connections of applications; not those of the server, the group, the agent and administrators such as root,
+ * nor one that is still logging in: it may be the agent's or MySQL Shell's. @throws SqlError
  */
 export async function endClientConnections(session: Session, agentUser: string): Promise<number> {
   const rows = await session.query(
     `SELECT PROCESSLIST_ID id FROM performance_schema.threads
       WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_ID <> CONNECTION_ID() AND PROCESSLIST_USER IS NOT NULL
         AND PROCESSLIST_USER NOT IN (?, 'event_scheduler', 'system user', 'unauthenticated user')
+        AND PROCESSLIST_USER NOT IN (SELECT USER FROM mysql.global_grants WHERE PRIV = 'SYSTEM_USER')
         AND PROCESSLIST_USER NOT LIKE 'mysql.%'
         AND PROCESSLIST_USER NOT LIKE 'mysql\\_innodb\\_cluster\\_%'`,
     [agentUser],

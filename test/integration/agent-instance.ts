@@ -31,6 +31,8 @@ export const PASSWORDS = { root: "r'oo\"t\\pw", agent: "agent-pw-0815" };
 const DIE_WITH_PARENT = existsSync("/usr/bin/setpriv")
   ? ["/usr/bin/setpriv", "--pdeathsig", "KILL", "--"]
   : [];
+/** The instances share one host, so each needs an admin port of its own. */
+const ADMIN_PORT_OFFSET = 10_000;
 const STAND_IN = new URL("../../fixtures/mysqlsh/main.ts", import.meta.url).pathname;
 const SHELL = process.env.REAL_MYSQLSH || `${process.execPath} ${STAND_IN}`;
 
@@ -118,6 +120,7 @@ exec ${SHELL} "$@"`,
       '"$@"',
       ...process.getuid?.() === 0 ? ["--user=root"] : [],
       `--bind-address=${this.host}`,
+      `--admin-port=${this.#port + ADMIN_PORT_OFFSET}`,
       `--basedir=${server.base}`,
       `--plugin-dir=${server.plugins}`,
       `--lc-messages-dir=${server.base}/share/mysql`,
@@ -139,6 +142,7 @@ exec ${SHELL} "$@"`,
       podUid,
       ordinal: this.#ordinal,
       local: { host: this.host, port: this.#port },
+      admin: { host: this.host, port: this.#port + ADMIN_PORT_OFFSET },
       endpointOf: (ordinal) => ({ host: "127.0.0.1", port: this.#firstPort + ordinal }),
     };
   }

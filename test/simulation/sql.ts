@@ -46,6 +46,9 @@ type Statement = (context: {
 
 const STATEMENTS: readonly [RegExp, Statement][] = [
   [/^SET SESSION/, (_, answer) => answer([])],
+  [/^SHOW GLOBAL STATUS WHERE Variable_name REGEXP '\^Com_/, (_, answer) => answer([])],
+  [/^SELECT COUNT\(\*\) objects/, (_, answer) => answer([{ objects: 0, digest: 0 }])],
+  [/^SELECT v\.VARIABLE_NAME name/, (_, answer) => answer([])],
   [
     /@@server_uuid uuid, @@version/,
     ({ server, world }, answer) => answer(memberRows(server, world)),

@@ -60,9 +60,25 @@ function observationIsOld(): AgentAction {
 
 /** While another member becomes the primary, the one before refuses every look at a table. */
 const HANDING_OVER = 4094;
+/** max_connections or max_user_connections is reached. */
+const NO_CONNECTION_FREE = [1040, 1203];
 
 function serverDoesNotAnswer(local: Exclude<LocalView, UpView>): AgentAction {
-  const { detail, errno, server } = local;
+  const { detail, errno = 0, isSlow, server } = local;
+  if (isSlow) {
+    return wait(
+      "ServerSlow",
+      "mysqld runs but does not answer the agent in time. Check the load on its node, and the CPU " +
+        "and memory in spec.resources",
+    );
+  }
+  if (NO_CONNECTION_FREE.includes(errno)) {
+    return wait(
+      "TooManyConnections",
+      "mysqld has no free connection for the agent. Close client connections, or raise " +
+        "max_connections in spec.mysqld",
+    );
+  }
   switch (server) {
     case "starting":
       return wait("ServerStarting", "mysqld is starting");

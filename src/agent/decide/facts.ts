@@ -3,6 +3,7 @@
 // "none". Times are monotonic milliseconds.
 
 import type { ClusterSpec, RestartRecord } from "../../api/cluster.ts";
+import type { SwitchoverRequests } from "../../api/switchover.ts";
 import { isOlderView } from "../../mysql/view-id.ts";
 import type { DataFacts, MemberFacts, MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 
@@ -14,6 +15,8 @@ export type LocalView =
     readonly detail: string;
     /** The server's number for why it refuses. */
     readonly errno?: number | undefined;
+    /** mysqld runs, and the login or a statement timed out. */
+    readonly isSlow?: boolean;
   }
   | {
     readonly server: "up";
@@ -69,6 +72,7 @@ export type ClusterFacts = {
   readonly wantedPrimary?: string | undefined;
   /** The Pod whose agent is to make it the primary. */
   readonly heir?: string | undefined;
+  readonly switchover?: SwitchoverRequests;
   readonly paused: boolean;
   /** All members were stopped on purpose, the first one last, and are not all back yet. */
   readonly wasStopped: boolean;

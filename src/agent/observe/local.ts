@@ -6,7 +6,7 @@ import type { Ping } from "../../mysql/admin.ts";
 import { type DataFacts, type MemberFacts, readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell-request.ts";
-import { type LocalView, ownRow } from "../decide/facts.ts";
+import { type LocalView, ownRow, type UpView } from "../decide/facts.ts";
 import type { Uses } from "../context.ts";
 
 type LocalOptions = Uses<"login" | "open" | "clock"> & {
@@ -23,6 +23,8 @@ type LocalOptions = Uses<"login" | "open" | "clock"> & {
 export type OwnLook = { readonly at: number; readonly member: MemberFacts };
 
 const CONNECT_MS = 2_000;
+/** After a login to a live server has timed out, until one is fast again. */
+const SLOW_CONNECT_MS = 6_000;
 const QUERY_MS = 3_000;
 const DATA_AGE_MS = 30_000;
 const PING_EVERY_MS = 5_000;
@@ -36,6 +38,9 @@ export class LocalObserver {
   #data: { of: string; at: number; facts: DataFacts } | undefined;
   #ping: { at: number; result: Ping } | undefined;
   #everUp = false;
+  #connectMs = CONNECT_MS;
+  /** Every open session of the agent's own account, whoever uses it. */
+  #opened: Session[] = [];
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(options: LocalOptions) {
@@ -45,6 +50,11 @@ export class LocalObserver {
   /** The session of the last look, if there is one. */
   get session(): Session | undefined {
     return this.#session?.broken === false ? this.#session : undefined;
+  }
+
+  /** The same, or else any other of the agent's: a full server admits only one administrator. */
+  get anySession(): Session | undefined {
+    return this.session ?? this.#opened.find(({ broken }) => !broken);
   }
 
   /** The data is read anew at the next look. */
@@ -71,13 +81,20 @@ export class LocalObserver {
 
   /** A session of one's own, as the agent or as somebody else. @throws SqlError */
   async open(login = this.#options.login): Promise<Session> {
-    return await this.#options.open({
-      server: this.#options.server,
+    const { clock, open, server } = this.#options;
+    const startedAt = clock.monotonic();
+    const session = await open({
+      server,
       login: await login(),
-      connectTimeoutMs: CONNECT_MS,
+      connectTimeoutMs: this.#connectMs,
       queryTimeoutMs: QUERY_MS,
-      clock: this.#options.clock,
+      clock,
     });
+    if (clock.monotonic() - startedAt < CONNECT_MS / 2) this.#connectMs = CONNECT_MS;
+    if (login === this.#options.login) {
+      this.#opened = [...this.#opened.filter(({ broken }) => !broken), session];
+    }
+    return session;
   }
 
   close(): void {
@@ -123,7 +140,7 @@ export class LocalObserver {
   async #explain(
     error: unknown,
     signal: AbortSignal,
-  ): Promise<{ server: "down" | "starting" | "unusable"; detail: string; errno?: number }> {
+  ): Promise<Omit<Exclude<LocalView, UpView>, "at">> {
     const detail = describeError(error);
     if (!(error instanceof SqlError)) return { server: "unusable", detail };
     if (error.refused) {
@@ -135,7 +152,11 @@ export class LocalObserver {
       return { server: SHUTTING_DOWN.includes(errno) ? "down" : "unusable", detail, errno };
     }
     const ping = await this.#lastPing(signal);
-    return { server: ping.state === "down" ? "down" : "unusable", detail };
+    const server = ping.state === "down" ? "down" : "unusable";
+    if (!error.timedOut) return { server, detail };
+    if (ping.state === "alive") this.#connectMs = SLOW_CONNECT_MS;
+    // On a starved server the ping times out too.
+    return { server, detail, isSlow: server !== "down" || await this.#options.isRunning() };
   }
 
   async #lastPing(signal: AbortSignal): Promise<Ping> {

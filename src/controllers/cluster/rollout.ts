@@ -165,7 +165,13 @@ function lacksRoom(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
 
 /** It may wait for just the change that its restart would bring. */
 function isStuck({ pod, report }: Instance): boolean {
-  const stuck = ["ActionFailed", "IncompatibleServer", "ServerDown"];
+  const stuck = [
+    "ActionFailed",
+    "IncompatibleServer",
+    "ServerDown",
+    "ServerSlow",
+    "TooManyConnections",
+  ];
   // It is in its group, and what stands beside its server does not run: a metrics exporter.
   if (report?.state === "Online" && pod && podProblem(pod) !== undefined) return true;
   return stuck.includes(report?.waiting?.reason ?? "");

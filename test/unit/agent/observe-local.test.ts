@@ -49,3 +49,24 @@ t.test("a server that hangs is not waited for twice", async (t) => {
   };
   t.match(await lookBeside(share), { at: 0, server: "unusable", asked: 0 });
 });
+
+t.test("a login that takes 3 s is reported as slow, and gets more time", async (t) => {
+  const clock = new FakeClock();
+  const row = { uuid: "u", memberId: null };
+  const session = { broken: false, query: () => Promise.resolve([row]) } as unknown as Session;
+  const observer = new LocalObserver({
+    clock,
+    server: { host: "127.0.0.1", port: 3306 },
+    open: ({ connectTimeoutMs }) =>
+      connectTimeoutMs > 3_000
+        ? Promise.resolve(session)
+        : Promise.reject(new SqlError("no connection in time", { timedOut: true })),
+    login: () => Promise.resolve({ user: "agent", password: new Secret("") }),
+    ping: () => Promise.resolve({ state: "alive" }),
+    isRunning: () => Promise.resolve(true),
+    judge: (member) => member,
+  });
+  const { signal } = new AbortController();
+  t.match(await observer.look(signal), { server: "unusable", isSlow: true });
+  t.match(await observer.look(signal), { server: "up" });
+});

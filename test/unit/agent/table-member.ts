@@ -29,6 +29,16 @@ export const MEMBER: readonly Row[] = [
     facts: a.facts(1, { local: { ...DOWN, server: "unusable" } }),
     expect: wait("IncompatibleServer"),
   },
+  ...(["unusable", "down"] as const).map((server) => ({
+    name: `a running server answers too slowly, and seems ${server}`,
+    facts: a.facts(1, { local: { ...DOWN, server, isSlow: true } }),
+    expect: wait("ServerSlow"),
+  })),
+  ...[1040, 1203].map((errno) => ({
+    name: `no connection is free (${errno})`,
+    facts: a.facts(1, { local: { ...DOWN, server: "unusable", errno } }),
+    expect: wait("TooManyConnections"),
+  })),
   {
     name: "server refuses everybody while another becomes the primary",
     facts: a.facts(1, { local: { ...DOWN, server: "unusable", errno: 4094 } }),
