@@ -4,10 +4,11 @@
 #
 #   docker build -f deploy/Dockerfile -t REGISTRY/mysql-operator:0.1.0 .
 #   --build-arg MYSQL_IMAGE=...   where mysqladmin and mysqlsh come from: of the newest server series in use, 9.0 or newer
+#   --platform linux/amd64        for nodes of another architecture than this machine's; also linux/arm64
 #   --build-arg RUNTIME=deno      the same on Deno
 ARG NODE_IMAGE=docker.io/library/node:26-slim
 ARG DENO_IMAGE=docker.io/denoland/deno:bin-2.9.6
-ARG MYSQL_IMAGE=container-registry.oracle.com/mysql/community-server:9.7.4
+ARG MYSQL_IMAGE=docker.io/library/mysql:9.7.4
 ARG RUNTIME=node
 
 FROM ${NODE_IMAGE} AS packages

@@ -1,6 +1,6 @@
 #!/bin/sh
 # collect-files.sh OUT [FROM]: run in the MySQL image while the operator's image is built. Adds to OUT, which
-# already holds the runtime, mysqladmin, MySQL Shell, every shared library that any of them needs, the
+# already holds the runtime, mysqladmin, MySQL Shell, a client plugin, every shared library that they need, the
 # certificate authorities and an account for uid 27. Nothing else gets into the image. FROM is where the
 # image's files are, if not at /. Works in slim images: no find, no awk.
 set -eu
@@ -40,6 +40,27 @@ check_shell() {
   say "MySQL Shell $shell: manages servers up to the series of ${newest:-$shell}"
 }
 
+# The processor that a program is for, from its ELF header; nothing for a script.
+architecture() {
+  header=$(od -An -tx1 -N20 "$1" | tr -d ' \n')
+  case $header in
+    7f454c46*3e00) echo amd64 ;;
+    7f454c46*b700) echo arm64 ;;
+    7f454c46*) echo "ELF machine ${header#????????????????????????????????????}" ;;
+  esac
+}
+
+# The runtime comes from another image and has to run on the C library of this one.
+check_runtime() {
+  own=$(architecture "$out/usr/local/bin/$1")
+  theirs=$(architecture "$from/usr/bin/mysqladmin")
+  if [ -n "$own" ] && [ -n "$theirs" ] && [ "$own" != "$theirs" ]; then
+    die "$1 is for $own, but the MySQL image is for $theirs: use a MYSQL_IMAGE that exists for $own, such as docker.io/library/mysql, or build with --platform linux/$theirs"
+  fi
+  text=$(LD_LIBRARY_PATH="$out/usr/local/lib" "$out/usr/local/bin/$1" --version 2>&1) ||
+    die "$1 does not start in the MySQL image ($text): use a MYSQL_IMAGE of the same architecture and with a newer C library"
+}
+
 # Whose file this is, for the bill of materials: package, version and license, as far as the image knows.
 owner_of() {
   if command -v rpm >/dev/null && rpm -qf --qf '%{NAME}\t%{VERSION}-%{RELEASE}\t%{LICENSE}\n' "$1" 2>/dev/null; then return; fi
@@ -77,6 +98,9 @@ needs() {
 command -v ldd >/dev/null || die "the MySQL image has no ldd, which tells what its programs need: use another MYSQL_IMAGE"
 take_program /usr/bin/mysqladmin
 take_program /usr/bin/mysqlsh
+for program in node deno; do
+  if [ -e "$out/usr/local/bin/$program" ]; then check_runtime "$program"; fi
+done
 check_shell
 # For Backups with executor.mysqldump, and for Restores.
 for program in /usr/bin/mysqldump /usr/bin/mysql; do
@@ -84,6 +108,10 @@ for program in /usr/bin/mysqldump /usr/bin/mysql; do
 done
 for folder in /usr/lib/mysqlsh /usr/lib64/mysqlsh /usr/libexec/mysqlsh /usr/share/mysqlsh; do
   if [ -d "$from$folder" ]; then take "$folder"; fi
+done
+# Since 9.0 the client library loads this authentication plugin from a file, which ldd does not show. The Shell has its own copy.
+for folder in /usr/lib/mysql/plugins /usr/lib64/mysql/plugin /usr/lib/mysql/plugin; do
+  if [ -e "$from$folder/mysql_native_password.so" ]; then take_program "$folder/mysql_native_password.so"; fi
 done
 
 # A program that lacks a library is an error. A module that lacks one cannot be loaded in the MySQL image

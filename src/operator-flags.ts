@@ -3,6 +3,7 @@
 // A table only; how a flag is read is in flags.ts. The key is the field of OperatorConfig, with the
 // unit in its name. Nothing here is a secret.
 
+import { DEFAULT_REPOSITORY } from "./api/repositories.ts";
 import { durationMs, flagBoolean, list, listenAddress, oneOf, text, wholeNumber } from "./flags.ts";
 import { domain, processTable } from "./process-flags.ts";
 
@@ -26,10 +27,10 @@ export const operatorTable = {
   mysqlServerImage: {
     name: "mysql-server-image",
     type: "repository",
-    default: "container-registry.oracle.com/mysql/community-server",
     file: "images.defaultMysqlServer",
-    description: "Server image, without a tag, of Clusters that have no spec.repository.",
-    schema: text,
+    description:
+      `Server image, without a tag, of Clusters that have no spec.repository; otherwise ${DEFAULT_REPOSITORY} for new Clusters.`,
+    schema: text.optional(),
   },
   mysqlAgentImage: {
     name: "mysql-agent-image",

@@ -45,7 +45,7 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
       logLevel: "info",
       logFormat: "json",
       mysqlAgentImage: "registry.example/op:1",
-      mysqlServerImage: "container-registry.oracle.com/mysql/community-server",
+      mysqlServerImage: undefined,
     },
   },
   {

@@ -13,10 +13,16 @@ import { membersWhileLeaving } from "./leaving.ts";
 import { DOMAIN_VARIABLE } from "./render/containers.ts";
 import { renderStatefulSet } from "./render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "./render/context.ts";
+import { chooseRepository, serverImageOf } from "./repository.ts";
 import { startsFirstMemberAlone } from "./restoring.ts";
 import { planShutdown, type Stop } from "./shutdown.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 import { upgradeObstacles, versionsOf, whyNotTo } from "./upgrade.ts";
+
+export type SettleSettings = RenderSettings & {
+  /** The operator was given no --mysql-server-image. */
+  readonly hasDefaultRepository?: boolean;
+};
 
 export type Settled = {
   readonly context: RenderContext;
@@ -34,7 +40,7 @@ export type Settled = {
 export function settleSpec(
   snapshot: ClusterSnapshot,
   spec: ClusterSpec,
-  settings: RenderSettings,
+  settings: SettleSettings,
 ): Settled {
   const { cluster } = snapshot;
   const running = ownStatefulSet(snapshot);
@@ -51,7 +57,8 @@ export function settleSpec(
     spec.members,
     isResting ? Math.max(replicas, knownMembers) : replicas,
   );
-  const wantedImage = serverImage(spec.repository ?? settings.serverRepository, spec.version);
+  const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;
+  const wantedImage = serverImage(chooseRepository(snapshot, spec, flag), spec.version);
   const kept = keepVersion(snapshot, { running, version: spec.version, wantedImage });
   if (kept !== undefined) refusals.push(kept.refusal);
   const context = {
@@ -86,7 +93,7 @@ function keepVersion(
     readonly wantedImage: string;
   },
 ): { image: string; refusal: string; isBetweenVersions: boolean } | undefined {
-  const image = imageOf(running);
+  const image = serverImageOf(running?.spec.template.spec);
   const isSame = image === undefined || versionOf(image) === versionOf(wantedImage);
   if (isSame || cluster.status?.bootstrap === undefined) return undefined;
   const ran = versionsOf(reports.values());
@@ -124,10 +131,6 @@ function keepClaims(settled: Settled, running: StatefulSet | undefined): Settled
 
 function labelsOf(templates: NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>): object {
   return templates.map(({ metadata }) => metadata?.labels ?? {});
-}
-
-function imageOf(statefulSet: StatefulSet | undefined): string | undefined {
-  return statefulSet?.spec.template.spec.containers.find(({ name }) => name === "mysql")?.image;
 }
 
 function domainOf(statefulSet: StatefulSet | undefined): string | undefined {

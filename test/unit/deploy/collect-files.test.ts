@@ -22,12 +22,16 @@ import t, { type Test } from "tap";
 
 const SCRIPT = resolve(dirname(fileURLToPath(import.meta.url)), "../../../deploy/collect-files.sh");
 /** No find and no awk. */
-const SLIM = "cat chmod cp dirname mkdir mktemp paste readlink rm sed sh sort".split(" ");
+const SLIM = "cat chmod cp dirname mkdir mktemp od paste readlink rm sed sh sort tr".split(" ");
 
 const LIBC = "\tlibc.so.6 => /lib64/libc.so.6 (0x1)";
 const LOADER = "\t/lib64/ld-linux-x86-64.so.2 (0x2)";
 const TK = "\tlibtk8.6.so => not found";
 const PYTHON = "/usr/lib/mysqlsh/lib/python3.13/lib-dynload";
+
+/** The runtime is in the output before the script starts. */
+const NODE = "/usr/local/bin/node";
+const elf = (machine: string): string => `${"\x7fELF".padEnd(18, "\0")}${machine}\0`;
 
 const program = (version: string, ...needs: string[]): string =>
   ["#!/bin/sh", `echo '${version}'`, ...needs.map((line) => `#ldd ${line}`), ""].join("\n");
@@ -38,12 +42,15 @@ const server = (version: string): string =>
 
 /** What an image of Oracle's has, as far as the script looks at it. */
 const IMAGE: Readonly<Record<string, string>> = {
+  [NODE]: program("v26.0.0", LIBC, LOADER),
   "/usr/bin/mysqladmin": program("mysqladmin  Ver 9.7.4", LIBC, LOADER),
   "/usr/bin/mysqlsh": program(shell("9.7.4"), LIBC, LOADER),
   "/usr/sbin/mysqld": server("9.7.4"),
   [`${PYTHON}/_json.so`]: program("", LIBC),
   "/usr/lib/mysqlsh/.hidden/deep.so": program("", "\tlibdeep.so => /usr/lib64/libdeep.so (0x3)"),
   "/usr/share/mysqlsh/prompt.json": "{}\n",
+  "/usr/lib/mysql/plugins/mysql_native_password.so": program("", LIBC),
+  "/usr/lib64/mysql/plugin/mysql_native_password.so": program("", LIBC),
   "/lib64/libc.so.6": "libc\n",
   "/lib64/ld-linux-x86-64.so.2": "loader\n",
   "/usr/lib64/libdeep.so": "deep\n",
@@ -52,7 +59,7 @@ const IMAGE: Readonly<Record<string, string>> = {
 
 function write(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, text);
+  writeFileSync(path, text, "latin1");
   if (text.startsWith("#!")) chmodSync(path, 0o755);
 }
 
@@ -83,9 +90,9 @@ function collect(t: Test, changes: Readonly<Record<string, string | undefined>> 
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const [from, out] = [join(folder, "image"), join(folder, "out")];
   for (const [path, text] of Object.entries({ ...IMAGE, ...changes })) {
-    if (text !== undefined) write(join(from, path), text);
+    if (text !== undefined) write(join(path === NODE ? out : from, path), text);
   }
-  mkdirSync(out);
+  mkdirSync(out, { recursive: true });
   const env = { PATH: slimPath(join(folder, "bin")) };
   const { status, stderr } = spawnSync("/bin/sh", [SCRIPT, out, from], { env, encoding: "utf8" });
   return { status, stderr, has: (path: string) => existsSync(join(out, path)) };
@@ -138,6 +145,16 @@ const REFUSED: readonly (readonly [string, Record<string, string | undefined>, R
     { [SHELL]: program(shell("9.6.0"), LIBC) },
     /MySQL Shell 9\.6\.0 refuses servers as new as the one beside it, 9\.7\.4 \(Unsupported server/,
   ],
+  [
+    "a runtime of another architecture",
+    { [NODE]: elf("\xb7"), "/usr/bin/mysqladmin": elf("\x3e") },
+    /node is for arm64, but the MySQL image is for amd64: use a MYSQL_IMAGE that exists for arm64/,
+  ],
+  [
+    "a runtime that does not start",
+    { [NODE]: "#!/bin/sh\necho 'GLIBC_2.38 not found' >&2; exit 1\n" },
+    /node does not start in the MySQL image \(GLIBC_2\.38 not found\)/,
+  ],
   ["a Shell that does not start", { [SHELL]: "#!/bin/sh\nexit 127\n" }, /mysqlsh does not start/],
   ["a Shell that names no version", { [SHELL]: program("hello", LIBC) }, /no version: hello/],
 ];
@@ -154,5 +171,18 @@ for (const [situation, changes, message] of REFUSED) {
 t.test("a newer Shell than the server beside it is fine", (t) => {
   const { status, stderr } = collect(t, { "/usr/sbin/mysqld": server("8.4.6") });
   t.equal(status, 0, stderr);
+  t.end();
+});
+
+t.test("a Shell that is numbered by year is newer than 9.7", (t) => {
+  const { status, stderr } = collect(t, { [SHELL]: program(shell("26.10.0"), LIBC, LOADER) });
+  t.equal(status, 0, stderr);
+  t.match(stderr, "MySQL Shell 26.10.0: manages servers up to the series of 26.10.0");
+  t.end();
+});
+
+t.test("the server's own plugins stay behind", (t) => {
+  const plugin = "/usr/lib64/mysql/plugin/group_replication.so";
+  t.notOk(collect(t, { [plugin]: program("", LIBC) }).has(plugin));
   t.end();
 });

@@ -1,0 +1,7 @@
+// The public repositories of the server image.
+
+/** Each tag is for amd64 and arm64. deploy/Dockerfile takes MySQL Shell from the same one. */
+export const DEFAULT_REPOSITORY = "docker.io/library/mysql";
+
+/** The default of earlier versions. Its plain tags are for amd64 only. */
+export const ORACLE_REPOSITORY = "container-registry.oracle.com/mysql/community-server";

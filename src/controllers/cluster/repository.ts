@@ -1,0 +1,35 @@
+// The repository of a Cluster's server image. Pure.
+
+import type { ClusterSpec } from "../../api/cluster.ts";
+import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../api/repositories.ts";
+import type { Pod } from "../../api/kinds.ts";
+import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
+
+/**
+ * spec.repository wins over the operator's flag, and the flag over the default. A Cluster that got Oracle's repository as
+ * the default of an earlier version keeps it: a different image name would restart every member.
+ */
+export function chooseRepository(
+  snapshot: ClusterSnapshot,
+  spec: Pick<ClusterSpec, "repository">,
+  flag: string | undefined,
+): string {
+  return spec.repository ?? flag ??
+    (currentImages(snapshot).some(isOracles) ? ORACLE_REPOSITORY : DEFAULT_REPOSITORY);
+}
+
+export function serverImageOf(pod: Pod["spec"] | undefined): string | undefined {
+  return pod?.containers.find(({ name }) => name === "mysql")?.image;
+}
+
+/** The status outlives a deleted StatefulSet. Pods come last, because they lag behind during a rolling restart. */
+function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
+  const image = serverImageOf(ownStatefulSet(snapshot)?.spec.template.spec) ??
+    snapshot.cluster.status?.image;
+  return image === undefined ? snapshot.pods.map(({ spec }) => serverImageOf(spec)) : [image];
+}
+
+/** Judges by the last part of the name, because admission may have put a mirror in front of it. */
+function isOracles(image: string | undefined): boolean {
+  return /\/community-server[:@][^/]*$/.test(image ?? "");
+}
