@@ -5,6 +5,7 @@ import type { Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Stores } from "../runtime/stores.ts";
+import type { BackupAvailability } from "./backup/availability.ts";
 import type { EventRecorder } from "./recorder.ts";
 
 export type ControllerOptions = {
@@ -16,6 +17,7 @@ export type ControllerOptions = {
   readonly workers: number;
   /** What the watches of all controllers name. */
   readonly stores: Stores;
+  readonly availability: Pick<BackupAvailability, "isDisabled" | "onChange">;
   /** Resolves when this process may act; until then the stores are filled and nothing else happens. */
   readonly mayBegin: Promise<void>;
 };

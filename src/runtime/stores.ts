@@ -1,6 +1,7 @@
 // What a process watches, once for all of its controllers: each kind has one store and one watch (one for each
 // namespace, where only some are watched), however many controllers want keys of its objects.
 
+import { untilAborted } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { KubeObject } from "../kube/object.ts";
@@ -22,6 +23,8 @@ export interface Watched<T extends KubeObject = KubeObject> {
   compressed?: boolean;
   /** The process is ready without it. */
   isOptional?: boolean;
+  /** The watch starts when this resolves: for a kind that may not be installed. */
+  after?: Promise<void>;
 }
 
 /** The name is in metrics, as their label `controller`. */
@@ -103,6 +106,7 @@ export class Stores {
       onRestart: counter("watch_restarts_total", "Watches opened again"),
       onUnreadable: counter("watch_unreadable_total", "Not understood"),
     };
+    if (kept.watched.after) await Promise.race([kept.watched.after, untilAborted(signal)]);
     await watch(options, signal).catch((error: unknown) => {
       if (!signal.aborted) throw error; // it ends by abort only
     });

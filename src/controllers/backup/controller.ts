@@ -16,10 +16,10 @@ import { findMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
 /** Without them, because CRD or rights are of an earlier version, everything else works. */
-export function backupWatches(namespaces: readonly string[]): Watched[] {
+export function backupWatches(namespaces: readonly string[], served: Promise<void>): Watched[] {
   const watched = { namespaces, isOptional: true };
   return [
-    { ...watched, type: backups },
+    { ...watched, type: backups, after: served },
     {
       ...watched,
       type: jobs,

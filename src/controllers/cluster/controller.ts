@@ -40,7 +40,7 @@ export type ClusterControllerOptions = ControllerOptions & {
 
 /** The controller for the Clusters that are watched. */
 export function createClusterController(options: ClusterControllerOptions): Controller {
-  const { client, recorder, clock, plan, census } = options;
+  const { availability, client, recorder, clock, plan, census } = options;
   const stores = {
     clusters: options.stores.of(clusters),
     pods: options.stores.of(pods),
@@ -52,7 +52,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     overruled: new Overruled(clock),
     secrets: new SeenSecrets(clock, plan.resyncMs),
   };
-  return new Controller({
+  const controller = new Controller({
     ...options,
     name: "cluster",
     restMs: REST_MS,
@@ -74,9 +74,17 @@ export function createClusterController(options: ClusterControllerOptions): Cont
       }
       census.seen(stored);
       const subject = { stored, retryWithin, log: log.with({ cluster: key }) };
-      return await reconcileCluster(reconciler, subject, signal);
+      const settings = { ...plan.settings, areBackupsDisabled: availability.isDisabled };
+      const current = { ...reconciler, options: { ...plan, settings } };
+      return await reconcileCluster(current, subject, signal);
     },
   });
+  availability.onChange(() => {
+    for (const cluster of stores.clusters.list()) {
+      controller.enqueue(keyOf(cluster), "backups were turned on or off");
+    }
+  });
+  return controller;
 }
 
 /** Clusters themselves, and everything with the Cluster's label; of all namespaces if none is named. */

@@ -7,6 +7,7 @@
 import type { ClusterSpec } from "../../api/cluster.ts";
 import { serverImage } from "../../api/names.ts";
 import type { StatefulSet } from "../../api/kinds.ts";
+import { BACKUPS_DISABLED } from "../backup/availability.ts";
 import { firstDifference } from "../difference.ts";
 import { asMade } from "./growth.ts";
 import { membersWhileLeaving } from "./leaving.ts";
@@ -19,9 +20,13 @@ import { planShutdown, type Stop } from "./shutdown.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 import { upgradeObstacles, versionsOf, whyNotTo } from "./upgrade.ts";
 
+const ARCHIVE_WITHOUT_BACKUPS = "Without Backups, spec.archive allows no point-in-time recovery " +
+  `and is never pruned. ${BACKUPS_DISABLED}`;
+
 export type SettleSettings = RenderSettings & {
   /** The operator was given no --mysql-server-image. */
   readonly hasDefaultRepository?: boolean;
+  readonly areBackupsDisabled?: boolean;
 };
 
 export type Settled = {
@@ -35,6 +40,8 @@ export type Settled = {
   readonly stopping?: Pick<Stop, "reason" | "message">;
   /** Some members already run a version from which there is no way to the wanted one. */
   readonly isBetweenVersions?: boolean;
+  /** A warning: the spec has an archive, and there can be no Backup to replay it on. */
+  readonly backupsDisabled?: string;
 };
 
 export function settleSpec(
@@ -80,6 +87,8 @@ export function settleSpec(
     ...(leaving !== undefined && stop === undefined && { leaving }),
     ...(stop !== undefined && { stopping: stop }),
     ...(kept?.isBetweenVersions && { isBetweenVersions: true }),
+    ...(settings.areBackupsDisabled && spec.archive &&
+      { backupsDisabled: ARCHIVE_WITHOUT_BACKUPS }),
   };
   return keepClaims(settled, running);
 }

@@ -1,6 +1,6 @@
 // What is watched for Restores, and what one pass over one of them looks at and tells.
 
-import { backups, clusters, restores } from "../../api/group.ts";
+import { clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup.ts";
 import { jobs, type Pod, pods } from "../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../api/labels.ts";
@@ -10,6 +10,7 @@ import { parseRestoreSpec } from "../../api/restore.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
+import { findBackup } from "../backup/availability.ts";
 import { clusterFacts, createOnceController } from "../once.ts";
 import type { ControllerOptions } from "../options.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
@@ -51,10 +52,10 @@ export function createRestoreController(options: ControllerOptions): Controller 
       const of = (name: string) => ({ namespace, name });
       // Asked for and not taken from a watch: by a Job that is overlooked a dump would be loaded twice, by a member that is
       // overlooked its data would change under it.
-      const [cluster, job, backup, members] = await Promise.all([
+      const [cluster, job, { areBackupsDisabled, backup }, members] = await Promise.all([
         client.of(clusters).get(of(spec.cluster.name), signal),
         client.of(jobs).get(of(loadJobName(metadata)), signal),
-        client.of(backups).get(of(spec.backup.name), signal),
+        findBackup(client, of(spec.backup.name), signal),
         membersOf(client, { namespace, name: spec.cluster.name }, signal),
       ]);
       const own = job !== undefined && isControlledBy(job, restore) ? [job] : [];
@@ -71,6 +72,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
       const { statefulSet } = clusterFacts(reconciler, restore, spec.cluster.name);
       const source = clusterFacts(reconciler, restore, backup?.spec?.cluster.name ?? "");
       return {
+        areBackupsDisabled,
         sourceCluster: source.cluster,
         ...{ restore, parsed, backup, cluster, statefulSet, members, jobs: own },
         pods: await podsOf(client, own, signal),

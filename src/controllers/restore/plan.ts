@@ -19,6 +19,7 @@ import type { RestoreSpec, RestoreStatus } from "../../api/restore.ts";
 import { describeUntilProblem } from "../../api/until.ts";
 import { parseTime } from "../../base/clock.ts";
 import { describeMovedArchive } from "../backup/archive-match.ts";
+import { BACKUPS_DISABLED } from "../backup/availability.ts";
 import { renderPlainJob } from "../plain-job.ts";
 import { readyCluster } from "../once.ts";
 import { describeDelay, jobMetadata, jobOutcome } from "../storage-job.ts";
@@ -87,6 +88,7 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
     { reason, message, recheckAfterMs: RECHECK_MS }
   );
   const source = `Backup ${namespace}/${spec.backup.name}`;
+  if (snapshot.areBackupsDisabled) return wait("BackupsDisabled", BACKUPS_DISABLED);
   if (backup === undefined) return wait("BackupNotReady", `${source} does not exist`);
   const { conditions, outcome, sha256 } = backup.status ?? {};
   const told = findCondition(conditions, "Complete")?.message ?? "nothing is known of it yet";

@@ -13,6 +13,7 @@ export type RestoreSnapshot = OnceFacts & {
   readonly restore: Restore;
   readonly parsed: Parsed<RestoreSpec>;
   readonly backup?: Backup | undefined;
+  readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster that the Backup names. */
   readonly sourceCluster?: Cluster | undefined;
   /** What the Backup's storage needs and is missing, as sentences. */

@@ -1,7 +1,11 @@
 // What is watched for BackupSchedules, and one pass over one of them: observe → plan → act → status.
 
 import type { Backup } from "../../api/backup.ts";
-import { type BackupSchedule, parseScheduleSpec } from "../../api/backup-schedule.ts";
+import {
+  type BackupSchedule,
+  parseScheduleSpec,
+  type ScheduleStatus,
+} from "../../api/backup-schedule.ts";
 import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
@@ -21,6 +25,7 @@ import { Overruled } from "../overruled.ts";
 import { RecentWrites } from "../recent-writes.ts";
 import { writeStatus } from "../status.ts";
 import { isOpen, podsOf } from "../storage-job.ts";
+import { deriveDisabledStatus } from "./disabled.ts";
 import { isRecorded, lastDrills } from "./drills.ts";
 import { eventsOf } from "./events.ts";
 import { begunBefore, planSchedule } from "./plan.ts";
@@ -30,32 +35,51 @@ import { deriveScheduleStatus } from "./status.ts";
 
 /** A clock may be set, and Jobs are looked at while they run. */
 const LOOK_MS = 30_000;
+const SYNC_MS = 500;
 
 export function scheduleWatches(namespaces: readonly string[]): Watched[] {
   return [{ namespaces, isOptional: true, type: backupSchedules }];
 }
 
 export function createScheduleController(options: ControllerOptions): Controller {
-  const { clock } = options;
+  const { availability, clock, stores } = options;
   const more = { recent: new RecentWrites(clock), overruled: new Overruled(clock) };
-  return new Controller({
+  const controller = new Controller({
     ...options,
     name: "backupschedule",
     sources: [
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
-      { type: backups, keys: schedulesOf },
       { type: jobs, keys: schedulesOf },
       // Only so that no reconcile starts before they have synced: retention depends on them.
       { type: clusters, keys: () => [] },
       { type: statefulSets, keys: () => [] },
     ],
     async reconcile(key, { log }, signal) {
-      const stored = options.stores.of(backupSchedules).get(key);
+      const stored = stores.of(backupSchedules).get(key);
       if (stored === undefined) return {};
       const schedule = more.recent.latest(stored);
-      return await reconcileSchedule({ ...options, ...more, log }, schedule, signal);
+      const reconciler = { ...options, ...more, log };
+      if (availability.isDisabled) {
+        await publish(reconciler, schedule, deriveDisabledStatus(schedule, clock.now()), signal);
+        return { requeueAfterMs: LOOK_MS };
+      }
+      // Retention must not decide on a part of the Backups.
+      if (!stores.of(backups).synced) return { requeueAfterMs: SYNC_MS };
+      return await reconcileSchedule(reconciler, schedule, signal);
     },
   });
+  // Backups are no source, because the controller would not start where they are off.
+  stores.follow(backups, ({ after, before }) => {
+    for (const key of [before, after].flatMap((backup) => backup ? schedulesOf(backup) : [])) {
+      controller.enqueue(key, "Backup changed");
+    }
+  });
+  availability.onChange(() => {
+    for (const schedule of stores.of(backupSchedules).list()) {
+      controller.enqueue(keyOf(schedule), "backups were turned on or off");
+    }
+  });
+  return controller;
 }
 
 /** Keys of the schedule that made an object: one or none. */
@@ -72,8 +96,7 @@ async function reconcileSchedule(
   schedule: BackupSchedule,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const { clock, recorder } = reconciler;
-  const now = clock.now();
+  const now = reconciler.clock.now();
   const snapshot = await observe(reconciler, schedule, signal);
   const planned = planSchedule(snapshot, now);
   const { failure } = await perform(planned.actions, reconciler, signal);
@@ -81,15 +104,21 @@ async function reconcileSchedule(
   const plan = failure === undefined
     ? planned
     : { ...planned, begun: begunBefore(schedule), late: describeError(failure.error) };
-  const status = deriveScheduleStatus(snapshot, plan, now);
-  if (!sameJson(schedule.status ?? {}, status)) {
-    const written = { type: backupSchedules, object: schedule, status };
-    await writeStatus(reconciler, written, signal);
-    for (const event of eventsOf(schedule.status, status)) recorder.emit(schedule, event);
-  }
+  await publish(reconciler, schedule, deriveScheduleStatus(snapshot, plan, now), signal);
   if (failure !== undefined) throw failure.error;
   const nextMs = (plan.nextBackup ?? Infinity) - now;
   return { requeueAfterMs: Math.min(LOOK_MS, Math.max(1000, nextMs)) };
+}
+
+async function publish(
+  reconciler: Reconciler,
+  schedule: BackupSchedule,
+  status: ScheduleStatus,
+  signal: AbortSignal,
+): Promise<void> {
+  if (sameJson(schedule.status ?? {}, status)) return;
+  await writeStatus(reconciler, { type: backupSchedules, object: schedule, status }, signal);
+  for (const event of eventsOf(schedule.status, status)) reconciler.recorder.emit(schedule, event);
 }
 
 /** Removals mostly fail for one cause, so the Pods of the newest few are enough. */

@@ -17,6 +17,7 @@ const EVENT_TYPES: Record<ScheduleConditionType, EventTypes> = {
     Suspended: "Normal",
     BackupFailed: "Warning",
     BackupLate: "Warning",
+    BackupsDisabled: "Warning",
     InvalidSpec: "Warning",
   },
   Verified: { DrillPassed: "Normal", DrillFailed: "Warning" },

@@ -68,6 +68,7 @@ t.test("a Cluster whose newest state cannot be read is left alone, and said so",
   const controller = createClusterController({
     ...{ client, stores, clock, log, metrics, workers: 1, mayBegin: Promise.resolve() },
     ...{ census: new ClusterCensus(metrics, "op"), recorder: { emit() {} } },
+    availability: { isDisabled: false, onChange() {} },
     plan: {} as ClusterControllerOptions["plan"],
   });
   const stop = new AbortController();

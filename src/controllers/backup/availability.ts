@@ -1,0 +1,110 @@
+// Whether the API server serves our Backup kind. Oracle's current operator has a CRD of the same name with another kind and
+// version, so an installation beside it leaves ours out. Only our own version is ever requested: their objects stay unseen.
+
+import type { Backup } from "../../api/backup.ts";
+import { backups } from "../../api/group.ts";
+import { type Clock, untilAborted } from "../../base/clock.ts";
+import { errorFields } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { isForbidden, isUnknownKind } from "../../kube/api-error.ts";
+import type { KubeClient } from "../../kube/client.ts";
+
+export const BACKUPS_DISABLED = "Backups are off: the operator is installed without its CRD " +
+  `${backups.plural}.${backups.group} or without permission to read it. Turn them on with the ` +
+  "complete installation, which needs a Kubernetes cluster without Oracle's CRD of that name";
+
+const RECHECK_MS = 10_000;
+const RETRY_MS = 2_000;
+
+const meansDisabled = (error: unknown): boolean => isUnknownKind(error) || isForbidden(error);
+
+export type FoundBackup = {
+  readonly backup?: Backup | undefined;
+  readonly areBackupsDisabled?: boolean;
+};
+
+export async function findBackup(
+  client: KubeClient,
+  target: { readonly namespace: string | undefined; readonly name: string },
+  signal: AbortSignal,
+): Promise<FoundBackup> {
+  try {
+    return { backup: await client.of(backups).get(target, signal) };
+  } catch (error) {
+    if (meansDisabled(error)) return { areBackupsDisabled: true };
+    throw error;
+  }
+}
+
+type Options = {
+  readonly client: KubeClient;
+  /** Empty: all of them. */
+  readonly namespaces: readonly string[];
+  readonly clock: Clock;
+  readonly log: Logger;
+};
+
+/** Polls until Backups are served, so that they can be turned on without restarting the operator. */
+export class BackupAvailability {
+  readonly #options: Options;
+  readonly #checked = Promise.withResolvers<void>();
+  readonly #served = Promise.withResolvers<void>();
+  readonly #listeners: (() => void)[] = [];
+  #isDisabled = false;
+
+  /** Resolves after the first check, whatever its outcome. */
+  readonly checked: Promise<void> = this.#checked.promise;
+  readonly served: Promise<void> = this.#served.promise;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  get isDisabled(): boolean {
+    return this.#isDisabled;
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Runs until the signal is aborted. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const pauseMs = await this.#check(signal);
+      this.#checked.resolve();
+      if (pauseMs === undefined) break;
+      await this.#options.clock.sleep(pauseMs, signal).catch(() => {}); // the loop sees the abort
+    }
+    await untilAborted(signal);
+  }
+
+  /** Returns the time until the next check, or undefined if none is needed. */
+  async #check(signal: AbortSignal): Promise<number | undefined> {
+    const { client, log, namespaces } = this.#options;
+    try {
+      for (const namespace of namespaces.length > 0 ? namespaces : [undefined]) {
+        await client.of(backups).list({ namespace, limit: 1 }, signal);
+      }
+    } catch (error) {
+      if (!meansDisabled(error)) {
+        log.debug("cannot check whether Backups are served", errorFields(error));
+        return RETRY_MS;
+      }
+      if (this.#change(true)) {
+        log.warn("backups are off", { why: BACKUPS_DISABLED, ...errorFields(error) });
+      }
+      return RECHECK_MS;
+    }
+    if (this.#change(false)) log.info("backups are on");
+    this.#served.resolve();
+    return undefined;
+  }
+
+  #change(isDisabled: boolean): boolean {
+    if (this.#isDisabled === isDisabled) return false;
+    this.#isDisabled = isDisabled;
+    for (const listener of this.#listeners) listener();
+    return true;
+  }
+}

@@ -1,0 +1,27 @@
+// The status of a BackupSchedule where backups are off. Pure.
+
+import type { BackupSchedule, ScheduleStatus } from "../../api/backup-schedule.ts";
+import {
+  type NewCondition,
+  type ScheduleConditionType,
+  type ScheduleReason,
+  setCondition,
+} from "../../api/conditions.ts";
+import { BACKUPS_DISABLED } from "../backup/availability.ts";
+
+/** What earlier backups have left in the status stays. */
+export function deriveDisabledStatus(
+  { metadata: { generation }, status }: BackupSchedule,
+  now: number,
+): ScheduleStatus {
+  const { conditions = [], nextBackup: _never, ...kept } = status ?? {};
+  const observed = generation === undefined ? {} : { observedGeneration: generation };
+  const healthy: NewCondition<ScheduleConditionType, ScheduleReason> = {
+    type: "Healthy",
+    status: "False",
+    reason: "BackupsDisabled",
+    message: BACKUPS_DISABLED,
+    ...observed,
+  };
+  return { ...kept, conditions: setCondition(conditions, healthy, now) };
+}
