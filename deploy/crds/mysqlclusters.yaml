@@ -670,7 +670,7 @@ spec:
                     - rule: "self.all(k, !((k.startsWith('loose_') ? k.substring(6) : k) in ['auto_increment_increment', 'auto_increment_offset', 'bind_address', 'binlog_do_db', 'binlog_format', 'binlog_ignore_db', 'daemonize', 'datadir', 'disable_log_bin', 'enforce_gtid_consistency', 'gtid_mode', 'host_cache_size', 'init_file', 'log_bin', 'log_error', 'log_replica_updates', 'max_connect_errors', 'mysqlx', 'offline_mode', 'performance_schema', 'persisted_globals_load', 'pid_file', 'plugin_load', 'port', 'read_only', 'relay_log', 'relay_log_recovery', 'replica_preserve_commit_order', 'report_host', 'report_port', 'server_id', 'skip_grant_tables', 'skip_log_bin', 'skip_name_resolve', 'skip_networking', 'skip_replica_start', 'socket', 'ssl_ca', 'ssl_cert', 'ssl_key', 'super_read_only', 'tmpdir', 'user']))"
                       message: a variable is decided by the operator; remove it; src/api/README.md lists these variables and what to use instead
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('group_replication_'))"
-                      message: Group Replication is configured by the operator and MySQL Shell; use spec.groupReplication
+                      message: Group Replication is configured by the operator and MySQL Shell; remove the variable; spec.groupReplication has only autoRejoinTries, consistency, expelTimeoutSeconds, messageCacheSize, transactionSizeLimit and unreachableMajorityTimeoutSeconds
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('replicate_'))"
                       message: a member that filters what it replicates would lose transactions; remove the variable
                   maxProperties: 200

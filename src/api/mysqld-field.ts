@@ -36,7 +36,8 @@ const rules: Rule<Settings>[] = [{
   cel: `self.all(k, !${bareKey}.startsWith('${REFUSED_PREFIXES[0]}'))`,
   check: (map) => !Object.keys(map).some((key) => bareName(key).startsWith("group_replication_")),
   message: "Group Replication is configured by the operator and MySQL Shell",
-  remedy: "use spec.groupReplication",
+  remedy: "remove the variable; spec.groupReplication has only autoRejoinTries, consistency, " +
+    "expelTimeoutSeconds, messageCacheSize, transactionSizeLimit and unreachableMajorityTimeoutSeconds",
 }, {
   cel: `self.all(k, !${bareKey}.startsWith('${REFUSED_PREFIXES[1]}'))`,
   check: (map) => !Object.keys(map).some((key) => bareName(key).startsWith("replicate_")),

@@ -1,6 +1,7 @@
-// What a server says of its binary logs.
+// What a server says of its binary logs, and the statements that purge logs.
 
 import { normaliseGtidSet, unionGtidSets } from "./gtid.ts";
+import { GtidSet } from "./gtid-set.ts";
 import type { Session } from "./session.ts";
 
 export type LogPosition = {
@@ -62,4 +63,54 @@ const BACKLOG_SQL = `
 export async function settledGtids(session: Session): Promise<string | undefined> {
   const [{ timedOut } = {}] = await session.query(BACKLOG_SQL);
   return Number(timedOut) === 0 ? await executedGtids(session) : undefined;
+}
+
+/**
+ * The number of the oldest log with a transaction that `has` lacks, or of the last log. Undefined if
+ * `has` lacks transactions that are in none of these logs. @throws SqlError
+ */
+export async function firstLogBeyond(
+  session: Session,
+  numbers: readonly number[],
+  has: GtidSet,
+): Promise<number | undefined> {
+  // The sets grow from log to log, so a binary search finds the last one that `has` contains.
+  let found: number | undefined;
+  let rest = numbers;
+  for (let middle = rest.length >> 1; rest.length > 0; middle = rest.length >> 1) {
+    const number = rest[middle] ?? 0;
+    const isContained = has.contains(new GtidSet(await previousGtids(session, number)));
+    if (isContained) found = number;
+    rest = isContained ? rest.slice(middle + 1) : rest.slice(0, middle);
+  }
+  return found;
+}
+
+const PURGE_LIMIT_MS = 60_000;
+
+/** Needs BINLOG_ADMIN. Without an error, the server keeps a log that a replica is reading. @throws SqlError */
+export async function purgeLogsBefore(session: Session, number: number): Promise<void> {
+  await session.query("PURGE BINARY LOGS TO ?", [fileOf(number)], PURGE_LIMIT_MS);
+}
+
+/** The applier deletes a relay log only after the next one has begun. LOCAL: without a GTID. @throws SqlError */
+export async function rotateRelayLog(session: Session): Promise<void> {
+  await session.query("FLUSH LOCAL RELAY LOGS FOR CHANNEL 'group_replication_applier'");
+}
+
+/**
+ * Returns once no commit holds the binary log's mutex. SET GLOBAL max_binlog_size would wait for such
+ * a commit too, and block every login meanwhile. @throws SqlError
+ */
+export async function awaitBinaryLog(session: Session): Promise<void> {
+  await session.query("SHOW BINARY LOGS");
+}
+
+/**
+ * A statement that waits for the disk outlives its session's timeout. This lock lasts as long, so
+ * that later rounds do not use up the server's connections. @throws if an earlier round holds it
+ */
+export async function excludeOtherRounds(session: Session, task: string): Promise<void> {
+  const [row] = await session.query("SELECT GET_LOCK(?, 1) locked", [`mysql-agent-${task}`]);
+  if (Number(row?.locked) !== 1) throw new Error("an earlier statement still waits for the disk");
 }

@@ -127,6 +127,15 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
 
 const NAMES = new Map(enforcedSettings.map((row) => [variableOf(row.name), row.reason]));
 
+/** The variables of Group Replication that have a field in `spec.groupReplication`, besides the enforced one. */
+const GROUP_FIELDS: ReadonlyMap<string, string> = new Map([
+  ["group_replication_autorejoin_tries", "autoRejoinTries"],
+  ["group_replication_consistency", "consistency"],
+  ["group_replication_member_expel_timeout", "expelTimeoutSeconds"],
+  ["group_replication_message_cache_size", "messageCacheSize"],
+  ["group_replication_transaction_size_limit", "transactionSizeLimit"],
+]);
+
 /** Newer than the list above: a stored Cluster may have them in `spec.mysqld`, so that the API does not refuse them. */
 const HARMFUL = new Set(["replica_exec_mode", "replica_skip_errors", "replica_type_conversions"]);
 const LEAST_PACKET = 2 * 1024 * 1024;
@@ -136,7 +145,12 @@ export function refusalReason(name: string, value = ""): string | undefined {
   const variable = variableOf(name);
   const known = NAMES.get(variable);
   if (known !== undefined) return known;
-  if (variable.startsWith("group_replication_")) return "set spec.groupReplication instead";
+  if (variable.startsWith("group_replication_")) {
+    const field = GROUP_FIELDS.get(variable);
+    return field === undefined
+      ? "the operator and MySQL Shell configure Group Replication, and the spec has no field for this variable"
+      : `set spec.groupReplication.${field} instead`;
+  }
   if (variable.startsWith("replicate_")) return "a filtered member would lose transactions";
   if (HARMFUL.has(variable)) return "a member would go on with other rows than the group has";
   if (variable === "max_allowed_packet" && sizeOf(value) < LEAST_PACKET) {

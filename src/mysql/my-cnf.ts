@@ -51,10 +51,14 @@ export type MyCnf = { readonly text: string; readonly ignored: readonly Ignored[
 
 type Line = { readonly name: string; readonly value: string | undefined };
 
-/** What we would choose, and anybody may change. */
+export const RELAY_LOG_BYTES = 64 * 2 ** 20;
+
+/** Defaults that differ from mysqld's, and that users may change. deploy/configure.md lists them. */
 export const defaultSettings: Readonly<Record<string, string>> = {
   disabled_storage_engines: "MyISAM,BLACKHOLE,FEDERATED,ARCHIVE,MEMORY",
   local_infile: "OFF",
+  // A relay log is deleted only when it is complete, which is at 1 GiB by default.
+  max_relay_log_size: String(RELAY_LOG_BYTES),
   secure_file_priv: "NULL",
   // After a complete outage MySQL Shell starts no group in which a table has no primary key.
   sql_generate_invisible_primary_key: "ON",

@@ -24,6 +24,7 @@ end=$(head -n 1 ends)
 sed -i 1d ends
 case "$end" in
   kill-*) kill "-\${end#kill-}" $$ ;;
+  oom-*) sed -i 's/oom_kill 1/oom_kill 2/' "\${end#oom-}"; kill -9 $$ ;;
   wait) trap 'echo stopped >> runs; exit 0' TERM; : > waiting; while :; do sleep 0.05; done ;;
   *) exit "$end" ;;
 esac
@@ -307,3 +308,20 @@ t.test("mysqld.sh passes SIGTERM on only after the agent has drained the Pod", a
   t.equal((await ended).code, 0);
   t.match(read(root, "runs"), /stopped/);
 });
+
+for (const file of ["memory.events", "memory/memory.oom_control"]) {
+  t.test(`mysqld.sh tells an OOM kill from another SIGKILL by ${file}`, async (t) => {
+    const { root, run } = place(t);
+    mkdirSync(join(root, "memory"));
+    writeFileSync(join(root, file), "oom_kill_disable 0\noom_kill 1\n");
+    const places = {
+      volumeDirectory: root,
+      runDirectory: join(root, "run"),
+      cgroupDirectory: root,
+    };
+    writeFileSync(join(root, "mysqld.sh"), renderServerScript(places));
+    writeFileSync(join(root, "ends"), `kill-9\noom-${file}\nkill-9\n0\n`);
+    t.match(await run("mysqld.sh").ended, { code: 0, stderr: /it was out of memory/ });
+    t.match(read(root, "run/restarts"), /^\d+ signal-9\n\d+ out-of-memory\n\d+ signal-9\n$/);
+  });
+}

@@ -63,6 +63,7 @@ export class ArchiveWriter {
   /** The log that is being uploaded, and how many of its bytes are stored. */
   #log = { folder: "", number: 0, stored: 0 };
   #checkpoint: Checkpoint | undefined;
+  #beforeLog: string | undefined;
 
   constructor(options: WriterOptions) {
     this.#options = options;
@@ -73,6 +74,11 @@ export class ArchiveWriter {
   /** The newest checkpoint in the storage. */
   get checkpoint(): Checkpoint | undefined {
     return this.#checkpoint;
+  }
+
+  /** The transactions before the log that is being uploaded. Older logs are not read again. */
+  get beforeLog(): string | undefined {
+    return this.#beforeLog;
   }
 
   /**
@@ -92,6 +98,7 @@ export class ArchiveWriter {
     // A clone keeps the server's UUID and numbers its logs from 1 again, so the sets must match too.
     if (isOwn && begin?.previous === await previousGtids(session, last.number)) {
       this.#log = { folder: last.folder, number: last.number, stored: storedBytes(last) };
+      this.#beforeLog = begin.previous;
       return;
     }
     const closed = archived.findLast(({ isClosed }) => isClosed);
@@ -160,6 +167,7 @@ export class ArchiveWriter {
     await this.#write(`${folder}/begin.json`, begin);
     log.info("archiving a binary log", { folder });
     this.#log = { folder, number, stored: 0 };
+    this.#beforeLog = previous;
   }
 
   /** For a log that the server no longer writes. Returns its size. */

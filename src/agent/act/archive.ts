@@ -4,14 +4,16 @@
 // Each round uploads what the previous round saw: bytes that the server has not synced yet could still be lost in a crash.
 
 import type { Role } from "../../api/labels.ts";
-import { epochOf, type History } from "../../api/log-archive.ts";
+import { epochOf, type History, logsFolder, parseCheckpoint } from "../../api/log-archive.ts";
 import type { RecoveryWindow } from "../../api/recovery-point.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { Rounds } from "../../base/rounds.ts";
 import { readLogPosition, settledGtids } from "../../mysql/binary-logs.ts";
+import { unionGtidSets } from "../../mysql/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
+import { getText } from "../../objectstore/records.ts";
 import type { Uses } from "../context.ts";
 import { BackupFinder } from "./archive-window.ts";
 import { type ArchivePlace, ArchiveWriter, type Sample } from "./archive-writer.ts";
@@ -57,6 +59,8 @@ export class LogArchive {
   #reachedAt: number | undefined;
   #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
+  /** How far this agent's last writer came. While it catches up, that is beyond the stored checkpoint. */
+  #uploaded: { readonly epoch: string; readonly gtids: string } | undefined;
 
   constructor(options: ArchiveOptions) {
     this.#options = options;
@@ -80,6 +84,23 @@ export class LogArchive {
 
   get window(): RecoveryWindow | undefined {
     return this.#isPrimary ? this.#window : undefined;
+  }
+
+  /**
+   * The transactions for which the archive needs no log of this server, now or after a failover.
+   * Undefined if that is not known. @throws when the storage cannot be read
+   */
+  async readArchived(history: History | undefined): Promise<string | undefined> {
+    if (this.#writer !== undefined && !this.#isWriterStale) return this.#writer.beforeLog;
+    const epoch = epochOf(history);
+    const place = epoch === undefined ? undefined : await this.#options.place();
+    if (epoch === undefined || place === undefined) return undefined;
+    const key = `${logsFolder(place.root, epoch)}/alive`;
+    const text = await getText(place.store, key, this.#stop.signal)
+      .finally(() => place.store.close());
+    const stored = parseCheckpoint(text)?.gtids;
+    if (this.#uploaded?.epoch !== epoch) return stored;
+    return unionGtidSets(this.#uploaded.gtids, stored ?? "");
   }
 
   /** Starts a round if one is due. Does not wait. */
@@ -128,6 +149,8 @@ export class LogArchive {
 
   async #release(): Promise<number> {
     const place = this.#place;
+    const { beforeLog: gtids, epoch = "" } = this.#writer ?? {};
+    if (gtids !== undefined) this.#uploaded = { epoch, gtids };
     this.#writer = undefined;
     this.#sample = undefined;
     this.#place = undefined;

@@ -1,9 +1,48 @@
 // The tasks that keep caches and binary logs within the container's memory and the volume.
 
 import type { Uses } from "../context.ts";
+import { AllowanceObserver } from "../observe/allowance.ts";
+import type { DiskPorts } from "../observe/disk.ts";
+import type { LocalObserver } from "../observe/local.ts";
+import { LogReaders, type ReadersOptions } from "../observe/log-readers.ts";
+import { OutOfMemoryObserver } from "../observe/out-of-memory.ts";
 import type { Task } from "../observe/task.ts";
+import type { AgentSettings } from "../settings.ts";
+import type { LogArchive } from "./archive.ts";
+import { LogPurger } from "./log-purger.ts";
+import type { Account } from "./secret-login.ts";
+import { ServerSizes } from "./server-sizes.ts";
 
-export function createLimitTasks(parts: Uses<"clock">): Task[] {
-  void parts;
-  return [];
+type LimitParts = ReadersOptions & Uses<"client" | "dataClaim"> & {
+  readonly config: { readonly runDirectory: string };
+  readonly settings: Pick<AgentSettings, "archive">;
+  readonly local: LocalObserver;
+  readonly disk: DiskPorts;
+  readonly archive: LogArchive;
+  readonly rootAccount: Account;
+  readonly groupSettings: Pick<Task, "findings">;
+  readonly weight: Pick<Task, "findings">;
+};
+
+export function createLimitTasks(parts: LimitParts): Task[] {
+  const { clock, config, disk: { volume }, rootAccount, settings } = parts;
+  // The loop drives these two itself.
+  const keepers: Task = {
+    get findings() {
+      return [...parts.groupSettings.findings, ...parts.weight.findings];
+    },
+    look: () => {},
+  };
+  if (volume === undefined) return [keepers];
+  const allowance = new AllowanceObserver(parts);
+  const purger = new LogPurger({
+    ...parts,
+    allowance,
+    volume,
+    readers: new LogReaders(parts),
+    archive: settings.archive === undefined ? undefined : parts.archive,
+    rootLogin: rootAccount.login,
+  });
+  const sizes = new ServerSizes({ ...parts, allowance, volume });
+  return [keepers, sizes, purger, new OutOfMemoryObserver(config.runDirectory, clock)];
 }

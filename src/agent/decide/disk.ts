@@ -13,6 +13,7 @@ import { type DiskTrouble, type Facts, isPrimary, stateOf } from "./facts.ts";
 const HINDERED: ReadonlySet<string> = new Set([
   "ServerDown",
   "ServerStarting",
+  "ServerSlow",
   "IncompatibleServer",
   "Recovering",
   "ActionFailed",
@@ -37,8 +38,8 @@ export function waitForDisk(disk: DiskTrouble): Extract<AgentAction, { type: "wa
   return disk.type === "full"
     ? wait(
       "DiskFull",
-      "the volume of the data has no room left: commits wait, and a server that ended cannot start. Give it " +
-        "room: raise storage in spec.volumeClaimTemplate, or delete data; the server goes on within a minute",
+      "the data volume is full: commits wait, and a stopped server cannot start. It continues within a minute " +
+        `once there is space. Raise storage in spec.volumeClaimTemplate. ${disk.detail}`.trimEnd(),
     )
     : wait(
       "DiskStalled",

@@ -7,7 +7,7 @@
 //                  behind, this Cluster's passwords.
 //   mysqld.sh      runs mysqld: passes SIGTERM on once the agent has drained the Pod (stop-signal.ts), starts it
 //                  again at once when it asks for that (exit 16, at the end of a clone) or was killed by a
-//                  signal, five times in ten minutes. Every other end is the kubelet's business.
+//                  signal, five times in ten minutes, and records the cause. Every other end is the kubelet's business.
 
 import { ordinalOf } from "../../api/names.ts";
 import {
@@ -26,6 +26,8 @@ export type ScriptPlaces = {
   /** Mounted volume; everything of ours is below it. */
   readonly volumeDirectory: string;
   readonly runDirectory: string;
+  /** Default: where a container sees its own cgroup. */
+  readonly cgroupDirectory?: string;
 };
 
 export type InstanceMark = {
@@ -41,6 +43,9 @@ export type InstanceMark = {
 
 /** Statements for the first mysqld of a Pod; the agent removes them once it has logged in. */
 export const FIRST_START = "first-start.sql";
+
+/** In the file `restarts`: the cause of a restart after the kernel's OOM killer. */
+export const OUT_OF_MEMORY = "out-of-memory";
 
 export function dataDirectory(places: ScriptPlaces): string {
   return dataDirectoryOn(places.volumeDirectory);
@@ -204,7 +209,7 @@ sync
 }
 
 export function renderServerScript(places: ScriptPlaces): string {
-  const run = places.runDirectory;
+  const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
   return `${HEADER}
 restarts=${run}/restarts
 running=${run}/mysqld.running
@@ -235,7 +240,13 @@ crashes_lately() {
   echo "$count"
 }
 
+# Of this container, with cgroup version 2 or 1.
+oom_kills() {
+  sed -n 's/^oom_kill //p' ${cgroup}/memory.events ${cgroup}/memory/memory.oom_control 2>/dev/null
+}
+
 while [ -z "$stopping" ]; do
+  kills=$(oom_kills)
   : > "$running"
   set --
   [ -f ${run}/${FIRST_START} ] && set -- --init-file=${run}/${FIRST_START}
@@ -252,12 +263,17 @@ while [ -z "$stopping" ]; do
   child=
   rm -f "$running"
   [ -n "$stopping" ] && break
+  ended=signal-$((code - 128))
+  if [ "$code" -eq 137 ] && [ "$(oom_kills)" != "$kills" ]; then
+    echo "mysqld.sh: the kernel killed mysqld because it was out of memory" >&2
+    ended=${OUT_OF_MEMORY}
+  fi
   if [ "$code" -eq 16 ]; then
     echo "mysqld.sh: restarting mysqld as it asked" >&2
     echo "$(date +%s) exit-16" >> "$restarts"
   elif [ "$code" -gt 128 ] && [ "$(crashes_lately)" -lt ${RESTARTS_IN_WINDOW} ]; then
     echo "mysqld.sh: mysqld was killed by signal $((code - 128)), starting it again" >&2
-    echo "$(date +%s) signal-$((code - 128))" >> "$restarts"
+    echo "$(date +%s) $ended" >> "$restarts"
   else
     echo "mysqld.sh: mysqld ended with exit code $code" >&2
     exit "$code"

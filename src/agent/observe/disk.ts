@@ -2,15 +2,18 @@
 // whether there is room, and whether a small write reaches the disk. The server itself says neither: it waits in its
 // commits, is ONLINE in its group, and answers everything that only reads.
 
-import { open, statfs } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { DiskTrouble } from "../decide/facts.ts";
+import { describeContents, Volume } from "./volume.ts";
 
 export type DiskPorts = {
   readonly freeBytes: () => Promise<number>;
   /** Resolves when a write is on the disk. */
   readonly write: () => Promise<void>;
+  /** Absent on a disk without files, as in the simulation. */
+  readonly volume?: Volume;
 };
 
 const EVERY_MS = 5_000;
@@ -56,10 +59,20 @@ export class DiskObserver {
     return this.#full ?? this.#failing;
   }
 
+  async #describeFull(since: number): Promise<DiskTrouble> {
+    // The disk is full even if a folder cannot be read.
+    const contents = await this.#ports.volume?.contents().catch(() => undefined);
+    return {
+      type: "full",
+      since,
+      detail: contents === undefined ? "" : describeContents(contents),
+    };
+  }
+
   async #probe(now: number): Promise<void> {
     try {
       const full = await this.#ports.freeBytes() < FULL_BYTES;
-      this.#full = full ? this.#full ?? { type: "full", since: now, detail: "" } : undefined;
+      this.#full = full ? this.#full ?? await this.#describeFull(now) : undefined;
       await this.#ports.write();
       this.#failing = undefined;
     } catch (error) {
@@ -71,11 +84,10 @@ export class DiskObserver {
 
 /** The mounted volume; the file that is written is ours alone. */
 export function volumePorts(directory: string): DiskPorts {
+  const volume = new Volume(directory);
   return {
-    freeBytes: async () => {
-      const { bavail, bsize } = await statfs(directory);
-      return bavail * bsize;
-    },
+    volume,
+    freeBytes: async () => (await volume.space()).free,
     write: async () => {
       const file = await open(`${directory}/agent-probe`, "w", 0o600);
       try {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
+import { clusterSpecSchema } from "../../../src/api/cluster-spec.ts";
 import {
   defaultSettings,
   enforcedSettings,
@@ -183,5 +184,29 @@ t.test("enforcedSettings are sorted, explained and no default of ours", (t) => {
   t.equal(new Set(names).size, names.length, "once each");
   for (const { name, reason } of enforcedSettings) t.ok(reason.length > 10, name);
   for (const name of Object.keys(defaultSettings)) t.notOk(isRefusedVariable(name), name);
+  t.end();
+});
+
+t.test("deploy/configure.md lists every default with its value", (t) => {
+  const page = readFileSync(new URL("../../../deploy/configure.md", import.meta.url), "utf8");
+  const section = page.slice(page.indexOf("## Defaults that differ"));
+  const rows = [...section.matchAll(/^\| `(\w+)` \| `([^`]*)` \|/gm)];
+  t.strictSame(Object.fromEntries(rows.map(([, name, value]) => [name, value])), defaultSettings);
+  t.end();
+});
+
+t.test("a refused variable of Group Replication points only to a field that exists", (t) => {
+  const fields = [
+    "group_replication_autorejoin_tries",
+    "group_replication_consistency",
+    "group_replication_member_expel_timeout",
+    "loose-group-replication-message-cache-size",
+    "group_replication_transaction_size_limit",
+  ].map((name) => /spec\.groupReplication\.(\w+)/.exec(refusalReason(name) ?? "")?.[1]);
+  const known = Object.keys(clusterSpecSchema.shape.groupReplication.unwrap().shape);
+  t.strictSame([...fields, "unreachableMajorityTimeoutSeconds"].sort(), known.sort());
+  t.notMatch(refusalReason("group_replication_flow_control_mode"), "spec.groupReplication");
+  const refused = clusterSpecSchema.safeParse({ mysqld: { group_replication_member_weight: 1 } });
+  for (const field of known) t.match(refused.error?.message, field, `spec.mysqld names ${field}`);
   t.end();
 });

@@ -1,0 +1,129 @@
+// What is on the data volume, read from its files. No statement is needed: SHOW BINARY LOGS would
+// wait behind a commit that waits for a full disk.
+
+import { readdir, readFile, rm, stat, statfs } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { dataDirectoryOn, PLACES } from "../../api/places.ts";
+import { fileOf } from "../../mysql/binary-logs.ts";
+import type { LogFile } from "../../mysql/log-retention.ts";
+import { unlessGone } from "../../objectstore/folder.ts";
+
+/** Of the file system, in bytes. */
+export type Space = { readonly total: number; readonly free: number };
+
+/** Bytes on the volume by their kind. */
+export type Contents = {
+  readonly data: number;
+  readonly binaryLogs: number;
+  readonly relayLogs: number;
+  /** Data from before a Restore, and saved errant transactions. */
+  readonly kept: number;
+  /** Everything else on the file system. */
+  readonly other: number;
+};
+
+const APPLIER_INDEX = "relay-bin-group_replication_applier.index";
+
+export class Volume {
+  readonly #directory: string;
+  #listed: { readonly index: string; readonly closed: readonly LogFile[] } | undefined;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  async space(): Promise<Space> {
+    const { bavail, blocks, bsize } = await statfs(this.#directory);
+    return { total: blocks * bsize, free: bavail * bsize };
+  }
+
+  /** The oldest first. */
+  async binaryLogs(): Promise<readonly LogFile[]> {
+    const names = await this.#namesIn("binlog.index");
+    const describe = async (name: string): Promise<LogFile> => ({
+      number: Number(name.split(".").at(-1)),
+      bytes: await this.#sizeOf(name),
+    });
+    const index = names.join();
+    if (this.#listed?.index !== index) {
+      this.#listed = { index, closed: await Promise.all(names.slice(0, -1).map(describe)) };
+    }
+    return [...this.#listed.closed, ...await Promise.all(names.slice(-1).map(describe))];
+  }
+
+  /** Only for a log that is purged next. Until then it is listed with 0 bytes. */
+  async removeBinaryLog(number: number): Promise<void> {
+    await rm(this.#pathOf(fileOf(number)), { force: true });
+    this.#listed = undefined;
+  }
+
+  /** The size of the relay log to which the group's transactions are written. */
+  async relayLogBytes(): Promise<number> {
+    const name = (await this.#namesIn(APPLIER_INDEX)).at(-1);
+    return name === undefined ? 0 : await this.#sizeOf(name);
+  }
+
+  /** Visits every file. */
+  async contents(): Promise<Contents> {
+    const sums = { data: 0, binaryLogs: 0, relayLogs: 0, kept: 0, other: 0 };
+    // A saved binary log is a second link to the same file.
+    const counted = new Set<number>();
+    for (const path of (await readdir(this.#directory, { recursive: true })).sort()) {
+      const file = await stat(join(this.#directory, path)).catch(unlessGone);
+      if (file === undefined || counted.has(file.ino)) continue;
+      counted.add(file.ino);
+      sums[kindOf(path)] += file.blocks * 512;
+    }
+    const { free, total } = await this.space();
+    const known = sums.data + sums.binaryLogs + sums.relayLogs + sums.kept;
+    return { ...sums, other: Math.max(sums.other, total - free - known) };
+  }
+
+  async #namesIn(index: string): Promise<string[]> {
+    const text = await readFile(this.#pathOf(index), "utf8").catch(unlessGone) ?? "";
+    return text.split("\n").filter((line) => line !== "").map((line) => basename(line));
+  }
+
+  async #sizeOf(name: string): Promise<number> {
+    return (await stat(this.#pathOf(name)).catch(unlessGone))?.size ?? 0;
+  }
+
+  #pathOf(name: string): string {
+    return `${dataDirectoryOn(this.#directory)}/${name}`;
+  }
+}
+
+function kindOf(path: string): keyof Contents {
+  if (/^data\/binlog\.\d+$/.test(path)) return "binaryLogs";
+  if (/^data\/relay-bin[^/]*$/.test(path)) return "relayLogs";
+  if (/^(errant|data\.before-\w+)\//.test(path)) return "kept";
+  return path.startsWith("data/") ? "data" : "other";
+}
+
+const KINDS: Readonly<Record<keyof Contents, { readonly name: string; readonly remedy: string }>> =
+  {
+    data: { name: "data", remedy: "DROP TABLE frees space afterwards, DELETE does not" },
+    binaryLogs: {
+      name: "binary logs",
+      remedy:
+        `Or delete the oldest binlog file in ${dataDirectoryOn(PLACES.volume)}, and then run ` +
+        "PURGE BINARY LOGS BEFORE NOW() on this member",
+    },
+    relayLogs: { name: "relay logs", remedy: "Relay logs are deleted once they have been applied" },
+    kept: {
+      name: "kept copies",
+      remedy:
+        `Or delete the folders errant and data.before-* in ${PLACES.volume}, if you do not need them`,
+    },
+    other: { name: "other files", remedy: "Or delete the files that are not mysqld's" },
+  };
+
+/** Pure: what fills a volume, the largest part first, and the remedy for that part. */
+export function describeContents(contents: Contents): string {
+  const parts = (Object.keys(KINDS) as (keyof Contents)[])
+    .map((kind) => ({ ...KINDS[kind], mebibytes: Math.round(contents[kind] / 2 ** 20) }))
+    .filter(({ mebibytes }) => mebibytes > 0)
+    .toSorted((a, b) => b.mebibytes - a.mebibytes);
+  const sizes = parts.map(({ mebibytes, name }) => `${mebibytes} MiB of ${name}`);
+  return parts[0] === undefined ? "" : `${parts[0].remedy}. The volume holds ${sizes.join(", ")}`;
+}

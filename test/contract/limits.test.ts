@@ -1,0 +1,240 @@
+// The agent's limits on real servers, with the account of an earlier release: caches and log files are sized without a
+// restart, binary logs keep to their share, and the transaction size limit follows the spec.
+
+import t, { type Test } from "tap";
+import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
+import { LogArchive } from "../../src/agent/act/archive.ts";
+import { LogPurger } from "../../src/agent/act/log-purger.ts";
+import { ServerSizes } from "../../src/agent/act/server-sizes.ts";
+import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
+import { LocalObserver } from "../../src/agent/observe/local.ts";
+import { LogReaders } from "../../src/agent/observe/log-readers.ts";
+import { Volume } from "../../src/agent/observe/volume.ts";
+import type { Identity } from "../../src/agent/settings.ts";
+import { clusterSpecSchema } from "../../src/api/cluster-spec.ts";
+import { type Clock, systemClock } from "../../src/base/clock.ts";
+import { silentLogger as log } from "../../src/base/log.ts";
+import { Secret } from "../../src/base/secret.ts";
+import { executedGtids } from "../../src/mysql/binary-logs.ts";
+import { setGroupSettings } from "../../src/mysql/group-settings.ts";
+import { openSession } from "../../src/mysql/session.ts";
+import { FolderStore } from "../../src/objectstore/folder.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { login as root, withSession } from "./mysql-session.ts";
+import { openStage } from "./mysqlsh-stage.ts";
+
+t.setTimeout(400_000);
+const MIB = 2 ** 20;
+const signal = AbortSignal.timeout(400_000);
+/** A share of 16 MiB in files of 1 MiB; needed logs stay up to 48 MiB. */
+const CLAIM_BYTES = 64 * MIB;
+const CACHE = "group_replication_message_cache_size";
+const LIMIT = "group_replication_transaction_size_limit";
+const { groupReplication } = clusterSpecSchema.parse({});
+const bootstrap = { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" };
+
+/** Pauses between rounds pass 50 times faster. Timeouts do not. */
+const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() * 50 };
+
+const stage = await openStage(t, 14_360);
+const options = {
+  "loose-group-replication-message-cache-size": undefined,
+  "relay-log": "relay-bin",
+};
+const servers = await Promise.all([4101, 4102].map((port) => stage.start(port, { options })));
+const [first, second] = servers as [Mysqld, Mysqld];
+await stage.shell(4101, "dba", "create-cluster", "c1");
+await stage.shell(
+  4101,
+  "cluster",
+  "add-instance",
+  "127.0.0.1:4102",
+  "--recoveryMethod=incremental",
+);
+await first.query("CREATE DATABASE app");
+await first.query("CREATE TABLE app.t (id INT PRIMARY KEY, n INT, b LONGBLOB)");
+await first.query("INSERT INTO app.t VALUES (1, 0, REPEAT('x', 530000))");
+
+const storage = { folder: t.testdir({}), isAway: false };
+const world = {
+  memory: { limit: 1024 * MIB },
+  cluster: { bootstrap, groupReplication, paused: false } as ClusterFacts,
+};
+const agents = servers.map(agentOf);
+const [primary, secondary] = agents as [Agent, Agent];
+type Agent = ReturnType<typeof agentOf>;
+
+function agentOf(server: Mysqld, ordinal: number) {
+  const endpointOf = (n: number) => ({ host: "127.0.0.1", port: servers[n]?.port ?? 0 });
+  const identity = { clusterName: "main", podName: `main-${ordinal}`, endpointOf } as Identity;
+  const login = () => Promise.resolve({ user: AGENT_USER, password: new Secret(AGENT_PASSWORD) });
+  const base = { clock, log, identity, login, open: openSession };
+  const local = new LocalObserver({
+    ...base,
+    server: endpointOf(ordinal),
+    ping: () => Promise.reject(new Error(`${server.address} does not answer`)),
+    isRunning: () => Promise.resolve(true),
+    judge: (member) => member,
+  });
+  const archive = new LogArchive({
+    clock: systemClock,
+    log,
+    place: () =>
+      storage.isAway
+        ? Promise.reject(new Error("the storage is away"))
+        : Promise.resolve({ store: new FolderStore(storage.folder), root: "c", intervalMs: 200 }),
+    openSession: () => local.open(),
+    isRunning: () => Promise.resolve(true),
+    dataDirectory: `${server.directory}/data`,
+    reached: () => {},
+  });
+  const volume = new Volume(server.directory);
+  const allowance = { look: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
+  const parts = { ...base, allowance, archive, local, volume };
+  const sizes = new ServerSizes(parts);
+  const rootLogin = () => Promise.resolve(root);
+  const purger = new LogPurger({ ...parts, readers: new LogReaders(base), rootLogin });
+  t.teardown(async () => {
+    await archive.close();
+    local.close();
+  });
+  const tick = async (): Promise<void> => {
+    const { cluster } = world;
+    const view = { local: await local.look(signal), cluster, isSteady: true, actsForGroup: false };
+    archive.look(ordinal === 0 && !storage.isAway ? "primary" : "secondary", cluster);
+    sizes.look(view);
+    purger.look(view);
+  };
+  const logMebibytes = async (): Promise<number> =>
+    (await volume.binaryLogs()).reduce((sum, { bytes }) => sum + bytes, 0) / MIB;
+  const said = (): string =>
+    purger.findings.map((one) => `${one.reason}: ${one.message}`).join("\n");
+  return { archive, local, logMebibytes, said, tick, volume };
+}
+
+function until(what: string, holds: () => Promise<boolean> | boolean): Promise<unknown> {
+  return waitFor(what, 60_000, async () => {
+    await Promise.all(agents.map(({ tick }) => tick()));
+    return await holds() || `${await primary.logMebibytes()} MiB of logs: ${primary.said()}`;
+  });
+}
+
+async function variable(server: Mysqld, name: string): Promise<number> {
+  return Number((await server.query(`SELECT @@global.${name} value`))[0]?.value);
+}
+
+async function becomes(t: Test, server: Mysqld, [name, value]: [string, number]): Promise<void> {
+  await until(`${name} = ${value}`, async () => await variable(server, name) === value);
+  t.pass(`${name} = ${value}`);
+}
+
+/** Each update logs a little more than 1 MiB. */
+async function churn(updates: number): Promise<void> {
+  for (let done = 0; done < updates; done++) {
+    await first.query("UPDATE app.t SET n = n + 1");
+    await Promise.all(agents.map(({ tick }) => tick()));
+  }
+}
+
+const fits = ({ logMebibytes }: Agent) => async () => await logMebibytes() <= 16;
+const says = ({ said }: Agent, text: RegExp) => until(String(text), () => text.test(said()));
+
+await t.test("caches follow the memory limit, unless the user has set them", async (t) => {
+  t.equal(await variable(first, CACHE), 1024 * MIB, "mysqld's default");
+  await second.query(`SET PERSIST temptable_max_ram = ${5 * MIB}`);
+  await second.query(`SET GLOBAL replica_pending_jobs_size_max = ${99 * MIB}`);
+  for (const server of servers) {
+    await becomes(t, server, [CACHE, 128 * MIB]);
+    await becomes(t, server, ["max_binlog_size", MIB]);
+  }
+  t.equal(await variable(first, "temptable_max_ram"), 56 * MIB);
+  world.memory = { limit: 2048 * MIB };
+  await becomes(t, first, ["temptable_max_ram", 184 * MIB]);
+  await becomes(t, second, [CACHE, 368 * MIB]);
+  t.equal(await variable(second, "temptable_max_ram"), 5 * MIB, "persisted");
+  t.equal(await variable(second, "replica_pending_jobs_size_max"), 99 * MIB, "set by hand");
+  const { cluster } = world;
+  const messageCacheSize = 200_000_000;
+  world.cluster = { ...cluster, groupReplication: { ...groupReplication, messageCacheSize } };
+  await becomes(t, first, [CACHE, messageCacheSize]);
+  world.cluster = cluster;
+  await becomes(t, first, [CACHE, 368 * MIB]);
+});
+
+await t.test("the relay log of a server without max_relay_log_size is rotated", async (t) => {
+  for (let lap = 0; lap < 4; lap++) {
+    await churn(17);
+    for (const agent of agents) await until("the share", fits(agent));
+  }
+  await until("a new relay log", async () => await secondary.volume.relayLogBytes() < 16 * MIB);
+  const [mine, theirs] = await Promise.all(servers.map((one) => withSession(one, executedGtids)));
+  t.equal(mine, theirs, "without an errant transaction");
+  t.ok(await primary.logMebibytes() > 14, "the share is kept");
+  t.notMatch(primary.said() + secondary.said(), "BinaryLogsPurged");
+  t.equal(primary.archive.failure, "");
+});
+
+await t.test("every member keeps what the archive needs", async (t) => {
+  storage.isAway = true;
+  await churn(24);
+  for (const agent of agents) {
+    await says(agent, /BinaryLogsRetained: .* the archive still needs/);
+    t.ok(await agent.logMebibytes() > 24);
+  }
+  storage.isAway = false;
+  for (const agent of agents) await until("the share", fits(agent));
+  await until("no finding", () => primary.said() + secondary.said() === "");
+  t.equal(primary.archive.failure, "");
+});
+
+await t.test("a backup lock is named", async (t) => {
+  await withSession(first, async (session) => {
+    await session.query("LOCK INSTANCE FOR BACKUP");
+    await churn(3);
+    await says(primary, /cannot be purged: .*LOCK INSTANCE FOR BACKUP/);
+  });
+  await until("the share", fits(primary));
+  t.pass("purged once the lock is gone");
+});
+
+await t.test("an absent member's logs stay until the volume is at risk", async (t) => {
+  await second.query("STOP GROUP_REPLICATION");
+  await churn(24);
+  await says(primary, /BinaryLogsRetained: .* main-1 still needs/);
+  const has = await withSession(second, executedGtids);
+  const [row] = await first.query(`SELECT GTID_SUBSET(@@global.gtid_purged, '${has}') canReturn`);
+  t.equal(Number(row?.canReturn), 1, "it could return without a clone");
+  await churn(26);
+  await says(primary, /BinaryLogsPurged: .* main-1 returns by a clone/);
+  await until("the share, because the rest is of no use to it", fits(primary));
+  t.notMatch(primary.said(), "the archive");
+});
+
+await t.test("the user's retention wins", async (t) => {
+  await first.query("SET PERSIST binlog_expire_logs_seconds = 86400");
+  await churn(36);
+  await says(primary, /BinaryLogsRetained: .*binlog_expire_logs_seconds is set/);
+  t.ok(await primary.logMebibytes() > 48);
+});
+
+await t.test("the transaction size limit follows the spec, and back", async (t) => {
+  const set = (transactionSizeLimit?: number) =>
+    secondary.local.withSession((session) =>
+      setGroupSettings(session, { ...groupReplication, transactionSizeLimit })
+    );
+  await second.query(`SET PERSIST ${LIMIT} = 7000000`);
+  await set();
+  t.equal(await variable(second, LIMIT), 7_000_000, "without the field the user's value stays");
+  t.strictSame(await set(0), ["transactionSizeLimit"]);
+  await second.query("SET PERSIST group_replication_start_on_boot = OFF");
+  await second.stop();
+  await second.start({ options: { "max-binlog-size": "3M" } });
+  t.equal(await variable(second, LIMIT), 0, "it outlasts a restart");
+  t.strictSame(await set(), ["transactionSizeLimit"]);
+  t.equal(await variable(second, LIMIT), 150_000_000);
+  t.strictSame(await set(), []);
+
+  await becomes(t, second, [CACHE, 368 * MIB]);
+  t.equal(await variable(second, "max_binlog_size"), 3 * MIB, "an option file wins");
+  t.equal(await variable(second, "temptable_max_ram"), 5 * MIB, "and so does a persisted value");
+});

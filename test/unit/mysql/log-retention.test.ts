@@ -1,0 +1,119 @@
+// Which binary logs are purged, and the sizes that follow from memory and volume.
+
+import t from "tap";
+import { decideCacheSizes, type Memory } from "../../../src/mysql/cache-sizes.ts";
+import {
+  decideRetention,
+  logBudget,
+  type Retention,
+  type RetentionFacts,
+} from "../../../src/mysql/log-retention.ts";
+
+const MIB = 2 ** 20;
+const GIB = 2 ** 30;
+
+/** A volume of 2 GiB with this many logs of 32 MiB, numbered from 1. Its share is 16 logs, and so is its reserve. */
+function volume(logs: number, more: Partial<RetentionFacts> & { data?: number } = {}) {
+  const { data = 256, ...changes } = more;
+  return {
+    logs: Array.from({ length: logs }, (_, index) => ({ number: index + 1, bytes: 32 * MIB })),
+    capacity: 2 * GIB,
+    free: (2048 - data - 32 * logs) * MIB,
+    readers: [],
+    isInGroup: true,
+    ...changes,
+  };
+}
+
+const peer = (needsFrom: number) => ({ name: "main-2", needsFrom });
+const archive = (needsFrom: number) => ({ name: "the archive", needsFrom });
+const sized = (...sizes: number[]) =>
+  sizes.map((size, index) => ({ number: index + 7, bytes: size * MIB }));
+
+const ROWS: readonly [name: string, facts: RetentionFacts, expected: Partial<Retention>][] = [
+  ["no logs", volume(0), {}],
+  ["exactly the share", volume(16), {}],
+  ["above the share, the oldest go", volume(19), { keepFrom: 4 }],
+  ["readers that are up to date", volume(19, { readers: [peer(19), archive(18)] }), {
+    keepFrom: 4,
+  }],
+  ["a reader within the share is no finding", volume(16, { readers: [peer(1)] }), {}],
+  ["an absent member keeps its logs", volume(30, { readers: [peer(3), archive(30)] }), {
+    keepFrom: 3,
+    retainedFor: ["main-2"],
+  }],
+  ["a reader that never answered keeps all", volume(30, { readers: [archive(0)] }), {
+    retainedFor: ["the archive"],
+  }],
+  ["exactly the reserve is free", volume(40, { readers: [peer(1)] }), { retainedFor: ["main-2"] }],
+  ["at risk, no more than necessary goes", volume(42, { readers: [peer(1), archive(3)] }), {
+    keepFrom: 3,
+    givenUp: ["main-2"],
+    retainedFor: ["main-2", "the archive"],
+  }],
+  ["unneeded logs end the risk", volume(42, { readers: [peer(5)] }), {
+    keepFrom: 5,
+    retainedFor: ["main-2"],
+  }],
+  ["much data: unneeded logs go below the share", volume(10, { data: 1376 }), { keepFrom: 6 }],
+  [
+    "much data: needed logs within the share stay",
+    volume(10, { data: 1376, readers: [archive(2)] }),
+    {
+      keepFrom: 2,
+    },
+  ],
+  ["almost full: needed logs go too", volume(10, { data: 1664, readers: [archive(1)] }), {
+    keepFrom: 3,
+    givenUp: ["the archive"],
+  }],
+  ["full of other things: the last two logs stay", volume(2, { free: 0, readers: [peer(1)] }), {}],
+  ["the current log stays whatever its size", volume(0, { logs: sized(1500), free: 0 }), {}],
+  ["large logs of an earlier release", volume(0, { logs: sized(1024, 700, 1), free: 0 }), {
+    keepFrom: 9,
+  }],
+  ["a host folder keeps the claim's share", volume(19, { free: 500 * GIB }), { keepFrom: 4 }],
+  ["a host folder keeps within the claim", volume(50, { free: 500 * GIB, readers: [peer(1)] }), {
+    keepFrom: 3,
+    givenUp: ["main-2"],
+    retainedFor: ["main-2"],
+  }],
+  ["outside the group all logs stay", volume(42, { isInGroup: false }), {}],
+  [
+    "outside the group and full, only what all have goes",
+    volume(56, {
+      isInGroup: false,
+      readers: [peer(3)],
+    }),
+    { keepFrom: 3 },
+  ],
+];
+
+for (const [name, facts, expected] of ROWS) {
+  t.test(name, (t) => {
+    const nothing = { keepFrom: undefined, givenUp: [], retainedFor: [] };
+    t.strictSame(decideRetention(facts), { ...nothing, ...expected });
+    t.end();
+  });
+}
+
+t.test("share, file size and reserve of a volume", (t) => {
+  t.strictSame(logBudget(2 * GIB), { share: 512 * MIB, file: 32 * MIB, reserve: 512 * MIB });
+  t.strictSame(logBudget(10 * GIB), { share: 2560 * MIB, file: 160 * MIB, reserve: GIB });
+  t.strictSame(logBudget(1000 * GIB), { share: 250 * GIB, file: GIB, reserve: 50 * GIB });
+  t.end();
+});
+
+t.test("message cache, applier queue and temporary tables, in MiB", (t) => {
+  const sizes = (memory: Memory, bufferPool = 128 * MIB): number[] =>
+    Object.values(decideCacheSizes(memory, bufferPool)).map((bytes) => bytes / MIB);
+  t.strictSame(sizes({ limit: 0 }), [128, 16, 16], "the least");
+  t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 48, 48]);
+  t.strictSame(sizes({ limit: 4 * GIB }), [864, 128, 432]);
+  t.strictSame(sizes({ limit: 16 * GIB }), [1024, 128, 1024], "mysqld's defaults");
+  t.strictSame(sizes({ limit: 16 * GIB }, 14 * GIB), [384, 128, 192], "beside a large buffer pool");
+  t.strictSame(sizes({ limit: 200 * GIB }), [1024, 128, 4096]);
+  t.strictSame(sizes({ request: 640 * MIB }), [128, 128, 1024], "without a limit");
+  t.strictSame(sizes({}), [1024, 128, 1024], "without a request either");
+  t.end();
+});
