@@ -4,3 +4,7 @@ description: MySQL InnoDB Clusters that lose nothing when things around them fai
 type: application
 version: 0.1.0
 appVersion: 0.1.0
+dependencies:
+  - name: backups
+    version: 0.1.0
+    condition: backups.enabled

@@ -41,7 +41,7 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
 }
 
 /** The same faults for longer, unless the environment says otherwise, then all kinds of them. */
-export function longFaults(): Promise<Count> {
+export async function longFaults(): Promise<Count> {
   const longer = {
     CHANGES_SEEDS: "2",
     CREATION_SEEDS: "10",
@@ -51,7 +51,7 @@ export function longFaults(): Promise<Count> {
   };
   const env = { ...longer, ...process.env as Record<string, string>, ...CLUSTER };
   const files = { ...FILES, limitSeconds: 3600, env };
-  return inCluster(async () => {
+  const onThreeNodes = await inCluster(async () => {
     const mostlyWait = ["history", "creation", "disk"].map(file);
     const total = await runFiles({ ...files, patterns: mostlyWait, jobs: 3 });
     const others = [
@@ -61,6 +61,8 @@ export function longFaults(): Promise<Count> {
       "long/refusals",
       "long/pairs",
       "long/alerts",
+      "long/churn",
+      "long/churn-archive",
     ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));
     add(total, await command("20 minutes of chaos", ["scripts/chaos.sh", "1", "20m"], CLUSTER));
@@ -68,6 +70,9 @@ export function longFaults(): Promise<Count> {
     add(total, await runFiles({ ...files, patterns: [file("long/manual")] }));
     return total;
   });
+  // It starts a cluster of its own.
+  add(onThreeNodes, await runFiles({ ...files, patterns: [file("long/kind")] }));
+  return onThreeNodes;
 }
 
 function file(name: string): string {

@@ -96,7 +96,7 @@ metadata:
   name: mysql-operator
   namespace: mysql-operator
 spec:
-  minAvailable: 1
+  maxUnavailable: 1
   # One that is not ready does not hold up a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:

@@ -8,6 +8,7 @@ resources:
   - service-account.yaml
   - rbac-users.yaml
   - agents.yaml
+  - guard.yaml
   - deployment.yaml
 # The image of operator and agents, in this one place.
 images:

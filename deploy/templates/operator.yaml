@@ -1,28 +1,46 @@
 {{- /* The objects that `kubectl apply -k deploy` makes too, from the same files, with the values put in. Helm itself takes
        the CustomResourceDefinitions, and makes the namespace. */}}
-{{- $files := list "operator/service-account.yaml" "everywhere/rbac.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/deployment.yaml" }}
+{{- $hasBackups := dig "enabled" true (.Values.backups | default dict) }}
+{{- if and $hasBackups (.Capabilities.APIVersions.Has "mysql.oracle.com/v2/MySQLBackup") }}
+{{- fail "Oracle's MySQL operator owns the CRD mysqlbackups.mysql.oracle.com here: install with --set backups.enabled=false, in a namespace other than Oracle's" }}
+{{- end }}
+
+{{- /* Each file, and the namespace of its objects. */}}
+{{- $files := list }}
+{{- $names := list "operator/service-account.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/deployment.yaml" }}
+{{- $names = append $names (ternary "everywhere/rbac.yaml" "namespaced/leader.yaml" (empty .Values.watchNamespaces)) }}
+{{- range $names }}
+{{- $files = append $files (dict "name" .) }}
+{{- end }}
+{{- range $namespace := .Values.watchNamespaces | default (list "") }}
+{{- if $namespace }}
+{{- $files = append $files (dict "name" "namespaced/watched/role.yaml" "namespace" $namespace) }}
+{{- end }}
+{{- if $.Values.openshift }}
+{{- $files = append $files (dict "name" "openshift/owners.yaml" "namespace" $namespace) }}
+{{- end }}
+{{- end }}
+
 {{- range $file := $files }}
-{{- range $text := splitList "\n---\n" ($.Files.Get $file) }}
+{{- range $text := splitList "\n---\n" ($.Files.Get $file.name) }}
 {{- $object := fromYaml $text }}
-{{- if $object.metadata.namespace }}
+{{- if $file.namespace }}
+{{- $_ := set $object.metadata "namespace" $file.namespace }}
+{{- $_ := set $object "kind" (trimPrefix "Cluster" $object.kind) }}
+{{- with $object.roleRef }}
+{{- $_ := set . "kind" "Role" }}
+{{- end }}
+{{- else if $object.metadata.namespace }}
 {{- $_ := set $object.metadata "namespace" $.Release.Namespace }}
 {{- end }}
 {{- range $object.subjects }}
 {{- $_ := set . "namespace" $.Release.Namespace }}
 {{- end }}
+{{- if not $hasBackups }}
+{{- include "mysql-operator.withoutBackups" $object }}
+{{- end }}
 {{- if eq $object.kind "Deployment" }}
-{{- $_ := set $object.spec "replicas" $.Values.replicas }}
-{{- $pod := $object.spec.template.spec }}
-{{- $_ := set $pod "nodeSelector" $.Values.nodeSelector }}
-{{- range $name := list "imagePullSecrets" "tolerations" }}
-{{- with index $.Values $name }}
-{{- $_ := set $pod $name . }}
-{{- end }}
-{{- end }}
-{{- $container := first $pod.containers }}
-{{- $_ := set $container "image" $.Values.image }}
-{{- $_ := set $container "args" (concat $container.args $.Values.args) }}
-{{- $_ := set $container "resources" $.Values.resources }}
+{{- include "mysql-operator.setValues" (dict "deployment" $object "values" $.Values) }}
 {{- end }}
 ---
 {{ toYaml $object }}

@@ -1,19 +1,15 @@
-// Helm installs what `kubectl apply -k deploy` applies, and its values reach where they belong.
+// Helm installs what `kubectl apply -k deploy` applies, its values reach where they belong, and a release holds both.
 
-import { execFileSync } from "node:child_process";
-import { globSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import t from "tap";
 import { parse, parseAllDocuments } from "yaml";
-import { kubernetesBinaries } from "../../fixtures/apiserver/binaries.ts";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
 import packageJson from "../../package.json" with { type: "json" };
+import { CHART, helm, kubectl, makeRelease, RELEASED_IMAGE, ROOT, text } from "./release.ts";
 
 t.setTimeout(300_000);
-const ROOT = resolve(import.meta.dirname, "../..");
-const text = (file: string, ...args: string[]): string =>
-  execFileSync(file, args, { encoding: "utf8", cwd: ROOT, timeout: 280_000 });
-const helm = join(text("fixtures/get-package.sh", "kubernetes-helm", "4.2.0").trim(), "bin/helm");
+const release = makeRelease(t);
 
 // deno-lint-ignore no-explicit-any
 type Objects = Record<string, any>;
@@ -25,29 +21,56 @@ function objectsOf(yaml: string): Objects {
   );
 }
 
-const chart = (namespace: string, ...args: string[]): Objects =>
-  objectsOf(
-    text(helm, "template", "any", "deploy", "--include-crds", "--namespace", namespace, ...args),
+function chart(namespace: string, values: readonly string[] = [], source = "deploy"): Objects {
+  const set = values.flatMap((value) => ["--set", value]);
+  return objectsOf(
+    text(helm, "template", "any", source, "--include-crds", "-n", namespace, ...set),
   );
+}
+
+/** Helm makes the namespace itself, and needs no guard because it deletes only what it has installed. */
+function forHelm(yaml: string): Objects {
+  const kept = Object.entries(objectsOf(yaml))
+    .filter(([name]) => !/^Namespace\/|\/mysql-operator-guard$/.test(name));
+  // Of these kinds kustomize does not know that they are in no namespace.
+  for (const [name, object] of kept) {
+    if (name.startsWith("Validating")) delete object.metadata.namespace;
+  }
+  return Object.fromEntries(kept);
+}
 
 t.test("the chart is what kustomize makes", (t) => {
-  const { "Namespace/mysql-operator": namespace, ...others } = objectsOf(
-    text(kubernetesBinaries().kubectl, "kustomize", "deploy"),
-  );
-  t.ok(namespace, "which Helm makes itself");
-  // Of these kinds kustomize does not know that they are in no namespace.
-  for (const name of Object.keys(others).filter((name) => name.startsWith("Validating"))) {
-    delete others[name].metadata.namespace;
+  const variants = [
+    ["deploy", "mysql-operator", []],
+    ["deploy/namespaced", "mysql-operator", ["watchNamespaces={databases}"]],
+    ["deploy/openshift", "mysql-operator", ["openshift=true"]],
+    ["deploy/without-backups", "mysql-cluster-operator", ["backups.enabled=false"]],
+  ] as const;
+  for (const [folder, namespace, values] of variants) {
+    t.strictSame(chart(namespace, values), forHelm(text(kubectl, "kustomize", folder)), folder);
   }
-  t.strictSame(chart("mysql-operator"), others);
   const { appVersion, version } = parse(text(helm, "show", "chart", "deploy"));
   t.strictSame([appVersion, version], [packageJson.version, packageJson.version]);
   t.end();
 });
 
+t.test("a release holds the same objects, with the registry's image", (t) => {
+  const file = (name: string) => forHelm(readFileSync(join(release, name), "utf8"));
+  const archive = join(release, CHART);
+  const wanted = chart("mysql-operator", [`image=${RELEASED_IMAGE}`]);
+  t.strictSame(file("install.yaml"), wanted);
+  t.strictSame(chart("mysql-operator", [], archive), wanted);
+  const without = chart("mysql-cluster-operator", ["backups.enabled=false"], archive);
+  t.strictSame(file("install-without-backups.yaml"), without);
+  t.notMatch(JSON.stringify(without), /"mysqlbackups["/.]/, "neither the CRD nor a permission");
+  for (const registry of ["https://registry.example", "registry.example/team:1", "a|b", ""]) {
+    t.throws(() => text("scripts/release.sh", registry), /it must be HOST/, `"${registry}"`);
+  }
+  t.end();
+});
+
 t.test("kubectl takes every folder that it is given in the manual", (t) => {
   const files = globSync("deploy/**/kustomization.yaml", { cwd: ROOT });
-  const { kubectl } = kubernetesBinaries();
   const rendered = new Map(
     files.map(dirname).map((folder) => [folder, objectsOf(text(kubectl, "kustomize", folder))]),
   );
@@ -59,12 +82,13 @@ t.test("kubectl takes every folder that it is given in the manual", (t) => {
 
 t.test("values", (t) => {
   const values = ["image=registry/op:1", "replicas=3", "args={--log-level=debug}"];
-  const objects = chart("databases", ...values.flatMap((value) => ["--set", value]));
+  const objects = chart("databases", [...values, "priorityClassName=high"]);
   const { spec } = objects["Deployment/mysql-operator"];
   t.match(spec, {
     replicas: 3,
     template: {
       spec: {
+        priorityClassName: "high",
         containers: [{
           image: "registry/op:1",
           args: ["operator", "--leader-elect", "--log-level=debug"],
@@ -76,14 +100,53 @@ t.test("values", (t) => {
   t.end();
 });
 
-t.test("Helm installs it, and again with other values", async (t) => {
+t.test("one replica does not block a drain", (t) => {
+  const { spec } = chart("any", ["replicas=1"])["PodDisruptionBudget/mysql-operator"];
+  t.strictSame([spec.maxUnavailable, spec.minAvailable], [1, undefined]);
+  t.end();
+});
+
+t.test("a value that the chart would ignore is refused by name", (t) => {
+  const refused = [
+    ["replicaCount=1", /replicaCount/],
+    ["image.tag=1", /image/],
+    ["resources.limit.cpu=1", /limit/],
+    ["imagePullSecrets={pull}", /imagePullSecrets/],
+  ] as const;
+  for (const [value, named] of refused) {
+    const message = new RegExp(`schema.*${named.source}`, "s");
+    t.throws(() => chart("any", [value]), { message }, value);
+  }
+  const accepted = [
+    "global.anything=1",
+    "enabled=true",
+    "replicas=0",
+    "resources=null",
+    "nodeSelector=null",
+    "imagePullSecrets[0].name=pull",
+    "tolerations[0].operator=Exists",
+  ];
+  t.match(chart("any", accepted)["Deployment/mysql-operator"].spec, {
+    replicas: 0,
+    template: { spec: { imagePullSecrets: [{ name: "pull" }] } },
+  });
+  t.end();
+});
+
+t.test("the release installs with Helm, again with other values, and with kubectl", async (t) => {
   const { kubeconfig } = await startApiServer(t);
-  const run = (...args: string[]) => text(helm, "--kubeconfig", kubeconfig, ...args);
-  const where = ["mysql-operator", "deploy", "-n", "mysql-operator"];
-  t.match(run("install", ...where, "--create-namespace"), /STATUS: deployed/);
-  t.match(run("upgrade", ...where, "--set", "replicas=3"), /REVISION: 2/);
-  run("uninstall", "mysql-operator", "-n", "mysql-operator");
-  const kubectl = kubernetesBinaries().kubectl;
-  const left = text(kubectl, "--kubeconfig", kubeconfig, "get", "crd", "-o", "name");
+  const run = (program: string, ...args: string[]) =>
+    text(program, "--kubeconfig", kubeconfig, ...args);
+  const where = ["mysql-operator", join(release, CHART), "-n", "mysql-operator"];
+  t.match(run(helm, "install", ...where, "--create-namespace"), /STATUS: deployed/);
+  t.match(run(helm, "upgrade", ...where, "--set", "replicas=3"), /REVISION: 2/);
+  run(helm, "uninstall", "mysql-operator", "-n", "mysql-operator");
+  const left = run(kubectl, "get", "crd", "-o", "name");
   t.equal(left.trim().split("\n").length, 4, "no Cluster is lost with the chart");
+
+  const file = ["-f", join(release, "install.yaml")];
+  run(kubectl, "apply", ...file);
+  t.match(run(kubectl, "get", "deployments", "-n", "mysql-operator", "-o", "wide"), RELEASED_IMAGE);
+  const deleted = run(kubectl, "delete", "--wait=false", ...file);
+  t.match(deleted, /"mysqlbackups.mysql.oracle.com" deleted/, "the guard lets our own CRD go");
 });

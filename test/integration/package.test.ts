@@ -1,27 +1,31 @@
-// The project as a package: packed, and from its git URL, installed into an empty folder. The command reconciles Clusters of a
-// real API server, on every Node.js that is supported.
+// The project as a package: from a release, and from its git URL, installed into an empty folder. The command reconciles Clusters of a
+// real API server, on every Node.js that is supported. And the kubectl plugin, as krew installs it.
 
 import { execFileSync } from "node:child_process";
-import { readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { createHash } from "node:crypto";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import process from "node:process";
 import t from "tap";
+import { parse } from "yaml";
+import packageJson from "../../package.json" with { type: "json" };
+import { kubectl, makeRelease, RELEASE_URL, ROOT as PROJECT, text } from "../contract/release.ts";
 import { spawnOperator } from "./operator-process.ts";
 import { World } from "./operator-world.ts";
 
-const PROJECT = resolve(import.meta.dirname, "../..");
+t.setTimeout(300_000);
+const release = makeRelease(t);
 const RELEASES = ["node22", "node24"].map((name) =>
   join(PROJECT, `node_modules/${name}-linux-x64/bin/node`)
 );
 
 t.test("the package", async (t) => {
   const world = await World.start(t);
-  const packed = t.testdir({});
   const npm = (folder: string, ...args: string[]) =>
     execFileSync("npm", args, { cwd: folder, encoding: "utf8", stdio: "pipe" });
-  npm(PROJECT, "pack", "--pack-destination", packed);
-  const [archive = ""] = readdirSync(packed);
-  const sources = { archive: join(packed, archive), git: `git+file://${PROJECT}` };
+  const archive = join(release, `mysql-operator-${packageJson.version}.tgz`);
+  const sources = { archive, git: `git+file://${PROJECT}` };
   for (const [name, source] of Object.entries(sources)) {
     await t.test(`installed from ${name}`, async (t) => {
       const folder = t.testdir({ "package.json": '{ "private": true }' });
@@ -40,4 +44,29 @@ t.test("the package", async (t) => {
       }
     });
   }
+});
+
+const sha256 = (name: string): string =>
+  createHash("sha256").update(readFileSync(join(release, name))).digest("hex");
+
+t.test("every file of the release has its checksum", async (t) => {
+  const files = readdirSync(release).filter((name) => name !== "SHA256SUMS");
+  const lines = readFileSync(join(release, "SHA256SUMS"), "utf8").trim().split("\n");
+  t.equal(files.length, 6);
+  t.strictSame(lines.sort(), files.map((name) => `${sha256(name)}  ${name}`).sort());
+});
+
+t.test("the plugin runs from the archive that the krew manifest names", async (t) => {
+  const { metadata, spec } = parse(readFileSync(join(release, "mysql.yaml"), "utf8"));
+  const [{ bin, sha256: expected, uri }] = spec.platforms;
+  const archive = uri.replace(`${RELEASE_URL}/`, "");
+  t.equal(sha256(archive), expected);
+  t.notMatch(text("tar", "-tvzf", join(release, archive)), /^[^d-]./m, "krew unpacks no links");
+  // Outside of the checkout, whose node_modules would make up for a missing package.
+  const home = mkdtempSync(join(tmpdir(), "krew-"));
+  t.teardown(() => rmSync(home, { recursive: true }));
+  text("tar", "-xzf", join(release, archive), "-C", home);
+  symlinkSync(join(home, bin), join(home, `kubectl-${metadata.name}`));
+  const path = `PATH=${home}:${process.env["PATH"]}`;
+  t.match(text("env", path, kubectl, "mysql", "--help"), /status CLUSTER/);
 });

@@ -17,6 +17,7 @@ const READMES = [
   "README.md",
   "deploy/README.md",
   "deploy/backups.md",
+  "deploy/kind.md",
   "deploy/monitoring.md",
   "fixtures/README.md",
   "fixtures/apiserver/README.md",

@@ -1,0 +1,38 @@
+# Oracle's current operator uses four of our names: a CRD, the namespace, a ClusterRole and the Deployment. `kubectl delete`
+# goes by name alone, so cleaning up after a failed installation would delete theirs. This refuses that while the CRD is
+# Oracle's, and does nothing otherwise.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: mysql-operator-guard
+spec:
+  failurePolicy: Ignore
+  paramKind: { apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition }
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [apiextensions.k8s.io]
+        apiVersions: [v1]
+        resources: [customresourcedefinitions]
+        resourceNames: [mysqlbackups.mysql.oracle.com]
+        operations: [DELETE]
+      - apiGroups: ["", apps, rbac.authorization.k8s.io]
+        apiVersions: [v1]
+        resources: [namespaces, deployments, clusterroles]
+        resourceNames: [mysql-operator]
+        operations: [DELETE]
+  validations:
+    - expression: params.spec.names.kind == 'Backup'
+      message: >-
+        this object may belong to Oracle's MySQL operator, which owns the CRD mysqlbackups.mysql.oracle.com here.
+        To delete it anyway, first delete the ValidatingAdmissionPolicyBinding mysql-operator-guard
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: mysql-operator-guard
+spec:
+  policyName: mysql-operator-guard
+  paramRef:
+    name: mysqlbackups.mysql.oracle.com
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]

@@ -1,0 +1,81 @@
+#!/usr/bin/env bash
+# release.sh REGISTRY [FOLDER]: writes the files of a release, which name the image REGISTRY/mysql-operator:VERSION, and
+# prints their folder (default: a new temporary one). It neither builds nor pushes the image. Needs kubectl, helm and npm.
+# RELEASE_URL: where the files will be published, for the krew manifest. deploy/README.md describes the files.
+set -euo pipefail
+die() { echo "error: $*" >&2; exit 1; }
+
+[ $# -ge 1 ] && [ $# -le 2 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
+registry=${1%/}
+[[ $registry =~ ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]+)?(/[a-z0-9]([a-z0-9._-]*[a-z0-9])?)*$ ]] ||
+  die "REGISTRY is \"$1\": it must be HOST[:PORT][/PATH] in lower case, without a scheme or tag, such as registry.example/team"
+url=${RELEASE_URL:-}
+[[ -z $url || $url =~ ^https?://[^[:space:]\"\\]+$ ]] || die "RELEASE_URL is \"$url\": it must be an http or https URL"
+for program in kubectl helm npm; do
+  command -v $program >/dev/null || die "$program is not on the PATH"
+done
+
+out=${2:-$(mktemp -d)}
+mkdir -p "$out"
+out=$(cd "$out" && pwd)
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+version=$(node -p 'require("./package.json").version')
+image=$registry/mysql-operator
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+files=$work/files
+mkdir "$files"
+
+checksums() { if command -v sha256sum >/dev/null; then sha256sum "$@"; else shasum -a 256 "$@"; fi; }
+
+manifests() {
+  cp -RL deploy "$work/deploy"
+  sed "s|newName: .*|newName: $image|; s|newTag: .*|newTag: $version|" deploy/operator/kustomization.yaml \
+    >"$work/deploy/operator/kustomization.yaml"
+  sed "s|^image: .*|image: $image:$version|" deploy/values.yaml >"$work/deploy/values.yaml"
+  kubectl kustomize "$work/deploy" >"$files/install.yaml"
+  kubectl kustomize "$work/deploy/without-backups" >"$files/install-without-backups.yaml"
+  helm package "$work/deploy" --version "$version" --app-version "$version" --destination "$work" >/dev/null
+  # npm gives its archive the same name.
+  mv "$work/mysql-operator-$version.tgz" "$files/mysql-operator-chart-$version.tgz"
+}
+
+# krew installs no dependencies and unpacks no links, so the archive holds the production packages as plain files.
+plugin() {
+  local archive=kubectl-mysql-$version.tar.gz
+  mkdir -p "$work/plugin/scripts/node-runtime"
+  cp -R LICENSE package.json package-lock.json src "$work/plugin"
+  cp scripts/node-runtime/package.json "$work/plugin/scripts/node-runtime"
+  (
+    cd "$work/plugin"
+    npm ci --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund --prefer-offline >/dev/null
+    rm -rf node_modules/{node-runtime,.bin,@types,undici-types}
+    COPYFILE_DISABLE=1 tar -czf "$files/$archive" LICENSE package.json src node_modules
+  )
+  cat >"$files/mysql.yaml" <<END
+apiVersion: krew.googlecontainertools.github.com/v1alpha2
+kind: Plugin
+metadata:
+  name: mysql
+spec:
+  version: v$version
+  shortDescription: Inspect and operate MySQL InnoDB Clusters
+  description: Shows a Cluster's status, opens a mysql prompt, requests a switchover and starts a backup.
+  caveats: Needs Node.js 22.19 or newer on the PATH.
+  platforms:
+    - selector:
+        matchExpressions:
+          - { key: os, operator: In, values: [darwin, linux] }
+      uri: "${url:+${url%/}/}$archive"
+      sha256: "$(checksums "$files/$archive" | cut -d ' ' -f 1)"
+      bin: src/package-main.js
+END
+}
+
+manifests
+npm pack --silent --pack-destination "$files" >/dev/null
+plugin
+(cd "$files" && checksums -- * >"$work/SHA256SUMS")
+mv "$files"/* "$work/SHA256SUMS" "$out"
+echo "The files name the image $image:$version: build and push it before you publish them." >&2
+echo "$out"

@@ -1,0 +1,134 @@
+// deploy/kind.md, followed in a fresh clone. kind itself is replaced by a local cluster of this file's own that has what
+// kind has: one node, and host folders as volumes, which are bound at first use and cannot grow.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import process from "node:process";
+import t, { type Test } from "tap";
+import { DEFAULT_REPOSITORY } from "../../../src/api/repositories.ts";
+import { apply, cluster, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
+
+process.env["PREFIX"] = "kind";
+const LONG = { limitMs: 660_000 };
+t.setTimeout(1_800_000);
+
+const home = mkdtempSync(join(tmpdir(), "kind-"));
+const clone = join(home, "clone");
+const [program = "", , KUBECONFIG = ""] = kubectlArgv();
+const PATH = [home, dirname(process.execPath), process.env["PATH"]].join(":");
+const inClone = (
+  line: string,
+): string[] => [
+  "env",
+  "-C",
+  clone,
+  `KUBECONFIG=${KUBECONFIG}`,
+  `PATH=${PATH}`,
+  "bash",
+  "-c",
+  `exec ${line}`,
+];
+
+async function outputOf(argv: readonly string[]): Promise<string> {
+  const { status, stdout, stderr } = await run(argv, LONG);
+  if (status !== 0) throw new Error(`${argv.at(-1)}: ended with ${status}: ${stdout}${stderr}`);
+  return stdout;
+}
+
+const unfollowed = new Set<string>();
+const blocks = new Map<string, string[]>();
+for (const section of readFileSync(join(ROOT, "deploy/kind.md"), "utf8").split(/^## /m)) {
+  const [heading = ""] = section.split("\n");
+  const lines = /^```sh\n(.*?)\n```$/ms.exec(section)?.[1]?.split("\n") ?? [];
+  blocks.set(heading, lines);
+  for (const line of lines) if (!/^(kind|docker) /.test(line)) unfollowed.add(line);
+}
+
+/** Runs the commands under a heading and returns their output. The operator keeps running until the test ends. */
+async function follow(t: Test, heading: string): Promise<string> {
+  let output = "";
+  for (const line of blocks.get(heading) ?? []) {
+    unfollowed.delete(line);
+    if (!line.startsWith("node ")) {
+      output += await outputOf(inClone(line));
+      continue;
+    }
+    const [file = "", ...args] = inClone(line);
+    const child = spawn(file, args, { stdio: "ignore" });
+    const ended = once(child, "close");
+    t.teardown(async () => {
+      child.kill("SIGTERM");
+      await ended;
+    });
+  }
+  return output;
+}
+
+/** Three for each mode. Like those of kind's provisioner, the folders belong to root and are open to all. */
+async function makeHostFolders(): Promise<void> {
+  const name = "host-folders";
+  const isDefault = "storageclass.kubernetes.io/is-default-class";
+  await kubectl(["delete", "storageclass/standard"]);
+  const paths = Array.from({ length: 6 }, (_, index) => `/volumes/folder-${index}`);
+  await cluster(["on", "node1", "mkdir", "-p", "-m", "777", ...paths]);
+  const volumes = paths.map((path, index) => ({
+    apiVersion: "v1",
+    kind: "PersistentVolume",
+    metadata: { name: `folder-${index}` },
+    spec: {
+      storageClassName: name,
+      capacity: { storage: "2Gi" },
+      accessModes: ["ReadWriteOnce"],
+      hostPath: { path, type: "DirectoryOrCreate" },
+    },
+  }));
+  await apply(...volumes, {
+    apiVersion: "storage.k8s.io/v1",
+    kind: "StorageClass",
+    metadata: { name, annotations: { [isDefault]: "true" } },
+    provisioner: "kubernetes.io/no-provisioner",
+    volumeBindingMode: "WaitForFirstConsumer",
+  });
+}
+
+t.teardown(async () => {
+  await cluster(["down"], LONG);
+  rmSync(home, { recursive: true });
+});
+
+t.before(async () => {
+  symlinkSync(program, join(home, "kubectl"));
+  await outputOf(["git", "clone", "-q", ".", clone]);
+  const built = await outputOf(["fixtures/images/build.sh", "pause", "mysql-server", "operator"]);
+  await cluster(["up", "1", ...built.trim().split("\n")], LONG);
+  await kubectl(["apply", "-f", "fixtures/kubernetes/nodes.yaml"]);
+  await makeHostFolders();
+  const loaded = /^kind load docker-image (\S+)$/m.exec([...blocks.values()].flat().join("\n"))
+    ?.[1];
+  const tag = ["on", "node1", "ctr", "-n", "k8s.io", "images", "tag"];
+  await cluster([...tag, "localhost/mysql-operator:dev", `docker.io/library/${loaded}`]);
+  await cluster([...tag, "localhost/mysql-server:9.7.4", `${DEFAULT_REPOSITORY}:9.7.4`]);
+});
+
+t.test("the operator in the cluster", async (t) => {
+  await follow(t, "The operator in the cluster");
+  t.match(await follow(t, "A Cluster"), /3\/3 +AllMembersOnline/);
+  t.match(await follow(t, "Volumes do not grow"), /allowVolumeExpansion.*put 2Gi back/s);
+  t.match(await kubectl(["get", "mysqlclusters"]), /3\/3/, "the Cluster keeps running");
+  await kubectl(["apply", "-f", "deploy/examples/cluster.yaml"]);
+  await kubectl(["wait", "mysqlcluster/main", "--for=condition=Applied", "--timeout=2m"], LONG);
+
+  await kubectl(["delete", "mysqlcluster/main"], LONG);
+  await kubectl(["delete", "persistentvolumeclaims", "--all"], LONG);
+  await kubectl(["delete", "-k", "deploy"], LONG);
+});
+
+t.test("the operator as a process", async (t) => {
+  await follow(t, "The operator as a process");
+  t.match(await follow(t, "A Cluster"), /3\/3 +AllMembersOnline/);
+});
+
+t.test("no command is left", async (t) => t.strictSame([...unfollowed], []));
