@@ -15,6 +15,8 @@
 #       with acknowledged rows counted on every member at the end; about 10 minutes each. If one cannot go on, the
 #       cluster is left for a look
 #
+#   switchover [--rows 1000000]   three members without Pods: no acknowledged row for how long when a requested switchover
+#       or a drain meets a long statement, a rollback of that many rows, or full servers; about 5 minutes
 #   agent   what the agents of a Cluster that nobody uses cost in a minute
 #   operator [--clusters 100,1000] [--quiet 60] [--rate 20] [--seconds 30]
 #       many Clusters on a real API server without nodes: memory, start, a quiet minute, and so many changes a second, beside
@@ -109,8 +111,8 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | failover | handover | outage | rolling | backup | operator | watch) ;;
-  *) sed -n '2,25p' "$0" && exit 2 ;;
+  agent | cluster | failover | handover | outage | rolling | backup | operator | switchover | watch) ;;
+  *) sed -n '2,27p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in

@@ -33,6 +33,10 @@ export const TRIED_ANNOTATION = "mysql.oracle.com/tried";
 export const SET_PRIMARY_ANNOTATION = "mysql.oracle.com/set-primary";
 /** On a Cluster, written by the operator: the Pod whose agent is to make it the primary, because the primary's is replaced next. */
 export const TAKE_OVER_ANNOTATION = "mysql.oracle.com/take-over";
+/** Set by the user beside `set-primary`, to the same Pod: the switchover waits for nothing. */
+export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
+/** Set by the operator to the primary that a rolling restart evicts next; its report answers. */
+export const RESTART_NEXT_ANNOTATION = "mysql.oracle.com/restart-next";
 /** On a Cluster, written by the operator: the Restore for which its members are stopped. */
 export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
 /** On the first member's volume claim: hash of the `spec.initFrom` that was restored to it. */

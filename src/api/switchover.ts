@@ -1,11 +1,7 @@
 // What a Cluster object tells its agents about a switchover that can wait.
 
 import type { Cluster } from "./cluster.ts";
-
-/** Set by the user beside `set-primary`, to the same Pod: the switchover waits for nothing. */
-export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
-/** Set by the operator to the primary that a rolling restart evicts next; its report answers. */
-export const RESTART_NEXT_ANNOTATION = "mysql.oracle.com/restart-next";
+import { FORCE_SWITCHOVER_ANNOTATION, RESTART_NEXT_ANNOTATION } from "./labels.ts";
 
 export type SwitchoverRequests = {
   readonly forcedTo?: string | undefined;

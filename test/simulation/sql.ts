@@ -46,6 +46,14 @@ type Statement = (context: {
 
 const STATEMENTS: readonly [RegExp, Statement][] = [
   [/^SET SESSION/, (_, answer) => answer([])],
+  // No client blocks a switchover, and connections never run out.
+  [/^SELECT THREAD_ID thread|^SELECT 1 FROM \(SELECT 1\) probe/, (_, answer) => answer([])],
+  [/^SELECT @@global.gtid_executed committed/, (_, answer) => answer([])],
+  [/^SELECT 0 = WAIT_FOR_EXECUTED_GTID_SET/, (_, answer) => answer([{ applied: 1 }])],
+  [
+    /^SELECT @@global.max_connections total/,
+    (_, answer) => answer([{ total: 151, perAccount: 0, connected: 5, refused: 0 }]),
+  ],
   [/^SHOW GLOBAL STATUS WHERE Variable_name REGEXP '\^Com_/, (_, answer) => answer([])],
   [/^SELECT COUNT\(\*\) objects/, (_, answer) => answer([{ objects: 0, digest: 0 }])],
   [/^SELECT v\.VARIABLE_NAME name/, (_, answer) => answer([])],

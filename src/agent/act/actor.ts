@@ -5,6 +5,7 @@
 //
 // Remembers what failed and when to try again; knows nothing of what an action does.
 
+import type { Finding } from "../../api/findings.ts";
 import { backoffDelay } from "../../base/backoff.ts";
 import { type Clock, formatTime } from "../../base/clock.ts";
 import { describeError, isAbort } from "../../base/errors.ts";
@@ -12,8 +13,10 @@ import type { Logger } from "../../base/log.ts";
 import type { LeaseLock } from "../../runtime/lease.ts";
 import { type AgentAction, isChore, isEffect } from "../decide/actions.ts";
 import { type Facts, type History, NO_HISTORY } from "../decide/facts.ts";
+import { remedyOf } from "../decide/remedy.ts";
+import { RepeatedFailure } from "../observe/failures.ts";
 import type { AgentMetrics } from "../tell/metrics.ts";
-import { ActionError, type Permit } from "./call.ts";
+import { ActionError, type Permit, SwitchoverHeld } from "./call.ts";
 
 export type ActorOptions = {
   readonly lease: LeaseLock;
@@ -39,6 +42,8 @@ const RETRY = { baseMs: 1_000, maxMs: 60_000, jitter: 0.3 };
 const HOPELESS_MS = 30_000;
 /** Not counted, so always the same. */
 const UNREACHABLE_MS = 2_000;
+/** By then the periodic check has seen what held a switchover. */
+const HELD_MS = 3_000;
 const HOPELESS: ReadonlySet<string> = new Set(["incompatible", "denied", "usage", "diverged"]);
 
 export class Actor {
@@ -52,13 +57,25 @@ export class Actor {
   #begun = false;
   #performing = false;
   #endedAt = -Infinity;
+  #isSwitchoverHeld = false;
+  /** A member stays `steady` while a chore fails, so no wait shows the cause. */
+  #failingChore: { readonly type: string; readonly failure: RepeatedFailure } | undefined;
 
   constructor(options: ActorOptions) {
     this.#options = options;
   }
 
   get history(): History {
-    return this.#history;
+    return this.#isSwitchoverHeld ? { ...this.#history, isSwitchoverHeld: true } : this.#history;
+  }
+
+  get findings(): readonly Finding[] {
+    return this.#failingChore?.failure.findings ?? [];
+  }
+
+  /** Takes the result of the last check whether a switchover has to wait. */
+  holdSwitchover(isHeld: boolean): void {
+    this.#isSwitchoverHeld = isHeld;
   }
 
   /** What is being done at this moment. */
@@ -92,6 +109,7 @@ export class Actor {
     // It has come back: what failed before says nothing any more.
     if (begins || (action.type === "steady" && action.postponed !== true)) {
       this.#history = NO_HISTORY;
+      this.#failingChore = undefined;
     }
     if (!isEffect(action)) {
       this.#leaseHolder = undefined;
@@ -129,13 +147,23 @@ export class Actor {
     try {
       const outcome = await this.#underLease(action, signal);
       if (outcome !== "done") return;
+      this.#failingChore = undefined;
       const durationMs = Math.round(clock.monotonic() - startedAt);
       log.info("instance action", { action: action.type, durationMs });
       metrics.actionEnded(action.type, "ok", durationMs);
     } catch (error) {
       const durationMs = Math.round(clock.monotonic() - startedAt);
-      if (!isAbort(error)) this.#failed(action, error, durationMs);
+      if (error instanceof SwitchoverHeld) this.#postpone(error);
+      else if (!isAbort(error)) this.#failed(action, error, durationMs);
     }
+  }
+
+  #postpone({ message }: SwitchoverHeld): void {
+    const { clock, log } = this.#options;
+    // The entry in `failures` keeps `consider` from resetting the pause.
+    const failures = { "set-primary": 0, ...this.#history.failures };
+    this.#history = { ...this.#history, failures, retryAt: clock.monotonic() + HELD_MS };
+    log.info("switchover held", { reason: message });
   }
 
   async #underLease(action: AgentAction, signal: AbortSignal): Promise<"done" | "changed"> {
@@ -207,6 +235,7 @@ export class Actor {
       lastFailure,
       streak: (this.#history.streak ?? 0) + 1,
     };
+    if (isChore(action)) this.#noteFailedChore(action, error);
     log.warn("instance action failed", {
       action: action.type,
       kind,
@@ -216,5 +245,12 @@ export class Actor {
       err: lastFailure,
     });
     metrics.actionEnded(action.type, kind, durationMs);
+  }
+
+  #noteFailedChore({ type }: AgentAction, error: unknown): void {
+    if (this.#failingChore?.type !== type) {
+      this.#failingChore = { type, failure: new RepeatedFailure(type, remedyOf(type)) };
+    }
+    this.#failingChore.failure.failed(error);
   }
 }

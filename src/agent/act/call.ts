@@ -17,9 +17,17 @@ export type PerformOptions = Uses<"identity" | "shell" | "log"> & {
   /** Keeps what a re-clone is going to discard; resolves to where. */
   readonly saveErrant: (session: Session, discarded: Discarded) => Promise<string>;
   readonly pulse: PeerOptions;
-  /** Makes the member at that address the primary. */
-  readonly handOver: (to: string, signal: AbortSignal) => Promise<void>;
+  /** Makes the member at that address the primary. @throws SwitchoverHeld */
+  readonly handOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
 };
+
+export type SwitchoverRequest = { readonly to: string; readonly force?: boolean };
+
+/** A switchover that can wait was not started. That is no failure. */
+export class SwitchoverHeld extends Error {
+  override readonly name = "SwitchoverHeld";
+  readonly code = "AGENT_ACTION";
+}
 
 /** An action that did not succeed; its effect may be partial, the next observation tells. */
 export class ActionError extends Error {

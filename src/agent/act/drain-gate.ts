@@ -19,6 +19,7 @@ export type DrainGateOptions = Uses<"identity" | "client" | "clock" | "log"> & {
   readonly runDirectory: string;
   /** Drains the Pod and describes the result; never throws. */
   readonly drain: () => Promise<string>;
+  readonly onRefused?: () => void;
 };
 export type DrainAnswer = { readonly status: number; readonly body: string };
 
@@ -60,6 +61,7 @@ export class DrainGate {
     if (error === undefined) {
       return { status: 200, body: `${JSON.stringify({ result: await this.#drain() })}\n` };
     }
+    this.#options.onRefused?.();
     this.#offerDrain(error);
     return { status: 403, body: `${JSON.stringify({ error })}\n` };
   }

@@ -1,21 +1,30 @@
 // Drains a Pod that is stopping (drain-gate.ts checks that it is): switches the primary over, moves the
 // primary Service, fences clients, then returns. It also returns when time is up or no member can take
 // over; the group then elects a primary when mysqld stops.
+//
+// It also carries out the switchovers that can wait. Those do not start while a client would block
+// them, whereas a drain ends that client's connection.
 
 import { startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
+import { isFull, sqlErrno } from "../../mysql/session.ts";
 import { address } from "../../mysql/shell-request.ts";
 import type { Uses } from "../context.ts";
-import { addressOf, isPrimary, type LocalView, ownRow } from "../decide/facts.ts";
+import { TRANSACTIONS_SECONDS } from "../decide/blockers.ts";
+import { addressOf, isPrimary, type LocalView, ownRow, primariesOf } from "../decide/facts.ts";
 import type { Roles } from "../tell/roles.ts";
 import { ownEndpoint, podOfMember } from "../settings.ts";
+import type { Blockers } from "./blockers.ts";
+import { ActionError, SwitchoverHeld, type SwitchoverRequest } from "./call.ts";
+import { DrainRefusals } from "./drain-refusals.ts";
 
 type DrainParts = "identity" | "multiPrimary" | "lease" | "shell" | "client" | "clock" | "log";
 export type DrainOptions = Uses<DrainParts> & {
   readonly roles: Roles;
   readonly look: (signal: AbortSignal) => Promise<LocalView>;
+  readonly blockersOf: (primary: ViewMember) => Blockers;
   /** Ends the connections of applications to the own server. */
   readonly endClients: () => Promise<unknown>;
   /** Does so, and lets no new ones in. */
@@ -33,11 +42,12 @@ const POLL_MS = 200;
 const PROXIES_BUSY_MS = 2_500;
 /** With less than this every second is needed to stop. */
 const SHORT_GRACE_SECONDS = 30;
-/**
- * How long running transactions may go on before they are cut off. Short: as long as one of them is open, the primary
- * refuses everybody else's queries on tables, reads too (error 4094).
- */
-const TRANSACTIONS_SECONDS = 2;
+/** Longest wait for rollbacks and for the new primary to catch up. Other clients write meanwhile. */
+const PREPARE_MS = 25_000;
+const SHORT_PREPARE_MS = 2_000;
+const ROLLING_BACK = "a killed statement is still being rolled back";
+/** MySQL Shell may find a member full before that member's agent has opened its reserve. */
+const SHELL_TRIES = 3;
 const CONFIRM_EVERY_MS = 50;
 /** How long the switch is waited for after MySQL Shell has ended. */
 const CONFIRM_MS = 5_000;
@@ -45,12 +55,14 @@ const CONFIRM_MS = 5_000;
 const CLOSED_MS = 60_000;
 
 export class Drainer {
+  readonly refusals: DrainRefusals;
   readonly #options: DrainOptions;
   #draining = 0;
   #closedAt = -Infinity;
 
   constructor(options: DrainOptions) {
     this.#options = options;
+    this.refusals = new DrainRefusals(options.clock);
   }
 
   /** Whether a hand-over is going on. */
@@ -74,6 +86,7 @@ export class Drainer {
     const deadline = startDeadline(clock, LIMIT_MS, signal);
     const startedAt = clock.monotonic();
     this.#draining++;
+    this.refusals.noteDrained();
     const result = await this.#handOver(deadline.signal).catch((error: unknown) => {
       log.warn("not handed over", { err: describeError(error) });
       return `not handed over: ${describeError(error)}`;
@@ -95,13 +108,15 @@ export class Drainer {
   async #handOver(signal: AbortSignal): Promise<string> {
     const { clock, lease, look, multiPrimary } = this.#options;
     if (multiPrimary) return "multi-primary: nothing to hand over";
-    for (let first = true;; first = false) {
+    let prepareMs = PREPARE_MS;
+    for (let first = true, tries = 1;; first = false) {
       const local = await look(signal);
       if (local.server !== "up" || !isPrimary(local.member)) return "not the primary";
       if (candidatesOf(local).length === 0) return "no other ONLINE member";
       const pod = first ? await this.#ownPod(signal) : undefined;
       // Deleted by force. MySQL Shell would be told to connect to the own name.
       if (pod === "gone") return "its Pod is gone: its name leads to another one by now";
+      if (pod === "inAHurry") prepareMs = SHORT_PREPARE_MS;
       // Until then this server takes writes, over new connections too: it is ready, and the Service has no other.
       if (pod === "keepsProxiesBusy") {
         await clock.sleep(PROXIES_BUSY_MS, signal);
@@ -113,7 +128,10 @@ export class Drainer {
         continue;
       }
       try {
-        return await this.#switch(signal, held.stillMine);
+        return await this.#switch({ prepareMs, stillMine: held.stillMine }, signal);
+      } catch (error) {
+        const isUnreachable = error instanceof ActionError && error.kind === "unreachable";
+        if (!isUnreachable || tries++ === SHELL_TRIES) throw error;
       } finally {
         await held.release();
       }
@@ -121,7 +139,10 @@ export class Drainer {
   }
 
   // keepsProxiesBusy: it is being deleted, and there is time to wait for what follows from that.
-  async #ownPod(signal: AbortSignal): Promise<"gone" | "keepsProxiesBusy" | undefined> {
+  // inAHurry: it is being deleted with a short grace period.
+  async #ownPod(
+    signal: AbortSignal,
+  ): Promise<"gone" | "keepsProxiesBusy" | "inAHurry" | undefined> {
     const { client, identity: { namespace, podName: name, podUid } } = this.#options;
     const pod = await client.of(pods).get({ namespace, name }, signal).catch(() =>
       "unknown" as const
@@ -130,33 +151,88 @@ export class Drainer {
     if (podUid !== "" && pod?.metadata.uid !== podUid) return "gone";
     const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod?.metadata ?? {};
     // A container that is only started anew changes nothing for kube-proxy.
-    const isBusy = deletionTimestamp !== undefined &&
-      deletionGracePeriodSeconds >= SHORT_GRACE_SECONDS;
-    return isBusy ? "keepsProxiesBusy" : undefined;
+    if (deletionTimestamp === undefined) return undefined;
+    return deletionGracePeriodSeconds >= SHORT_GRACE_SECONDS ? "keepsProxiesBusy" : "inAHurry";
   }
 
-  async #switch(signal: AbortSignal, stillMine: () => boolean): Promise<string> {
-    const local = await this.#options.look(signal);
-    if (local.server !== "up" || !isPrimary(local.member)) return "not the primary";
-    const target = await this.#choose(candidatesOf(local), signal);
-    if (target === undefined) return "every other member is stopping too";
-    if (!stillMine()) throw new Error("the Lease was lost");
-    return await this.#switchTo(target, signal);
+  async #switch(
+    { prepareMs, stillMine }: { prepareMs: number; stillMine: () => boolean },
+    signal: AbortSignal,
+  ): Promise<string> {
+    const { blockersOf, clock, look } = this.#options;
+    const until = clock.monotonic() + prepareMs;
+    let blockers: Blockers | undefined;
+    try {
+      // Members may stop or be elected while this waits, so each round chooses again.
+      for (;;) {
+        const local = await look(signal);
+        const own = local.server === "up" && isPrimary(local.member) && ownRow(local.member);
+        if (!own) return "not the primary";
+        const target = await this.#choose(candidatesOf(local), signal);
+        if (target === undefined) return "every other member is stopping too";
+        blockers ??= blockersOf(own);
+        const state = await this.#prepare(blockers, target);
+        if (state !== "ready" && clock.monotonic() < until) {
+          await clock.sleep(POLL_MS, signal);
+          continue;
+        }
+        // A switchover would wait for the rollback. An election after mysqld has left does not.
+        if (state === "blocked") throw new Error(ROLLING_BACK);
+        if (!stillMine()) throw new Error("the Lease was lost");
+        return await this.#switchTo(target, blockers, signal);
+      }
+    } finally {
+      blockers?.close();
+    }
   }
 
-  /** Makes the member at that address the primary, perhaps the own, under the caller's Lease. @throws when it does not become one */
-  async handOverTo(to: string, signal: AbortSignal): Promise<void> {
+  // Ends what would block a switchover. If that fails for a lasting reason, the switchover is still tried.
+  async #prepare(blockers: Blockers, target: ViewMember): Promise<"ready" | "blocked" | "soon"> {
+    try {
+      if ((await blockers.end()).length > 0) return "blocked";
+      return await blockers.catchesUp(target) ? "ready" : "soon";
+    } catch (error) {
+      this.#options.log.warn("cannot prepare the switchover", { err: describeError(error) });
+      return isFull(sqlErrno(error)) ? "soon" : "ready";
+    }
+  }
+
+  /**
+   * Makes the member at that address the primary, perhaps the own, under the caller's Lease.
+   * @throws SwitchoverHeld if that would stop writes now; another error if it does not become one
+   */
+  async handOverTo({ force, to }: SwitchoverRequest, signal: AbortSignal): Promise<void> {
     const local = await this.#options.look(signal);
     const members = local.server === "up" ? local.member.members : [];
     const target = members.find((row) => row.state === "ONLINE" && addressOf(row) === to);
     if (target === undefined) throw new Error(`${to} is not ONLINE any more`);
-    await this.#switchTo(target, signal);
+    const [primary] = local.server === "up" ? primariesOf(local.member) : [];
+    if (primary === undefined) throw new Error("the group has no ONLINE primary");
+    const blockers = this.#options.blockersOf(primary);
+    try {
+      const hold = force ? await this.#endAll(blockers, signal) : await blockers.findHold(target);
+      if (hold !== undefined) throw new SwitchoverHeld(hold);
+      await this.#switchTo(target, blockers, signal);
+    } finally {
+      blockers.close();
+    }
   }
 
-  async #switchTo(target: ViewMember, signal: AbortSignal): Promise<string> {
+  // A forced switchover waits only for the rollback of what it has ended. @throws if that takes long
+  async #endAll(blockers: Blockers, signal: AbortSignal): Promise<undefined> {
+    const { clock } = this.#options;
+    const until = clock.monotonic() + PREPARE_MS;
+    while ((await blockers.end()).length > 0) {
+      if (clock.monotonic() >= until) throw new Error(ROLLING_BACK);
+      await clock.sleep(POLL_MS, signal);
+    }
+  }
+
+  async #switchTo(target: ViewMember, blockers: Blockers, signal: AbortSignal): Promise<string> {
     const { identity, roles, shell } = this.#options;
     // A role label is a change for kube-proxy too: none before the Service's.
     roles.hold();
+    void blockers.keepEnding(signal);
     const switching = shell.run(
       {
         type: "set-primary-instance",
@@ -169,9 +245,12 @@ export class Drainer {
     try {
       // The group has switched before MySQL Shell has looked at everybody and said so: no write waits for that.
       const viewId = await this.#confirm(target, switching, signal);
+      blockers.close();
       if (viewId === undefined) {
         const outcome = await switching;
-        throw new Error(outcome.ok ? "the new primary was not seen" : outcome.failure.message);
+        if (outcome.ok) throw new Error("the new primary was not seen");
+        const { kind, message } = outcome.failure;
+        throw new ActionError(kind === "unreachable" ? kind : "other", message);
       }
       const pod = podOfMember(identity, target);
       if (pod !== undefined) await roles.pointPrimary(pod, viewId, signal);

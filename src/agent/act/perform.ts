@@ -77,7 +77,7 @@ export async function perform(
     }
     case "set-primary":
       assertMine(permit);
-      return await options.handOver(action.to, permit.signal);
+      return await options.handOver(action, permit.signal);
     case "start-group-replication":
       return await startMember(facts, options, permit);
     case "leave-group":

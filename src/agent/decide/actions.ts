@@ -58,7 +58,8 @@ export type AgentAction =
     readonly via: string;
     readonly online: boolean;
   }
-  | { readonly type: "set-primary"; readonly to: string }
+  /** `force`: end what blocks the switchover instead of waiting for it. */
+  | { readonly type: "set-primary"; readonly to: string; readonly force?: boolean }
   /** Name the member as its Pod in the metadata. */
   | { readonly type: "set-label" }
   /** The agents' account was made by an earlier version, and the server's settings let its password expire. */

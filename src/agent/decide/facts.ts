@@ -123,6 +123,8 @@ export type History = {
   readonly lastFailure: string;
   /** Consecutive failures of any action, including those that `failures` does not count. */
   readonly streak?: number;
+  /** The last check found that a switchover would stop writes, or could hide data. */
+  readonly isSwitchoverHeld?: boolean;
   /** Since when the server has been trying to come back by itself. */
   readonly autoRejoinSince?: number | undefined;
 };

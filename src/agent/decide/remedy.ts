@@ -19,6 +19,11 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
   "rejoin-instance": JOIN,
   "add-instance": JOIN,
   "leave-group": "Deleting the Pod restarts mysqld outside the group",
+  "set-primary": "If the switchover was requested with an annotation, removing that cancels it",
+  "remove-member": "Restoring spec.members cancels the scale-down",
+  "set-label": "Only the member's name in the output of MySQL Shell is affected",
+  "keep-account": "Run ALTER USER mysqlagent PASSWORD EXPIRE NEVER on the primary, before the " +
+    "agents' password expires",
 };
 
 /** The last failure, with a remedy if it was not the first few. `next` is the action to retry. */
@@ -28,4 +33,10 @@ export function describeFailure(next: ActionType, { history, self }: Facts): str
     `fixed. For details: kubectl logs -n ${self.namespace} ${self.pod} --all-containers`;
   const cause = history.lastFailure.replace(/\.$/, "");
   return [cause, retry, REMEDIES[next] ?? []].flat().join(". ");
+}
+
+/** The remedy in the finding `ActionFailing`, which a member reports while it stays ONLINE. */
+export function remedyOf(action: ActionType): string {
+  const retry = "The agent retries until the cause is fixed; its log has the details";
+  return [retry, REMEDIES[action] ?? []].flat().join(". ");
 }

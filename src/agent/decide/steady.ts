@@ -17,11 +17,32 @@ import { nameOf } from "./outage.ts";
 /** The next thing to do for a healthy member. */
 export function decideSteady(facts: Facts, local: UpView): AgentAction {
   return queueIsFromBeforeItCame(local) ??
-    memberIsToLeave(facts, local) ??
-    anotherPrimaryIsWanted(facts, local) ??
+    unlessHeld(memberIsToLeave(facts, local), facts) ??
+    unlessHeld(anotherPrimaryIsWanted(facts, local), facts) ??
     memberIsNamedByItsAddress(facts, local) ??
     agentsWouldBeLockedOut(local) ??
     { type: "steady" };
+}
+
+/** Address of the member that this agent is to make the primary, even if that is held. */
+export function wantedSwitchover(facts: Facts, local: UpView): string | undefined {
+  const wanted = [memberIsToLeave(facts, local), anotherPrimaryIsWanted(facts, local)]
+    .flatMap((action) => action?.type === "set-primary" ? action.to : []);
+  return wanted.find((to) => isForced(facts, to)) ?? wanted[0];
+}
+
+/** Whether the user wants a switchover to that address whatever it interrupts. */
+export function isForced(facts: Facts, to: string): boolean {
+  const { switchover, wantedPrimary } = facts.cluster ?? {};
+  return wantedPrimary === nameOf(facts, to) && switchover?.forcedTo === wantedPrimary;
+}
+
+// The finding SwitchoverBlocked says why (act/switchover-check.ts).
+function unlessHeld(action: AgentAction | undefined, facts: Facts): AgentAction | undefined {
+  if (action?.type !== "set-primary") return action;
+  if (isForced(facts, action.to)) return { ...action, force: true };
+  const isHeld = facts.history.isSwitchoverHeld || facts.cluster?.switchover?.schemasDiffer;
+  return isHeld ? undefined : action;
 }
 
 // The guard (act/guard.ts) lets clients in when that is applied.

@@ -250,6 +250,8 @@ while [ -z "$stopping" ]; do
   : > "$running"
   set --
   [ -f ${run}/${FIRST_START} ] && set -- --init-file=${run}/${FIRST_START}
+  # For an agent that starts while every connection is taken. The user's own settings win.
+  grep -Eqs '^(loose_)?admin_(address|port)' ${run}/my.cnf || set -- "$@" --admin-address=127.0.0.1
   mysqld --defaults-file=${run}/my.cnf "$@" &
   child=$!
   [ -n "$stopping" ] && kill -TERM "$child" 2>/dev/null

@@ -15,6 +15,7 @@ import {
   TAKE_OVER_ANNOTATION,
 } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
+import { switchoverRequests } from "../../api/switchover.ts";
 import { isConflict } from "../../kube/api-error.ts";
 import { persistentVolumeClaims, pods } from "../../api/kinds.ts";
 import type { Claim, ClusterFacts } from "../decide/facts.ts";
@@ -168,6 +169,7 @@ export function clusterFacts(cluster: Cluster, at: number): ClusterFacts {
     approvedPlan: metadata.annotations?.[APPROVE_PLAN_ANNOTATION],
     wantedPrimary: metadata.annotations?.[SET_PRIMARY_ANNOTATION],
     heir: metadata.annotations?.[TAKE_OVER_ANNOTATION],
+    switchover: switchoverRequests(cluster),
     donePlan: status?.recovery?.completedAt === undefined ? undefined : status.recovery.plan,
     restarts: status?.recovery?.restarts ?? [],
     stopped: (status?.instances ?? []).filter(({ stopped }) => stopped !== undefined)

@@ -2,6 +2,7 @@
 // a tick and publishes the findings of all tasks in the report.
 
 import type { Finding } from "../../api/findings.ts";
+import type { InstanceReport } from "../../api/instance-report.ts";
 import type { ClusterFacts, LocalView } from "../decide/facts.ts";
 
 export type TaskView = {
@@ -12,10 +13,14 @@ export type TaskView = {
   readonly isSteady: boolean;
   /** Steady, and the primary; in a multi-primary group, the one member that acts for all. */
   readonly actsForGroup: boolean;
+  /** Of all tasks, before this tick. */
+  readonly findings: readonly Finding[];
 };
 
 export type Task = {
   readonly findings: readonly Finding[];
+  /** Published in the report; one task has it. */
+  readonly switchover?: InstanceReport["switchover"];
   /** Starts the next round if one is due. It neither waits nor throws. */
   look(view: TaskView): void;
 };

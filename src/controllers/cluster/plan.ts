@@ -41,7 +41,7 @@ import { type Settled, settleSpec } from "./settle.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 import { leftBehind } from "./stopped.ts";
 import { planTrial } from "./trial.ts";
-import { endWish } from "./wanted-primary.ts";
+import { askBeforeRestart, endWish } from "./wanted-primary.ts";
 import { isAwaited } from "./warnings.ts";
 
 export type ClusterPlan = {
@@ -148,6 +148,7 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
           ...last,
           ...marks,
           ...endWish(snapshot, instances),
+          ...askBeforeRestart(snapshot, rollout),
           ...endRestore(snapshot),
           ...tries,
           ...replaced,

@@ -28,6 +28,8 @@ export type Rollout = {
   readonly hold?: string;
   /** That does not pass by itself: somebody has to put the change right. */
   readonly isRefused?: boolean;
+  /** The primary, if it is next and its agent is to check what would block the switchover. */
+  readonly checking?: string;
 };
 
 /** Pods that do not say what was asked for when they were made: that was before this version, so it is what is asked now. */
@@ -73,8 +75,37 @@ export function findRollout(
   const refusal = whyNever(snapshot, instances, late[0]?.pod);
   if (refusal !== undefined) return { members, hold: refusal, isRefused: true };
   const staying = instances.filter(({ ordinal }) => ordinal < replicas);
-  const hold = whyNotNow(statefulSet, staying, late[0]?.instance);
-  return { members, ...(hold !== undefined && { hold }) };
+  const first = late[0]?.instance;
+  const hold = whyNotNow(statefulSet, staying, first) ?? whyUnsafe(instances, first);
+  if (hold !== undefined) return { members, hold };
+  const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
+    staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
+  // An agent of an earlier version does not answer.
+  if (!switchesOver || first.report.switchover === undefined) return { members };
+  const checking = first.name;
+  if (first.report.switchover === "clear") return { members, checking };
+  const blocked = first.report.findings?.find(({ reason }) => reason === "SwitchoverBlocked");
+  const when = blocked === undefined
+    ? "has checked that nothing blocks"
+    : "is no longer blocked from";
+  return { members, checking, hold: `once ${checking} ${when} a switchover` };
+}
+
+/** A member that is already outside the group loses nothing by its restart. */
+function whyUnsafe(
+  instances: readonly Instance[],
+  first: Instance | undefined,
+): string | undefined {
+  if (first?.state !== "Online") return undefined;
+  const reasons = instances.flatMap(({ report }) => report?.findings ?? []).map(({ reason }) =>
+    reason
+  );
+  if (reasons.includes("SchemasDiffer")) {
+    return "once the members' schemas are equal, because another primary might lack tables";
+  }
+  return reasons.includes("MetadataDamaged")
+    ? "once the metadata is repaired, because a restarted member could not rejoin"
+    : undefined;
 }
 
 /** What has changed since the Pod was made; undefined if nothing has for which somebody asked. */

@@ -2,9 +2,15 @@
 // fulfilled, or a later failover would be taken back. Pure.
 
 import { clusters } from "../../api/group.ts";
-import { SET_PRIMARY_ANNOTATION, TAKE_OVER_ANNOTATION } from "../../api/labels.ts";
+import {
+  FORCE_SWITCHOVER_ANNOTATION,
+  RESTART_NEXT_ANNOTATION,
+  SET_PRIMARY_ANNOTATION,
+  TAKE_OVER_ANNOTATION,
+} from "../../api/labels.ts";
 import type { Action } from "../apply.ts";
 import type { Instance } from "./instances.ts";
+import type { Rollout } from "./rollout.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
 type Wish = Pick<ClusterSnapshot, "cluster">;
@@ -12,7 +18,7 @@ type Wish = Pick<ClusterSnapshot, "cluster">;
 /** The write that ends a wish that is fulfilled; our own (exchange.ts) ends also when it cannot be. */
 export function endWish({ cluster }: Wish, instances: readonly Instance[]): Action[] {
   const { annotations = {} } = cluster.metadata;
-  const ended = [SET_PRIMARY_ANNOTATION, TAKE_OVER_ANNOTATION].filter((wish) => {
+  const ended: string[] = [SET_PRIMARY_ANNOTATION, TAKE_OVER_ANNOTATION].filter((wish) => {
     if (annotations[wish] === undefined) return false;
     const wanted = instances.find(({ name }) => name === annotations[wish]);
     if (wanted?.state !== "Online") return wish === TAKE_OVER_ANNOTATION;
@@ -20,7 +26,22 @@ export function endWish({ cluster }: Wish, instances: readonly Instance[]): Acti
   });
   if (ended.length === 0) return [];
   const reason = `no other primary than ${annotations[ended[0] ?? ""]} is asked for any more`;
+  const wasForced = ended.includes(SET_PRIMARY_ANNOTATION) &&
+    annotations[FORCE_SWITCHOVER_ANNOTATION] !== undefined;
+  if (wasForced) ended.push(FORCE_SWITCHOVER_ANNOTATION);
   return [withoutAnnotations(cluster, ended, reason)];
+}
+
+/** The write that asks the primary's agent whether it can be restarted, or withdraws the question. */
+export function askBeforeRestart({ cluster }: Wish, rollout: Rollout | undefined): Action[] {
+  const primary = rollout?.checking;
+  if (primary === cluster.metadata.annotations?.[RESTART_NEXT_ANNOTATION]) return [];
+  if (primary === undefined) {
+    return [withoutAnnotations(cluster, [RESTART_NEXT_ANNOTATION], "no primary is restarted next")];
+  }
+  const body = { metadata: { annotations: { [RESTART_NEXT_ANNOTATION]: primary } } };
+  const reason = `${primary} is restarted next, and checks what would block its switchover`;
+  return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
 }
 
 /** The write that takes them away. */

@@ -4,7 +4,7 @@ import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
 import { Actor, type ActorOptions } from "../../../src/agent/act/actor.ts";
 import { AgentMetrics } from "../../../src/agent/tell/metrics.ts";
-import { ActionError, type Permit } from "../../../src/agent/act/call.ts";
+import { ActionError, type Permit, SwitchoverHeld } from "../../../src/agent/act/call.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { LeaseLock } from "../../../src/runtime/lease.ts";
@@ -218,4 +218,35 @@ t.test("an approved plan is not carried out once a member holds more than it say
   const w = world({ decide, lookAgain: () => Promise.resolve(after) });
   await settle(w, decide(before));
   t.same(w.done, ["ended"]);
+});
+
+const CHORES: readonly AgentAction[] = [
+  { type: "set-primary", to: "main-1:3306" },
+  { type: "remove-member", address: "main-2:3306", via: "main-0:3306", online: true },
+  { type: "set-label" },
+  { type: "keep-account" },
+];
+
+for (const chore of CHORES) {
+  t.test(`${chore.type} that keeps failing is reported with its cause`, async (t) => {
+    const perform = () => Promise.reject(new ActionError("unreachable", "Too many connections"));
+    const w = world({ decide: () => chore, perform });
+    for (let n = 0; n < 3; n++) {
+      t.strictSame(w.actor.findings, []);
+      await settle(w, chore);
+      await settle(w, { type: "steady", postponed: true });
+    }
+    const message = new RegExp(`^${chore.type} keeps failing: Too many connections\\. .+\\. .+`);
+    t.match(w.actor.findings, [{ reason: "ActionFailing", message }]);
+    await settle(w, { type: "steady" });
+    t.strictSame(w.actor.findings, [], "until it is no longer needed");
+  });
+}
+
+t.test("a switchover that is held has not failed", async (t) => {
+  const chore: AgentAction = { type: "set-primary", to: "main-1:3306" };
+  const w = world({ decide: () => chore, perform: () => Promise.reject(new SwitchoverHeld("7")) });
+  for (let n = 0; n < 3; n++) await settle(w, chore);
+  t.strictSame(w.actor.findings, []);
+  t.ok(w.actor.history.retryAt > a.NOW, "and is not tried again at once");
 });

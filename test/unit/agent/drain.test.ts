@@ -28,7 +28,16 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
   const note = (what: string) => (...args: unknown[]) =>
     Promise.resolve(void done.push(`${what} ${args[0] ?? ""}`.trim()));
   const held = { stillMine: () => true, release: note("Lease given up") };
+  const server = { blocked: false, lags: false, kills: 0, isWatched: false };
+  const blockers = {
+    findHold: () => Promise.resolve(server.blocked ? "connection 7" : undefined),
+    catchesUp: () => Promise.resolve(!server.lags),
+    end: () => Promise.resolve(server.blocked ? [server.kills++] : []),
+    keepEnding: () => server.isWatched = true,
+    close: () => server.isWatched = false,
+  };
   const drainer = new Drainer({
+    blockersOf: () => blockers,
     identity: a.identity(0),
     multiPrimary: false,
     look: () => {
@@ -53,7 +62,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
     clock,
     log: silentLogger,
   } as unknown as DrainOptions);
-  return { calls, clock, done, drainer, view, end: () => end() };
+  return { calls, clock, done, drainer, server, view, end: () => end() };
 }
 
 t.test("an open transaction keeps everybody else from the tables for 2 s at most", async (t) => {
@@ -151,12 +160,96 @@ t.test("clients stay outside until mysqld has stopped, or nobody stops it", asyn
 });
 
 t.test("who is asked to take over makes itself the primary", async (t) => {
-  const w = world({ members: SWITCHED.map((row) => ({ ...row, role: "SECONDARY" })) });
-  const done = w.drainer.handOverTo(a.addressOfOrdinal(0), NEVER);
+  const w = world({ members: SWITCHED });
+  const done = w.drainer.handOverTo({ to: a.addressOfOrdinal(0) }, NEVER);
   await settle();
   w.view.members = [a.row(0), a.row(1)];
   await w.clock.advance(100);
   t.strictSame(w.done, ["labels held", "Shell started", "Service to main-0", "labels go on"]);
   w.end();
   await done;
+});
+
+async function pass(w: ReturnType<typeof world>, ms: number): Promise<void> {
+  await settle();
+  for (let left = ms; left > 0; left -= 100) await w.clock.advance(100);
+}
+
+t.test("a drain ends a blocker, and switches over only after its rollback", async (t) => {
+  const w = world();
+  w.server.blocked = true;
+  w.drainer.drain(NEVER);
+  await pass(w, 20_000);
+  t.ok(w.server.kills > 0);
+  t.strictSame(w.done, [], "other clients write meanwhile");
+  w.server.blocked = false;
+  await pass(w, 200);
+  t.strictSame(w.done, ["labels held", "Shell started"]);
+  t.ok(w.server.isWatched, "later blockers are ended too");
+  w.view.members = SWITCHED;
+  await pass(w, 100);
+  t.notOk(w.server.isWatched, "until the group has switched");
+});
+
+t.test("a rollback that outlasts the drain leaves the primary to an election", async (t) => {
+  const w = world();
+  w.server.blocked = true;
+  const drained = w.drainer.drain(NEVER);
+  await pass(w, 25_200);
+  t.match(await drained, /^not handed over: a killed statement is still being rolled back/);
+  t.strictSame(w.calls, []);
+});
+
+t.test("a drain waits for the new primary to catch up, but not for ever", async (t) => {
+  const w = world();
+  w.server.lags = true;
+  w.drainer.drain(NEVER);
+  await pass(w, 24_000);
+  t.equal(w.calls.length, 0);
+  await pass(w, 1_200);
+  t.equal(w.calls.length, 1);
+});
+
+t.test("a drain tries again when MySQL Shell finds a member full", async (t) => {
+  const w = world({ outcome: { ok: false, failure: { kind: "unreachable", message: "1040" } } });
+  const drained = w.drainer.drain(NEVER);
+  for (let n = 0; n < 3; n++) {
+    await settle();
+    w.end();
+    await pass(w, 5_500);
+  }
+  t.match(await drained, /not handed over: 1040/);
+  t.equal(w.calls.length, 3);
+});
+
+t.test("a requested switchover ends a blocker only if it is forced", async (t) => {
+  const w = world();
+  const to = a.addressOfOrdinal(1);
+  w.server.blocked = true;
+  await t.rejects(w.drainer.handOverTo({ to }, NEVER), { name: "SwitchoverHeld" });
+  t.equal(w.server.kills, 0);
+  w.drainer.handOverTo({ to, force: true }, NEVER);
+  await pass(w, 1_000);
+  t.ok(w.server.kills > 0);
+  t.strictSame(w.calls, [], "neither starts before the rollback has ended");
+  w.server.blocked = false;
+  await pass(w, 200);
+  t.equal(w.calls.length, 1);
+});
+
+t.test("a refused drain request is reported unless the Pod then stops", async (t) => {
+  const w = world({ members: SWITCHED });
+  const reasons = () => w.drainer.refusals.findings.map(({ reason }) => reason);
+  w.drainer.refusals.noteRefused();
+  t.strictSame(reasons(), []);
+  await w.drainer.drain(NEVER);
+  await w.clock.advance(5_000);
+  t.strictSame(reasons(), [], "it was the kubelet's");
+  for (let n = 0; n < 5; n++) {
+    w.drainer.refusals.noteRefused();
+    await w.clock.advance(1_000);
+  }
+  t.strictSame(reasons(), ["DrainRefused"]);
+  await w.clock.advance(600_000);
+  t.strictSame(reasons(), []);
 });

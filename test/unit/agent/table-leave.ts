@@ -1,6 +1,6 @@
 // The decision table: a member that is well takes out whom the spec wants no longer, and hands over when somebody asks.
 
-import type { Facts } from "../../../src/agent/decide/facts.ts";
+import { type Facts, NO_HISTORY } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
 import { out, type Row, wait } from "./situations.ts";
 
@@ -13,6 +13,12 @@ const view = (ordinal: number, ...rows: ReturnType<typeof a.row>[]) =>
 const lost = (ordinal: number) => a.row(ordinal, { state: "UNREACHABLE" });
 const lastIsPrimary = [a.row(0, { role: "SECONDARY" }), a.row(1), a.row(2, { role: "PRIMARY" })];
 const wants = (wantedPrimary: string) => a.facts(0, { cluster: a.cluster({ wantedPrimary }) });
+const HELD = { ...NO_HISTORY, isSwitchoverHeld: true };
+const forced = (forcedTo: string) =>
+  a.facts(0, {
+    cluster: a.cluster({ wantedPrimary: "main-1", switchover: { forcedTo, schemasDiffer: true } }),
+    history: HELD,
+  });
 
 export const LEAVE: readonly Row[] = [
   {
@@ -90,6 +96,32 @@ export const LEAVE: readonly Row[] = [
     name: "somebody asks for another primary",
     facts: wants("main-1"),
     expect: { type: "set-primary", to: a.addressOfOrdinal(1) },
+  },
+  ...Object.entries({
+    request: wants("main-1"),
+    "scale-down": asked(2, { local: view(2, ...lastIsPrimary) }, 2),
+    "agent upgrade": a.facts(1, { cluster: a.cluster({ heir: "main-1" }) }),
+  }).flatMap(([why, facts]): Row[] => [{
+    name: `the switchover of a ${why} is held by a long statement`,
+    facts: { ...facts, history: HELD },
+    expect: { type: "steady" },
+  }, {
+    name: `the switchover of a ${why} is held while the schemas differ`,
+    facts: {
+      ...facts,
+      cluster: a.cluster({ ...facts.cluster, switchover: { schemasDiffer: true } }),
+    },
+    expect: { type: "steady" },
+  }]),
+  {
+    name: "a forced switchover is not held",
+    facts: forced("main-1"),
+    expect: { type: "set-primary", to: a.addressOfOrdinal(1), force: true },
+  },
+  {
+    name: "force that names another member has no effect",
+    facts: forced("main-2"),
+    expect: { type: "steady" },
   },
   {
     name: "the operator asks this secondary to take over",

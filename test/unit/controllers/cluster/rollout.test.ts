@@ -67,6 +67,8 @@ type Row = {
   /** Whose Pod is evicted, and why. */
   readonly next?: RegExp;
   readonly hold?: RegExp;
+  /** Whose agent is asked whether it can switch over. */
+  readonly asks?: string;
 };
 
 const measured = (exporterImage: string): Spec => ({ ...DATA_VOLUME, metrics: { exporterImage } });
@@ -90,6 +92,19 @@ function withoutExporter(pod: Pod): Pod {
 }
 
 const LARGER: Spec = { ...DATA_VOLUME, resources: { server: { requests: { memory: "2Gi" } } } };
+
+const found = (reason: string) => ({ findings: [{ reason, message: "text" }] });
+const SWITCHOVERS: [string, Partial<InstanceReport>, Partial<Row>][] = [
+  ["its agent is too old to check", {}, { next: /^main-0 / }],
+  ["it has not checked yet", { switchover: "unchecked" }, { hold: /has checked/, asks: "main-0" }],
+  ["a statement blocks it", { switchover: "unchecked", ...found("SwitchoverBlocked") }, {
+    hold: /^once main-0 is no longer blocked/,
+    asks: "main-0",
+  }],
+  ["nothing blocks it", { switchover: "clear" }, { next: /^main-0 /, asks: "main-0" }],
+  ["the schemas differ", found("SchemasDiffer"), { hold: /schemas are equal/ }],
+  ["the metadata is damaged", found("MetadataDamaged"), { hold: /metadata is repaired/ }],
+];
 
 const rows: Row[] = [
   { name: "nothing has changed", pods: three },
@@ -219,6 +234,11 @@ const rows: Row[] = [
     pods: three,
     next: /^main-2 /,
   },
+  ...SWITCHOVERS.map(([name, report, outcome]) => ({
+    name: `the primary is next: ${name}`,
+    pods: saying({ pending: ["back_log"], ...report }, {}, {}),
+    ...outcome,
+  })),
   { name: "a pause", spec: { ...LARGER, paused: true }, pods: three },
   {
     name: "what the operator itself decides, such as the agents' image, restarts nobody",
@@ -232,9 +252,8 @@ const rows: Row[] = [
   },
 ];
 
-for (
-  const { name, spec = DATA_VOLUME, pods, restartedAt, seen = true, userText, next, hold } of rows
-) {
+for (const { name, asks, next, hold, ...row } of rows) {
+  const { spec = DATA_VOLUME, pods, restartedAt, seen = true, userText } = row;
   t.test(`rollout: ${name}`, async (t) => {
     const cluster = aCluster(spec, bootstrapped());
     const live = liveObjects(cluster).map((object) => {
@@ -266,6 +285,7 @@ for (
     if (next !== undefined) t.match(evicted[0]?.reason, next);
     if (hold !== undefined) t.match(plan.rollout?.hold, hold);
     else t.equal(plan.rollout?.hold, undefined);
+    t.equal(JSON.stringify(plan.actions).match(/restart-next":"([^"]+)/)?.[1], asks);
   });
 }
 

@@ -1,0 +1,40 @@
+// Reports requests for /drain that were refused and that no stop of the Pod explains.
+
+import type { Finding } from "../../api/findings.ts";
+import type { Clock } from "../../base/clock.ts";
+
+/** The kubelet's own request can be refused too. SIGTERM, and with it a drain, follows at once. */
+const SIGTERM_MS = 5_000;
+/** Callers are not authenticated: however often they ask, they cause two reports in this time. */
+const REPORTED_MS = 10 * 60_000;
+
+const FINDING: Finding = {
+  reason: "DrainRefused",
+  message: "the agent was asked for /drain although its Pod is not stopping, and refused. Only " +
+    "the kubelet should call it: find the client, or close the agent's port with a NetworkPolicy",
+};
+
+export class DrainRefusals {
+  readonly #clock: Clock;
+  #firstAt = -Infinity;
+  #lastAt = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get findings(): readonly Finding[] {
+    const now = this.#clock.monotonic();
+    return now - this.#firstAt >= SIGTERM_MS && now - this.#lastAt < REPORTED_MS ? [FINDING] : [];
+  }
+
+  noteRefused(): void {
+    const now = this.#clock.monotonic();
+    if (now - this.#lastAt >= REPORTED_MS) this.#firstAt = now;
+    this.#lastAt = now;
+  }
+
+  noteDrained(): void {
+    this.#lastAt = -Infinity;
+  }
+}

@@ -1,0 +1,130 @@
+// What the clients of a server are doing, as far as a switchover is concerned. Statement texts are
+// never read.
+//
+// `readClients` uses only performance_schema, one table at a time: during a switchover the primary
+// refuses every statement that names another table, even a derived one.
+
+import { PRIMARY_IS_CHANGING, type Session, sqlErrno } from "./session.ts";
+
+export type Client = {
+  readonly id: number;
+  readonly user: string;
+  /** Kind of the running statement, such as "ALTER TABLE"; undefined if the connection is idle. */
+  readonly statement?: string | undefined;
+  /** How often the server's clock has passed a full second since the statement began. */
+  readonly seconds: number;
+  /** The statement changes data or definitions, so the server cannot become read-only. */
+  readonly writes?: boolean;
+  /** A lock that outlasts statements. */
+  readonly lock?: "LOCK TABLES" | "FLUSH TABLES WITH READ LOCK" | undefined;
+  /** Changed by its open transaction; known only from `withRowsModified`. */
+  readonly rowsModified?: number;
+};
+
+const THREADS_SQL = `
+  SELECT THREAD_ID thread, PROCESSLIST_ID id, PROCESSLIST_USER user, PROCESSLIST_COMMAND command,
+         PROCESSLIST_TIME seconds
+    FROM performance_schema.threads
+   WHERE NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker',
+                  'thread/thread_pool/tp_one_connection')
+     AND PROCESSLIST_USER NOT IN (?, 'unauthenticated user')
+     AND PROCESSLIST_USER NOT LIKE 'mysql\\_innodb\\_cluster\\_%'
+     AND PROCESSLIST_COMMAND NOT LIKE 'Binlog Dump%'
+   ORDER BY PROCESSLIST_ID`;
+
+const LOCKS_SQL = `
+  SELECT DISTINCT OWNER_THREAD_ID thread, LOCK_TYPE type FROM performance_schema.metadata_locks
+   WHERE OBJECT_TYPE = 'GLOBAL' OR OBJECT_TYPE = 'TABLE' AND LOCK_STATUS = 'GRANTED'
+     AND LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE')`;
+
+/** The innermost statement of a stored program comes last. */
+const STATEMENTS_SQL = `
+  SELECT THREAD_ID thread, EVENT_NAME name FROM performance_schema.events_statements_current
+   WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'statement/sql/%' ORDER BY EVENT_ID`;
+
+/** For a server whose metadata locks are not instrumented. */
+const WRITING = /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE)/;
+
+/** Every connection but the agents' and the group's, by id. @throws SqlError */
+export async function readClients(session: Session, agentUser: string): Promise<Client[]> {
+  const threads = await session.query(THREADS_SQL, [agentUser]);
+  if (threads.length === 0) return [];
+  const locks = await session.query(LOCKS_SQL);
+  const held = new Set(locks.map(({ thread, type }) => `${thread} ${type}`));
+  const statements = await session.query(STATEMENTS_SQL);
+  const kinds = new Map(statements.map(({ thread, name }) => [thread, kindOf(String(name))]));
+  return threads.map(({ command, id, seconds, thread, user }) => {
+    const holds = (type: string): boolean => held.has(`${thread} ${type}`);
+    const statement = command === "Sleep" ? undefined : kinds.get(thread) ?? "statement";
+    const writes = statement !== undefined &&
+      (holds("INTENTION_EXCLUSIVE") || WRITING.test(statement));
+    // ALTER TABLE takes the same table locks for a moment.
+    const locksTables = (holds("SHARED_READ_ONLY") || holds("SHARED_NO_READ_WRITE")) &&
+      !statement?.startsWith("ALTER");
+    const globalLock = holds("SHARED") ? "FLUSH TABLES WITH READ LOCK" : undefined;
+    const lock = locksTables ? "LOCK TABLES" : globalLock;
+    return {
+      id: Number(id),
+      user: String(user),
+      statement,
+      seconds: Number(seconds),
+      writes,
+      lock,
+    };
+  });
+}
+
+/** "ALTER TABLE" for statement/sql/alter_table. */
+function kindOf(eventName: string): string {
+  const kind = eventName.slice("statement/sql/".length).toUpperCase().replaceAll("_", " ");
+  return kind === "LOAD" ? "LOAD DATA" : kind;
+}
+
+/** Adds the sizes of open transactions. Refused during a switchover. @throws SqlError */
+export async function withRowsModified(
+  session: Session,
+  clients: readonly Client[],
+): Promise<Client[]> {
+  if (clients.length === 0) return [];
+  const rows = await session.query(
+    "SELECT trx_mysql_thread_id id, trx_rows_modified n FROM information_schema.INNODB_TRX",
+  );
+  const sizes = new Map(rows.map(({ id, n }) => [Number(id), Number(n)]));
+  return clients.map((client) => ({ ...client, rowsModified: sizes.get(client.id) ?? 0 }));
+}
+
+const NO_SUCH_CONNECTION = 1094;
+/** The connection has SYSTEM_USER and the session has not. */
+export const KILL_DENIED = 1095;
+
+/** Ends a connection; its transaction is rolled back afterwards. @throws SqlError */
+export async function killConnection(session: Session, id: number): Promise<void> {
+  await session.query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
+    if (sqlErrno(error) !== NO_SUCH_CONNECTION) throw error;
+  });
+}
+
+/** Whether a switchover has begun, so that the server refuses new transactions. @throws SqlError */
+export async function refusesTransactions(session: Session): Promise<boolean> {
+  try {
+    await session.query("SELECT 1 FROM (SELECT 1) probe");
+    return false;
+  } catch (error) {
+    if (sqlErrno(error) === PRIMARY_IS_CHANGING) return true;
+    throw error;
+  }
+}
+
+/** Whether `secondary` applies in time all that `primary` has committed by now. @throws SqlError */
+export async function catchesUp(
+  { primary, secondary }: { primary: Session; secondary: Session },
+  seconds: number,
+): Promise<boolean> {
+  const [committed] = await primary.query("SELECT @@global.gtid_executed committed");
+  const [result] = await secondary.query(
+    "SELECT 0 = WAIT_FOR_EXECUTED_GTID_SET(?, ?) applied",
+    [String(committed?.committed), seconds],
+    (seconds + 3) * 1_000,
+  );
+  return Number(result?.applied) === 1;
+}

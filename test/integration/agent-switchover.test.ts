@@ -1,0 +1,116 @@
+// A switchover among long statements and full servers. Only outcomes are asserted here;
+// `scripts/bench.sh switchover` measures how long writes pause.
+
+import t from "tap";
+import { RESTART_NEXT_ANNOTATION } from "../../src/api/labels.ts";
+import { safety } from "../safety.ts";
+import { HEAL_MS } from "./agent-cluster.ts";
+import { runDirectoryOf } from "./agent-drain.ts";
+import type { Instance } from "./agent-instance.ts";
+import { MAX_CONNECTIONS, type Running, STATEMENTS, SwitchoverStage } from "./agent-switchover.ts";
+import { waitFor } from "./operator-world.ts";
+
+t.setTimeout(800_000);
+
+const untilOver = (running: readonly Running[]) =>
+  waitFor(
+    "the statements are ended",
+    HEAL_MS,
+    () => Promise.resolve(running.every((one) => one.isOver()) || "not yet"),
+  );
+
+t.test("a switchover is never an outage", async (t) => {
+  const stage = await SwitchoverStage.start(t, 15_201);
+  const runAll = async (
+    primary: Instance,
+  ): Promise<(Running & { kind: string; user: string })[]> => {
+    const running = [];
+    for (const [kind, sql] of Object.entries(STATEMENTS)) {
+      const user = kind === "DELETE" ? "root" : "app";
+      running.push({ ...await stage.run(primary, sql, user), kind, user });
+    }
+    return running;
+  };
+
+  await t.test("a request waits for each long statement, and names its connection", async (t) => {
+    const primary = await stage.primary();
+    const running = await runAll(primary);
+    await stage.request(stage.after(primary));
+    for (const { id, isOver, kind, user } of running) {
+      const named = `connection ${id} (user "${user}", ${kind})`;
+      const message = await stage.untilFinding(primary, "SwitchoverBlocked", named);
+      t.notMatch(message, /app\./, `${kind} is named without its text`);
+      await stage.untilWritten();
+      t.ok(!isOver() && await stage.primary() === primary, "it runs on, and so do other writes");
+      await primary.sql(`KILL ${id}`);
+    }
+    await stage.untilPrimary(stage.after(primary));
+    await stage.settle();
+  });
+
+  await t.test("a statement that starts after the last check is ended", async (t) => {
+    const primary = await stage.primary();
+    const running = await stage.beforeShell(primary, {
+      begin: () => stage.request(stage.after(primary)),
+      between: () => stage.run(primary, STATEMENTS.DELETE, "root"),
+    });
+    await stage.untilPrimary(stage.after(primary));
+    await t.resolves(untilOver([running]));
+    await stage.settle();
+  });
+
+  await t.test("a drain ends them all", async (t) => {
+    const primary = await stage.primary();
+    const running = await runAll(primary);
+    t.match(await stage.reportOf(primary), { switchover: "unchecked" }, "none is wanted yet");
+    t.match(await stage.drain(primary), /^handed over to/);
+    await untilOver(running);
+    t.not(await stage.primary(), primary);
+    await stage.settle();
+  });
+
+  await t.test("with every connection taken, also by root", async (t) => {
+    const first = await stage.primary();
+    const [second, third] = [stage.after(first), stage.after(stage.after(first))];
+    const directory = await runDirectoryOf(second);
+    await Promise.all([second.stopAgent(), third.stopAgent()]);
+    const pools = await Promise.all(
+      stage.instances.map((instance) => stage.fill(instance, instance === third ? "app" : "root")),
+    );
+    await Promise.all([second.startAgent(), third.startAgent()]);
+    for (const instance of stage.instances) {
+      const message = await stage.untilFinding(instance, "ConnectionsExhausted");
+      t.match(message, `all ${MAX_CONNECTIONS} connections`, `${instance.pod}'s agent gets in`);
+    }
+    await stage.request(second);
+    await stage.untilPrimary(second);
+    t.match(await stage.drain(second, directory), /^handed over to/);
+    for (const end of pools) await end();
+    for (const instance of stage.instances) {
+      await waitFor(`${instance.pod} has its limits again`, HEAL_MS, async () => {
+        const [row] = await instance.sql(
+          "SELECT @@max_connections a, @@global.max_user_connections b",
+        );
+        return row?.a === MAX_CONNECTIONS && row.b === 0 || JSON.stringify(row);
+      });
+    }
+    await stage.settle();
+  });
+
+  await t.test("the primary tells the operator whether it can be restarted", async (t) => {
+    const primary = await stage.primary();
+    const { id } = await stage.run(primary, STATEMENTS["LOCK TABLES"]);
+    // The operator would withdraw the question, because it has no restart to make.
+    await stage.operator.stop();
+    await stage.annotate({ [RESTART_NEXT_ANNOTATION]: primary.pod });
+    await stage.untilFinding(primary, "SwitchoverBlocked", `connection ${id} `);
+    t.match(await stage.reportOf(primary), { switchover: "unchecked" });
+    await primary.sql(`KILL ${id}`);
+    await waitFor("the report says clear", HEAL_MS, async () => {
+      const report = await stage.reportOf(primary);
+      return report?.switchover === "clear" || JSON.stringify(report?.findings);
+    });
+  });
+
+  t.strictSame(await stage.lostRows(), [], safety("no acknowledged row is missing"));
+});
