@@ -5,7 +5,7 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
 import { fillTables } from "./api-tables.ts";
-import { type Schema, structuralSchema } from "./structural-schema.ts";
+import { type Schema, structuralSchema, withNullableObjects } from "./structural-schema.ts";
 import { CATEGORY, type Definition, definitions } from "../src/api/definition.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
@@ -49,7 +49,7 @@ function renderVersion(definition: Definition): Schema {
 }
 
 function renderRoot({ description, spec, status, rules }: Definition): Schema {
-  const whole = structuralSchema(spec);
+  const whole = withNullableObjects(structuralSchema(spec));
   // Without required fields an object without a spec is the same as one with an empty spec.
   const isNeeded = whole["required"] !== undefined;
   return {
@@ -68,7 +68,8 @@ function renderRoot({ description, spec, status, rules }: Definition): Schema {
       kind: { type: "string", description: "Kind of the object." },
       metadata: { type: "object" },
       spec: isNeeded ? whole : { ...whole, default: {} },
-      status: structuralSchema(status),
+      // Deployment tools count an object without any status as done.
+      status: { ...structuralSchema(status), default: { observedGeneration: -1 } },
     },
   };
 }

@@ -13,6 +13,23 @@ export function structuralSchema(schema: z.ZodType): Schema {
   return mend(z.toJSONSchema(schema, options) as Schema);
 }
 
+/**
+ * Lets every optional object below `node` be null. When a server-side apply removes the last entry
+ * of an object, Kubernetes turns the object into null, and then validates it. An object with a
+ * default needs no such mark: the default replaces the null.
+ */
+export function withNullableObjects(node: Schema): Schema {
+  if (node["properties"] === undefined) return node;
+  const required = (node["required"] ?? []) as string[];
+  const fields = Object.entries(node["properties"] as Record<string, Schema>);
+  const properties = fields.map(([name, field]) => {
+    const mayBeEmpty = field["type"] === "object" && field["required"] === undefined;
+    const isNullable = mayBeEmpty && field["default"] === undefined && !required.includes(name);
+    return [name, { ...withNullableObjects(field), ...(isNullable && { nullable: true }) }];
+  });
+  return { ...node, properties: Object.fromEntries(properties) };
+}
+
 // Key order of the generated schemas, for readers: what it is, then its limits, then its parts.
 const ORDER = [
   "type",

@@ -105,6 +105,7 @@ spec:
                           enum:
                             - Start
                             - Check
+                      nullable: true
                     mysqldump:
                       type: object
                       description: SQL of some databases, which a Restore brings back into a Cluster that runs; slow for large ones.
@@ -131,6 +132,7 @@ spec:
                                 minLength: 1
                                 maxLength: 64
                           x-kubernetes-list-type: atomic
+                  nullable: true
                 storageProvider:
                   type: object
                   description: Where backups are kept.
@@ -251,6 +253,10 @@ spec:
               type: object
               description: What was observed. Never written by users.
               properties:
+                observedGeneration:
+                  type: integer
+                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
+                  format: int64
                 conditions:
                   type: array
                   description: The aspects of the object's state; types and reasons are in src/api/README.md.
@@ -267,7 +273,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Running, Complete, Failed.
+                        description: One of Running, Complete, Failed, Reconciling, Stalled.
                         maxLength: 64
                       status:
                         type: string
@@ -333,3 +339,5 @@ spec:
                 sha256:
                   type: string
                   description: Of a stored dump. A Restore loads no object with another one.
+              default:
+                observedGeneration: -1

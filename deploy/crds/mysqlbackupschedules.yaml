@@ -129,6 +129,7 @@ spec:
                               enum:
                                 - Start
                                 - Check
+                          nullable: true
                         mysqldump:
                           type: object
                           description: SQL of some databases, which a Restore brings back into a Cluster that runs; slow for large ones.
@@ -155,6 +156,7 @@ spec:
                                     minLength: 1
                                     maxLength: 64
                               x-kubernetes-list-type: atomic
+                      nullable: true
                     storageProvider:
                       type: object
                       description: Where backups are kept.
@@ -288,6 +290,7 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 36500
+                  nullable: true
                 drill:
                   type: string
                   description: "When a backup is restored from its storage as a test, in the same notation. With an archive, drills replay it, and alternate between the newest backup and the oldest of the recovery window. Default: never."
@@ -297,6 +300,10 @@ spec:
               type: object
               description: What was observed. Never written by users.
               properties:
+                observedGeneration:
+                  type: integer
+                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
+                  format: int64
                 conditions:
                   type: array
                   description: The aspects of the object's state; types and reasons are in src/api/README.md.
@@ -313,7 +320,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Healthy, Verified, Pruned, MatchesArchive.
+                        description: One of Healthy, Verified, Pruned, MatchesArchive, Stalled.
                         maxLength: 64
                       status:
                         type: string
@@ -370,3 +377,5 @@ spec:
                 outOfTurnFor:
                   type: string
                   description: The epoch for whose archive a Backup was made out of turn. No further one is made until the Cluster's condition Archiving is True or the epoch changes.
+              default:
+                observedGeneration: -1

@@ -131,7 +131,7 @@ spec:
                   pattern: ^[0-9]+\.[0-9]+(\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$
                 repository:
                   type: string
-                  description: "Repository of the server image, without tag; the image is REPOSITORY:VERSION. A registry port and a digest are possible. Default: the operator's --mysql-server-image."
+                  description: "Repository of the server image, without tag; the image is REPOSITORY:VERSION. A registry port and a digest are possible. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql; a Cluster that already runs Oracle's community-server keeps it."
                   minLength: 1
                   maxLength: 255
                   pattern: ^([A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?(:[0-9]+)?\/)?[a-z0-9]+([._-]+[a-z0-9]+)*(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*(@sha256:[0-9a-f]{64})?$
@@ -183,6 +183,7 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 63
+                  nullable: true
                 affinity:
                   type: object
                   description: "Affinity of the Pods. Default: members of one Cluster prefer different nodes; a value given here replaces that."
@@ -191,14 +192,18 @@ spec:
                       type: object
                       description: Rules about nodes, as in a Pod.
                       x-kubernetes-preserve-unknown-fields: true
+                      nullable: true
                     podAffinity:
                       type: object
                       description: Rules about Pods to be near to, as in a Pod.
                       x-kubernetes-preserve-unknown-fields: true
+                      nullable: true
                     podAntiAffinity:
                       type: object
                       description: Rules about Pods to keep away from, as in a Pod.
                       x-kubernetes-preserve-unknown-fields: true
+                      nullable: true
+                  nullable: true
                 volumeClaimTemplate:
                   type: object
                   description: "The data volume of each member. Default: none, the data then lives and dies with the Pod."
@@ -237,6 +242,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 63
+                          nullable: true
                         annotations:
                           type: object
                           description: Annotations of the claims.
@@ -244,6 +250,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 4096
+                          nullable: true
                     spec:
                       type: object
                       description: As the spec of a PersistentVolumeClaim.
@@ -310,6 +317,7 @@ spec:
                                 anyOf:
                                   - type: integer
                                   - type: string
+                              nullable: true
                         storageClassName:
                           type: string
                           description: "Class of the volume. Default: the cluster's default class; empty: no class."
@@ -327,6 +335,7 @@ spec:
                           type: object
                           description: Labels of volumes made beforehand.
                           x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
                       x-kubernetes-preserve-unknown-fields: true
                 backupVolumeClaimTemplate:
                   type: object
@@ -366,6 +375,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 63
+                          nullable: true
                         annotations:
                           type: object
                           description: Annotations of the claims.
@@ -373,6 +383,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 4096
+                          nullable: true
                     spec:
                       type: object
                       description: As the spec of a PersistentVolumeClaim.
@@ -439,6 +450,7 @@ spec:
                                 anyOf:
                                   - type: integer
                                   - type: string
+                              nullable: true
                         storageClassName:
                           type: string
                           description: "Class of the volume. Default: the cluster's default class; empty: no class."
@@ -456,6 +468,7 @@ spec:
                           type: object
                           description: Labels of volumes made beforehand.
                           x-kubernetes-preserve-unknown-fields: true
+                          nullable: true
                       x-kubernetes-preserve-unknown-fields: true
                 rootPasswordSecret:
                   type: object
@@ -531,6 +544,7 @@ spec:
                       enum:
                         - true
                   x-kubernetes-preserve-unknown-fields: true
+                  nullable: true
                 tolerations:
                   type: array
                   description: "Taints that the Pods tolerate. Default: none."
@@ -598,6 +612,7 @@ spec:
                             anyOf:
                               - type: integer
                               - type: string
+                          nullable: true
                         limits:
                           type: object
                           description: What the container may use at most, by resource name.
@@ -609,6 +624,8 @@ spec:
                             anyOf:
                               - type: integer
                               - type: string
+                          nullable: true
+                      nullable: true
                     agent:
                       type: object
                       description: "Of the agent. Default: 20m CPU and 128Mi of memory requested, no limits."
@@ -628,6 +645,7 @@ spec:
                             anyOf:
                               - type: integer
                               - type: string
+                          nullable: true
                         limits:
                           type: object
                           description: What the container may use at most, by resource name.
@@ -639,6 +657,9 @@ spec:
                             anyOf:
                               - type: integer
                               - type: string
+                          nullable: true
+                      nullable: true
+                  nullable: true
                 imagePullSecrets:
                   type: array
                   description: "Secrets for pulling the images. Default: none."
@@ -681,6 +702,7 @@ spec:
                     anyOf:
                       - type: integer
                       - type: string
+                  nullable: true
                 podMetadata:
                   type: object
                   description: "Labels and annotations added to the Pods. Default: none. For a change the members are restarted one after the other."
@@ -696,6 +718,7 @@ spec:
                         type: string
                         maxLength: 63
                         pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                      nullable: true
                     annotations:
                       type: object
                       description: Annotations added to the Pods; not those of the operator.
@@ -706,6 +729,8 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 4096
+                      nullable: true
+                  nullable: true
                 topologySpreadConstraints:
                   type: array
                   description: "How the Pods spread over zones or nodes. Default: only the affinity applies."
@@ -790,6 +815,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 4096
+                          nullable: true
                         loadBalancerSourceRanges:
                           type: array
                           description: "CIDR blocks that may use the load balancer. Default: all."
@@ -825,6 +851,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 4096
+                          nullable: true
                         loadBalancerSourceRanges:
                           type: array
                           description: "CIDR blocks that may use the load balancer. Default: all."
@@ -1099,6 +1126,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      nullable: true
                     clone:
                       type: object
                       description: Another Cluster in this namespace to copy. Not available in this version.
@@ -1111,6 +1139,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                  nullable: true
                 archive:
                   type: object
                   description: "Keeps all binary logs, so that a backup can be restored to any later moment (initFrom.until). Backups that are to go on from it have the same storageProvider. Default: none. For a change the members are restarted one after the other."
@@ -1258,7 +1287,7 @@ spec:
               properties:
                 observedGeneration:
                   type: integer
-                  description: metadata.generation that the operator last acted on.
+                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
                   format: int64
                 members:
                   type: integer
@@ -1549,6 +1578,23 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
+                warnings:
+                  type: array
+                  description: Every known problem other than a missing member, the most serious first.
+                  items:
+                    type: object
+                    description: One problem.
+                    required:
+                      - reason
+                      - message
+                    properties:
+                      reason:
+                        type: string
+                        description: One of the reasons of the conditions.
+                      message:
+                        type: string
+                        description: The affected members, the cause and the remedy.
+                  x-kubernetes-list-type: atomic
                 stopped:
                   type: string
                   description: Since when no member runs, by spec.stopped; there until all are ONLINE again.
@@ -1618,7 +1664,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Ready, Available, Progressing, Degraded, Upgradeable, Applied, Archiving.
+                        description: One of Ready, Available, Progressing, Degraded, Upgradeable, Applied, Archiving, Reconciling, Stalled.
                         maxLength: 64
                       status:
                         type: string
@@ -1646,3 +1692,5 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
+              default:
+                observedGeneration: -1

@@ -123,6 +123,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                  nullable: true
                 previousData:
                   type: string
                   description: "For a physical backup: whether the members' volumes keep the data of before, beside the new. Delete: it is deleted once a server has run on the restored data. If the first member's volume has no room for both, it is deleted there earlier, after the backup, the settings and until have been checked. Default: Keep."
@@ -138,6 +139,10 @@ spec:
               type: object
               description: What was observed. Never written by users.
               properties:
+                observedGeneration:
+                  type: integer
+                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
+                  format: int64
                 conditions:
                   type: array
                   description: The aspects of the object's state; types and reasons are in src/api/README.md.
@@ -154,7 +159,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Running, Complete, Failed.
+                        description: One of Running, Complete, Failed, Reconciling, Stalled.
                         maxLength: 64
                       status:
                         type: string
@@ -203,3 +208,5 @@ spec:
                     gtidExecuted:
                       type: string
                       description: gtid_executed of the restored server; absent if it is longer than 1900 characters.
+              default:
+                observedGeneration: -1

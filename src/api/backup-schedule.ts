@@ -4,7 +4,12 @@
 import { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
 import { backupTemplateSchema } from "./backup.ts";
-import { conditionsSchema, SCHEDULE_CONDITION_TYPES, time } from "./conditions.ts";
+import {
+  conditionsSchema,
+  observedGenerationSchema,
+  SCHEDULE_CONDITION_TYPES,
+  time,
+} from "./conditions.ts";
 import { type Parsed, parseSpec } from "./parse-spec.ts";
 import { type Rule, withRules } from "./rule.ts";
 
@@ -51,6 +56,7 @@ export const scheduleSpecSchema = withRules(schedule, [drillIsPhysical])
   .describe("What is copied, when, and for how long it is kept.");
 
 export const scheduleStatusSchema = z.object({
+  observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(SCHEDULE_CONDITION_TYPES),
   lastBackup: time("The time of the schedule for which the last Backup was made.").optional(),
   nextBackup: time("When the next one is due; absent while suspended.").optional(),

@@ -2,7 +2,12 @@
 
 import { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
-import { BACKUP_CONDITION_TYPES, conditionsSchema, time } from "./conditions.ts";
+import {
+  BACKUP_CONDITION_TYPES,
+  conditionsSchema,
+  observedGenerationSchema,
+  time,
+} from "./conditions.ts";
 import { type Parsed, parseSpec } from "./parse-spec.ts";
 import { localReference } from "./pod-fields.ts";
 import { immutable, type Rule, withRules } from "./rule.ts";
@@ -82,6 +87,7 @@ export const backupSpecSchema = withRules(
 ).describe("What is copied, how and where to.");
 
 export const backupStatusSchema = z.object({
+  observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(BACKUP_CONDITION_TYPES),
   outcome: z.object({
     location: z.string().describe(

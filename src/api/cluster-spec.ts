@@ -174,7 +174,8 @@ const fields = {
     error: "must be an image repository without a tag: [HOST[:PORT]/]PATH[@sha256:DIGEST]",
   }).describe(
     "Repository of the server image, without tag; the image is REPOSITORY:VERSION. A registry port and a " +
-      "digest are possible. Default: the operator's --mysql-server-image.",
+      "digest are possible. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql; " +
+      "a Cluster that already runs Oracle's community-server keeps it.",
   ).optional(),
   imagePullSecret: pod.pullSecrets(
     "The original name of imagePullSecrets; only one of them can be set. Default: none.",

@@ -7,7 +7,7 @@
 // nobody creates a second group.
 
 import { z } from "zod";
-import { CONDITION_TYPES, conditionsSchema, time } from "./conditions.ts";
+import { CONDITION_TYPES, conditionsSchema, observedGenerationSchema, time } from "./conditions.ts";
 import { INSTANCE_STATES, waitReasons } from "./instance-report.ts";
 import { recoveryPlanSchema } from "./recovery-plan.ts";
 import { recoveryPointSchema, recoveryWindowSchema } from "./recovery-point.ts";
@@ -91,9 +91,13 @@ const stateChangeSchema = z.object({
   message: z.string().describe("What it was doing or waiting for then.").optional(),
 }).describe("One change of an instance's state or role.");
 
+const warningSchema = z.object({
+  reason: z.string().describe("One of the reasons of the conditions."),
+  message: z.string().describe("The affected members, the cause and the remedy."),
+}).describe("One problem.");
+
 export const clusterStatusSchema = z.object({
-  observedGeneration: z.int().describe("metadata.generation that the operator last acted on.")
-    .optional(),
+  observedGeneration: observedGenerationSchema,
   members: z.int().describe("Members that the operator wants, as last seen in the spec.")
     .optional(),
   onlineMembers: z.int().describe("Members that are ONLINE in the partition with quorum.")
@@ -116,6 +120,10 @@ export const clusterStatusSchema = z.object({
     description: "The instances, by ordinal.",
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["name"],
+  }).optional(),
+  warnings: z.array(warningSchema).meta({
+    description: "Every known problem other than a missing member, the most serious first.",
+    "x-kubernetes-list-type": "atomic",
   }).optional(),
   stopped: time("Since when no member runs, by spec.stopped; there until all are ONLINE again.")
     .optional(),

@@ -7,6 +7,7 @@ import type { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
 import { type ClusterSpecInput, clusterSpecSchema } from "./cluster-spec.ts";
 import type { ClusterStatus } from "./cluster-status.ts";
+import { withEmptiedMaps } from "./emptied-maps.ts";
 import { CLUSTER_NAME_PATTERN, MAX_CLUSTER_NAME_LENGTH } from "./names.ts";
 import { type Parsed as ParsedOf, parseSpec, type SpecIssue } from "./parse-spec.ts";
 
@@ -42,7 +43,7 @@ export const UNAVAILABLE_FIELDS: Readonly<Record<string, string>> = {
 
 /** The spec as stored (absent is the same as empty), checked and with its defaults. Never throws. */
 export function parseClusterSpec(spec: unknown): ParsedSpec {
-  const parsed = parseSpec(clusterSpecSchema, spec, "mysqlcluster");
+  const parsed = parseSpec(clusterSpecSchema, withEmptiedMaps(spec), "mysqlcluster");
   if (!parsed.ok) return parsed;
   const issues = unavailable(parsed.spec);
   return issues.length > 0 ? { ok: false, issues } : { ok: true, spec: modernise(parsed.spec) };

@@ -13,14 +13,19 @@ export { WAIT_REASONS, type WaitReason } from "./wait-reasons.ts";
 
 /** Each condition type with what its status True means. */
 export const CONDITION_TYPES = {
-  Ready: "every member is ONLINE, and no change of the spec is refused",
+  Ready:
+    "every member is ONLINE, no change of the spec is refused, and no damage to data or accounts is known",
   Available: "the group has a quorum and a primary that accepts writes",
-  Progressing: "something is under way: creating, joining, recovering; the message says how far",
-  Degraded: "a member or the redundancy is missing; the message says which and why",
+  Progressing:
+    "something is under way: creating, joining, recovering, updating; the message says how far",
+  Degraded:
+    "a member is missing or impaired; the message says which and why, and has every warning",
   Upgradeable: "the version may be changed now",
   Applied: "everything in the spec has reached the members",
   Archiving:
     "binary logs are archived up to now, and a backup exists from which they can be replayed",
+  Reconciling: "for deployment tools: the operator is still working towards the spec",
+  Stalled: "for deployment tools: the spec is refused, or the Cluster needs a person's decision",
 } as const;
 
 export type ConditionType = keyof typeof CONDITION_TYPES;
@@ -30,6 +35,8 @@ export const BACKUP_CONDITION_TYPES = {
   Running: "the copy is being made",
   Complete: "the copy is stored whole; with a physical one a server ran",
   Failed: "no copy was made, and nothing more is tried; the message says why",
+  Reconciling: "for deployment tools: it is neither complete nor failed",
+  Stalled: "for deployment tools: it has failed",
 } as const;
 
 export type BackupConditionType = keyof typeof BACKUP_CONDITION_TYPES;
@@ -43,6 +50,7 @@ export const SCHEDULE_CONDITION_TYPES = {
   Pruned: "no removal of an expired backup fails or waits",
   MatchesArchive:
     "the backups are in the storage of the Cluster's archive, and the archive is encrypted if they are",
+  Stalled: "for deployment tools: the spec is refused",
 } as const;
 
 export type ScheduleConditionType = keyof typeof SCHEDULE_CONDITION_TYPES;
@@ -52,6 +60,8 @@ export const RESTORE_CONDITION_TYPES = {
   Running: "the dump is being loaded",
   Complete: "all of it is loaded",
   Failed: "it was not loaded, or only in part, and nothing more is tried; the message says why",
+  Reconciling: BACKUP_CONDITION_TYPES.Reconciling,
+  Stalled: BACKUP_CONDITION_TYPES.Stalled,
 } as const satisfies Record<BackupConditionType, string>;
 
 type AnyConditionType = ConditionType | BackupConditionType | ScheduleConditionType;
@@ -74,6 +84,11 @@ const conditionSchema = (types: object) =>
 
 export type Condition = z.infer<ReturnType<typeof conditionSchema>>;
 
+/** The field `status.observedGeneration` of every kind. */
+export const observedGenerationSchema = z.int()
+  .describe("metadata.generation that the operator last acted on; -1 until it has seen the object.")
+  .optional();
+
 /** The field `status.conditions` of a kind. */
 export const conditionsSchema = (types: object) =>
   z.array(conditionSchema(types)).max(16).meta({
@@ -91,6 +106,7 @@ const OPERATOR_REASONS = {
   Creating: "objects and Pods are being made; there is no group yet",
   Joining: "the group runs; members that were never in it are joining",
   Rejoining: "the group runs; a member is coming back into it",
+  Updating: "a change of the spec is being tested, or rolled out to the members",
   Leaving: "the spec asks for fewer members than there are; they leave one after the other",
   MembersNotOnline: "fewer members are ONLINE than the spec asks for",
   MemberDown: "a member that belongs to the group is not ONLINE",
@@ -113,6 +129,7 @@ const OPERATOR_REASONS = {
     "a change waits for the restart of a member; the message says which, and how to restart it",
   ResizePending: "a Pod's new CPU or memory waits for its node; the message quotes the kubelet",
   VolumeExpansionPending: "a volume has not reached its requested size; the message says why",
+  SidecarNotReady: "a container other than mysqld and the agent keeps a member's Pod unready",
   BackupsDisabled: "the operator is installed without its Backup CRD, and the spec needs a Backup",
   ReconcileFailed: "a request to the API server failed; it is tried again",
   Paused: "spec.paused is set: nothing is changed, the status is still kept",
@@ -251,11 +268,12 @@ function cut(message: string): string {
     : `${message.slice(0, MAX_MESSAGE_LENGTH - 1)}…`;
 }
 
-const ORDER = Object.keys({
-  ...CONDITION_TYPES,
-  ...BACKUP_CONDITION_TYPES,
-  ...SCHEDULE_CONDITION_TYPES,
-});
+const FOR_TOOLS = ["Reconciling", "Stalled"];
+const ORDER = [
+  ...Object.keys({ ...CONDITION_TYPES, ...BACKUP_CONDITION_TYPES, ...SCHEDULE_CONDITION_TYPES })
+    .filter((type) => !FOR_TOOLS.includes(type)),
+  ...FOR_TOOLS,
+];
 
 function byType(a: Condition, b: Condition): number {
   return ORDER.indexOf(a.type) - ORDER.indexOf(b.type);

@@ -13,12 +13,14 @@ export const FINDING_REASONS = {
   ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
   SettingOverridden:
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
+  RootPasswordDiffers: "root's password on the server is not the one in its Secret",
   SwitchoverBlocked: "a switchover waits for a long statement; the message names its connection",
   BinaryLogsPurged:
     "binary logs that the archive or an absent member still needed were purged to protect the volume",
   BinaryLogsRetained:
     "binary logs exceed their share of the volume, because the archive or an absent member needs them",
   OutOfMemory: "mysqld was killed because its container reached the memory limit",
+  RootAccountUnusable: "root was dropped, locked or stripped of privileges that the agent needs",
   DrainRefused: "an agent refused a drain request that did not come from its own Pod",
 } as const;
 
@@ -40,10 +42,12 @@ export const FINDING_EFFECTS: Readonly<Record<FindingReason, FindingEffect>> = {
   ActionFailing: "degraded",
   ConnectionsExhausted: "degraded",
   SettingOverridden: "unapplied",
+  RootPasswordDiffers: "unapplied",
   SwitchoverBlocked: "unapplied",
   BinaryLogsPurged: "warning",
   BinaryLogsRetained: "warning",
   OutOfMemory: "warning",
+  RootAccountUnusable: "warning",
   DrainRefused: "warning",
 };
 
@@ -54,5 +58,9 @@ export type Finding = { readonly reason: FindingReason; readonly message: string
 export const findingSchema = z.object({ reason: z.string(), message: z.string() });
 
 export function isKnownFinding(finding: z.infer<typeof findingSchema>): finding is Finding {
-  return Object.hasOwn(FINDING_REASONS, finding.reason);
+  return isFindingReason(finding.reason);
+}
+
+export function isFindingReason(reason: string): reason is FindingReason {
+  return Object.hasOwn(FINDING_REASONS, reason);
 }

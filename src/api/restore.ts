@@ -3,7 +3,12 @@
 
 import { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
-import { conditionsSchema, RESTORE_CONDITION_TYPES, time } from "./conditions.ts";
+import {
+  conditionsSchema,
+  observedGenerationSchema,
+  RESTORE_CONDITION_TYPES,
+  time,
+} from "./conditions.ts";
 import { type Parsed, parseSpec } from "./parse-spec.ts";
 import { localReference } from "./pod-fields.ts";
 import { recoveryPointSchema } from "./recovery-point.ts";
@@ -36,6 +41,7 @@ export const restoreSpecSchema = withRules(
 ).describe("What is restored where. Databases of a dump take the place of those that are there.");
 
 export const restoreStatusSchema = z.object({
+  observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(RESTORE_CONDITION_TYPES),
   timeStarted: time("When it began.").optional(),
   timeCompleted: time("When all was there.").optional(),

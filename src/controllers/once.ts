@@ -29,7 +29,7 @@ type Status = { conditions?: Condition[] | undefined };
 type Request = KubeObject & { status?: Status };
 
 /** Which condition a reason makes True, and the type of its Event. */
-export type Verdict = readonly [BackupConditionType | "waits", "Normal" | "Warning"];
+export type Verdict = readonly ["Running" | "Complete" | "Failed" | "waits", "Normal" | "Warning"];
 
 export type OncePlan<R extends string> = {
   readonly reason: R | "ReconcileFailed";
@@ -145,12 +145,11 @@ async function reconcileOnce<T extends Request, S, P extends OncePlan<R>, R exte
     : { reason: "ReconcileFailed", message: describeError(failure.error) };
   const { message, reason } = plan;
   const [holds, eventType] = verdicts[reason];
-  const conditions = (["Running", "Complete", "Failed"] as const).map((type) => ({
-    ...{ type, status: type === holds ? "True" : "False", reason, message } as const,
-    ...(generation !== undefined && { observedGeneration: generation }),
-  }));
+  const observed = generation === undefined ? {} : { observedGeneration: generation };
+  const conditions = trueAndFalse(holds).map((one) => ({ ...one, reason, message, ...observed }));
   const status = {
     ...deriveStatus(snapshot, plan),
+    ...observed,
     conditions: conditions.reduce(
       (all, condition) => setCondition(all, condition, clock.now()),
       before ?? [],
@@ -166,6 +165,20 @@ async function reconcileOnce<T extends Request, S, P extends OncePlan<R>, R exte
   if (failure !== undefined) throw failure.error;
   const { recheckAfterMs: requeueAfterMs } = planned;
   return requeueAfterMs === undefined ? {} : { requeueAfterMs };
+}
+
+/** The status of each condition type, given the one that the reason makes True. */
+function trueAndFalse(
+  holds: Verdict[0],
+): { type: BackupConditionType; status: Condition["status"] }[] {
+  const all: [BackupConditionType, boolean][] = [
+    ["Running", holds === "Running"],
+    ["Complete", holds === "Complete"],
+    ["Failed", holds === "Failed"],
+    ["Reconciling", holds === "Running" || holds === "waits"],
+    ["Stalled", holds === "Failed"],
+  ];
+  return all.map(([type, isSo]) => ({ type, status: isSo ? "True" : "False" }));
 }
 
 type ClusterFacts = Pick<OnceFacts, "cluster" | "statefulSet">;

@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import t from "tap";
 import { parse } from "yaml";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
-import { type Cluster, clusterSpecSchema } from "../../src/api/cluster.ts";
+import { type Cluster, clusterSpecSchema, parseClusterSpec } from "../../src/api/cluster.ts";
 import { backups, clusters } from "../../src/api/group.ts";
 import { ApiError } from "../../src/kube/api-error.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
@@ -116,7 +116,9 @@ t.test("the API server takes null for absent", async (t) => {
     Object.keys(specSchema.properties ?? {}).map((key) => [key, null]),
   );
   const made = await send("POST", collection, { ...dryRun, body: object("nulls", spec) });
-  t.strictSame(made["spec"], clusterSpecSchema.parse({}));
+  const stored = Object.entries(made["spec"] as Json).filter(([, value]) => value !== null);
+  t.strictSame(Object.fromEntries(stored), clusterSpecSchema.parse({}));
+  t.match(parseClusterSpec(made["spec"]), { ok: true, spec: { members: 3 } });
 });
 
 t.test("the API server refuses every row of the table and names the path", async (t) => {
@@ -259,7 +261,11 @@ t.test("status is written through its subresource only, by two writers side by s
   });
   await apply(client, { status: { members: 2 } });
   const live = await client.of(clusters).get(ref, signal);
-  t.strictSame(live?.status, { members: 2, bootstrap }, "each keeps the other's part");
+  t.strictSame(
+    live?.status,
+    { observedGeneration: -1, members: 2, bootstrap },
+    "each keeps the other's part",
+  );
 });
 
 async function apply(client: KubeClient, part: Pick<Cluster, "status">): Promise<void> {

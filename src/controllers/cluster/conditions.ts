@@ -8,15 +8,18 @@
 //   Upgradeable  the version may be changed now
 //   Applied      everything in the spec has reached the members
 //   Archiving    point-in-time recovery reaches up to now (archiving.ts)
+//   Reconciling, Stalled   the same for deployment tools (progress.ts)
 // A message says what is waited for and what a person can do; `kubectl describe` alone must explain.
 
 import type { NewCondition, Reason, WaitReason } from "../../api/conditions.ts";
-import { isTrue } from "../../api/conditions.ts";
+import { findCondition } from "../../api/conditions.ts";
+import { isFindingReason } from "../../api/findings.ts";
 import { pendingChanges } from "./applied.ts";
-import { judgeArchiving } from "./archiving.ts";
 import type { Instance } from "./instances.ts";
 import { describePoint } from "../restored-point.ts";
 import type { ClusterPlan } from "./plan.ts";
+import { describeProblems, type Problem, withEffect } from "./problems.ts";
+import { describeUpdate, judgeProgress, type Verdict, writesStatefulSet } from "./progress.ts";
 import type { Settled } from "./settle.ts";
 import { ignoredSettings } from "./server-settings.ts";
 import { unfulfilledWish } from "./wanted-primary.ts";
@@ -38,6 +41,8 @@ export type Census = {
   readonly instances: readonly Instance[];
   readonly online: readonly Instance[];
   readonly primaries: readonly Instance[];
+  readonly archiving: Verdict;
+  readonly problems: readonly Problem[];
 };
 
 /** Commits of an ONLINE member wait: it is a member in name only. */
@@ -54,6 +59,8 @@ const GRAVE: readonly WaitReason[] = [
   "NoQuorum",
   ...DISK,
   "IncompatibleServer",
+  "TooManyConnections",
+  "ServerSlow",
   "ActionFailed",
 ];
 
@@ -66,7 +73,6 @@ const LASTING: readonly WaitReason[] = [
   "DiskFull",
 ];
 
-type Verdict = Pick<NewCondition, "status" | "reason" | "message">;
 type Facts = Pass & Census & {
   readonly created: boolean;
   /** Not ONLINE, or as good as not. */
@@ -89,16 +95,16 @@ export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
     ),
     primaries: census.primaries.filter((one) => !isStuck(one) && !one.report?.readOnly),
   };
-  const { primaries } = census;
-  const archiving = judgeArchiving({ cluster, primaries, stopping: facts.stopping, now: pass.now });
+  const main = { ready: ready(facts), progressing: progressing(facts) };
   const verdicts = {
-    Ready: ready(facts),
+    Ready: main.ready,
     Available: available(facts),
-    Progressing: progressing(facts),
-    Degraded: degraded(facts, archiving),
+    Progressing: main.progressing,
+    Degraded: degraded(facts),
     Upgradeable: upgradeable(facts),
     Applied: applied(facts),
-    Archiving: archiving,
+    Archiving: census.archiving,
+    ...judgeProgress(main),
   } as const;
   return Object.entries(verdicts).map(([type, verdict]) => ({
     type: type as keyof typeof verdicts,
@@ -118,8 +124,9 @@ function ready(facts: Facts): Verdict {
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = settled?.refusals ?? [];
   const { isRefused, hold = "" } = plan.rollout ?? {};
-  const tried = [plan.trial?.message ?? [], isRefused ? `Members are restarted ${hold}` : []]
-    .flat();
+  const tried = writesStatefulSet(plan)
+    ? []
+    : [plan.trial?.message ?? [], isRefused ? `Members are restarted ${hold}` : []].flat();
   if (refusals.length + tried.length > 0) {
     return no("ChangeRefused", [...refusals, ...tried].join(". "));
   }
@@ -129,6 +136,8 @@ function ready(facts: Facts): Verdict {
     return no(shortfall(facts), `${count}. ${explain(facts)}`);
   }
   if (primaries.length === 0) return no("NoPrimary", `${count}. ${NO_PRIMARY}. ${explain(facts)}`);
+  const damage = withEffect(facts.problems, "unready");
+  if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
   if (settled?.leaving !== undefined) return no("Leaving", `${count}. ${settled.leaving}`);
   const { restoredTo } = facts.snapshot.cluster.status ?? {};
@@ -178,7 +187,9 @@ function progressing(facts: Facts): Verdict {
   }
   if (absent.length === 0) {
     const { leaving } = plan.settled ?? {};
-    return leaving === undefined ? no("Stable", "Nothing is under way") : yes("Leaving", leaving);
+    if (leaving !== undefined) return yes("Leaving", leaving);
+    const update = describeUpdate(facts.snapshot, plan);
+    return update === undefined ? no("Stable", "Nothing is under way") : yes("Updating", update);
   }
   const grave = gravest(facts);
   if (grave !== undefined) return no(grave, explain(facts));
@@ -191,8 +202,9 @@ function progressing(facts: Facts): Verdict {
   return yes(reason, explain(facts));
 }
 
-function degraded(facts: Facts, archiving: Verdict): Verdict {
-  const { created, absent, instances, members, plan: { settled }, stopping } = facts;
+function degraded(facts: Facts): Verdict {
+  const { created, absent, stopping } = facts;
+  const problems = withEffect(facts.problems, "unready", "degraded", "warning");
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   if (startsAgain(facts)) {
     const lasting = gravest(facts, LASTING);
@@ -200,27 +212,12 @@ function degraded(facts: Facts, archiving: Verdict): Verdict {
     return no("Rejoining", "The members that were stopped are starting; see the condition Ready");
   }
   if (created && absent.length > 0 && lostMembers(facts)) {
-    return yes(gravest(facts) ?? "MemberDown", explain(facts));
+    const message = describeProblems([{ message: explain(facts) }, ...problems]);
+    return yes(gravest(facts) ?? "MemberDown", message);
   }
-  const obstacles = instances.flatMap(({ report }) => report?.obstacles ?? []);
-  if (obstacles.length > 0) {
-    const what = "After a complete outage the group could not be started again, because of";
-    return no("RestartObstacle", `${what} ${obstacles.join(". And because of ")}`);
-  }
-  if (archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup") return archiving;
-  const spec = settled?.context.spec;
-  if (spec !== undefined && spec.volumeClaimTemplate === undefined) {
-    return no(
-      "EphemeralStorage",
-      "Without spec.volumeClaimTemplate a member's data dies with its Pod",
-    );
-  }
-  if (members === 1) return no("SingleMember", "One member tolerates no failure");
-  if (members % 2 === 0) {
-    const message = `${members} members tolerate no more failures than ${members - 1}`;
-    return no("EvenMembers", message);
-  }
-  return no("AsExpected", "No member is missing");
+  const [worst] = problems;
+  if (worst === undefined) return no("AsExpected", "No member is missing");
+  return (worst.effect === "warning" ? no : yes)(worst.reason, describeProblems(problems));
 }
 
 function upgradeable(facts: Facts): Verdict {
@@ -242,7 +239,7 @@ function upgradeable(facts: Facts): Verdict {
 }
 
 function applied(
-  { snapshot, plan: { rollout, settled, verdict }, failure, instances }: Facts,
+  { snapshot, plan: { rollout, settled, verdict }, failure, instances, problems }: Facts,
 ): Verdict {
   if (verdict.state !== "free") return no(verdict.reason, verdict.message);
   if (failure !== undefined) return no("ReconcileFailed", failure);
@@ -250,15 +247,17 @@ function applied(
   const pending = pendingChanges(snapshot, instances, rollout);
   const ignored = ignoredSettings(snapshot);
   const wish = unfulfilledWish(snapshot, instances);
-  const all = [...refusals, ...pending === undefined ? [] : [pending], ...ignored, ...wish];
-  if (all.length === 0) return yes("AsExpected", "Every member runs with what the spec says");
-  if (all.length === wish.length) return no("MembersNotOnline", all.join(". "));
-  const reason = refusals.length > 0
-    ? "ChangeRefused"
-    : pending === undefined
-    ? "SettingIgnored"
-    : "RestartNeeded";
-  return no(reason, all.join(". "));
+  const under = (reason: Reason, messages: readonly string[]): Omit<Verdict, "status">[] =>
+    messages.map((message) => ({ reason, message }));
+  const all = [
+    ...under("ChangeRefused", refusals),
+    ...under("RestartNeeded", pending === undefined ? [] : [pending]),
+    ...under("SettingIgnored", ignored),
+    ...withEffect(problems, "unapplied"),
+    ...under("MembersNotOnline", wish),
+  ];
+  if (all[0] === undefined) return yes("AsExpected", "Every member runs with what the spec says");
+  return no(all[0].reason, describeProblems(all));
 }
 
 /** All were stopped on purpose, and are not all back yet. */
@@ -273,7 +272,8 @@ function startsAgain({ absent, snapshot: { cluster: { status } } }: Facts): bool
 function lostMembers({ snapshot: { cluster }, absent, created }: Facts): boolean {
   if (!created) return false;
   const before = cluster.status;
-  if (isTrue(before?.conditions, "Degraded")) return true;
+  const was = findCondition(before?.conditions, "Degraded");
+  if (was?.status === "True" && !isFindingReason(was.reason)) return true;
   return absent.some((instance) =>
     before?.instances?.find(({ name }) => name === instance.name)?.state === "Online" ||
     instance.report?.hasData && !isEntering(instance)

@@ -44,6 +44,9 @@ export function deriveScheduleStatus(
     Verified: verified,
     Pruned: pruned,
     MatchesArchive: matches,
+    Stalled: made.reason === "InvalidSpec" || made.reason === "BackupsDisabled"
+      ? { ...made, status: "True" }
+      : { status: "False", reason: "AsExpected", message: "Nothing is refused" },
   };
   const conditions = Object.entries(verdicts).map((
     [type, verdict],
@@ -52,6 +55,7 @@ export function deriveScheduleStatus(
     ...(generation !== undefined && { observedGeneration: generation }),
   }));
   return {
+    ...(generation !== undefined && { observedGeneration: generation }),
     conditions: conditions.reduce(
       (all, condition) => setCondition(all, condition, now),
       status.conditions ?? [],

@@ -48,7 +48,8 @@ function readCron(text: string, timeZone: string): Cron {
   }
   try {
     const cron = new Cron(text, { timezone: timeZone });
-    cron.nextRun(new Date(0)); // a wrong time zone is noticed only here
+    // A wrong time zone is noticed only here.
+    if (cron.nextRun(new Date(0)) === null) throw new Error("that date does not exist");
     return cron;
   } catch (cause) {
     const [why = ""] = String(cause instanceof Error ? cause.message : cause).split(". ");

@@ -1,0 +1,173 @@
+// Findings, warnings and progress in the status of a Cluster, and their Events.
+
+import t from "tap";
+import type { Cluster } from "../../../../src/api/cluster.ts";
+import { findCondition } from "../../../../src/api/conditions.ts";
+import { FINDING_EFFECTS } from "../../../../src/api/findings.ts";
+import type { Pod } from "../../../../src/api/kinds.ts";
+import { ASKED_ANNOTATION } from "../../../../src/api/labels.ts";
+import { eventsOf } from "../../../../src/controllers/cluster/events.ts";
+import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
+import { deriveClusterStatus, type OwnStatus } from "../../../../src/controllers/cluster/status.ts";
+import {
+  aCluster,
+  anOnlinePod,
+  aPod,
+  aSnapshot,
+  bootstrapped,
+  DATA_VOLUME,
+  liveObjects,
+  NOW,
+  OPTIONS,
+} from "./builders.ts";
+
+const healthy = aCluster(DATA_VOLUME, bootstrapped());
+
+function statusOf(pods: readonly Pod[], cluster: Cluster = healthy, made = cluster): OwnStatus {
+  const snapshot = aSnapshot({ cluster, live: liveObjects(made), pods });
+  return deriveClusterStatus({ snapshot, plan: planCluster(snapshot, OPTIONS), now: NOW });
+}
+
+function verdict({ conditions }: OwnStatus, type: string): string {
+  const found = conditions.find((one) => one.type === type);
+  return `${found?.status} ${found?.reason}`;
+}
+
+function eventsBetween(before: OwnStatus, after: OwnStatus): string[] {
+  return eventsOf({ before, after, verdict: { state: "free" }, performed: { done: [] } })
+    .map(({ type, reason, message }) => `${type} ${reason}: ${message}`);
+}
+
+const online = [0, 1, 2].map((ordinal) => anOnlinePod(ordinal));
+const reporting = (...reasons: string[]): Pod[] =>
+  online.with(
+    1,
+    anOnlinePod(1, 3, { findings: reasons.map((reason) => ({ reason, message: `of ${reason}` })) }),
+  );
+
+t.test("every finding shows in its condition, in status.warnings and in one Event", async (t) => {
+  for (const [reason, effect] of Object.entries(FINDING_EFFECTS)) {
+    const status = statusOf(reporting(reason));
+    const expected = {
+      unready: [`False ${reason}`, `True ${reason}`, "True AsExpected"],
+      degraded: ["True AllMembersOnline", `True ${reason}`, "True AsExpected"],
+      unapplied: ["True AllMembersOnline", "False AsExpected", `False ${reason}`],
+      warning: ["True AllMembersOnline", `False ${reason}`, "True AsExpected"],
+    }[effect];
+    t.strictSame(["Ready", "Degraded", "Applied"].map((type) => verdict(status, type)), expected);
+    t.equal(verdict(status, "Available"), "True PrimaryOnline");
+    t.strictSame(status.warnings, [{ reason, message: `main-1: of ${reason}` }]);
+    const events = eventsBetween(statusOf(online), status);
+    t.strictSame(events, [`Warning ${reason}: main-1: of ${reason}`]);
+    t.strictSame(eventsBetween(status, status), [], "not repeated");
+  }
+});
+
+t.test("no warning hides another", async (t) => {
+  const findings = [
+    { reason: "BinaryLogsRetained", message: "logs are kept" },
+    { reason: "ActionFailing", message: "set-primary fails" },
+    { reason: "OfANewerAgent", message: "unknown" },
+  ];
+  const pods = [
+    anOnlinePod(0, 2, { obstacles: ["a table without a key"], findings }),
+    anOnlinePod(1, 2, { findings: findings.slice(0, 1) }),
+  ];
+  const status = statusOf(pods, aCluster({ members: 2 }, bootstrapped()));
+  t.strictSame(status.warnings?.map(({ reason }) => reason), [
+    "ActionFailing",
+    "RestartObstacle",
+    "BinaryLogsRetained",
+    "EphemeralStorage",
+    "EvenMembers",
+  ]);
+  t.equal(verdict(status, "Degraded"), "True ActionFailing");
+  t.match(
+    findCondition(status.conditions, "Degraded")?.message,
+    /^main-0: set-primary fails\. .*without a key\. main-0, main-1: logs are kept\. Without .*\. 2 members/,
+  );
+});
+
+t.test("findings and missing members", async (t) => {
+  const failing = statusOf(reporting("ActionFailing"));
+  const known = aCluster(DATA_VOLUME, bootstrapped(failing));
+  const lost = statusOf(reporting("ActionFailing").slice(0, 2), known);
+  t.equal(verdict(lost, "Degraded"), "True MemberDown");
+  t.match(findCondition(lost.conditions, "Degraded")?.message, /main-2 is Down.*of ActionFailing/);
+  t.match(eventsBetween(failing, lost), [/^Warning Degraded: main-2 is Down/]);
+  const larger = aCluster({ ...DATA_VOLUME, members: 5 }, bootstrapped(failing));
+  const growing = statusOf(reporting("ActionFailing"), larger);
+  t.equal(verdict(growing, "Progressing"), "True Joining", "a new member is not a lost one");
+  const findings = [{ reason: "SchemasDiffer", message: "old" }];
+  const dead = aPod(1, { report: { findings }, agent: { state: { waiting: {} } } });
+  t.equal(statusOf(online.with(1, dead)).warnings, undefined, "a dead agent's findings are stale");
+});
+
+t.test("a container that ran out of memory is named for an hour", async (t) => {
+  const killed = (minutesAgo: number, reason = "OOMKilled") => {
+    const finishedAt = new Date(NOW - minutesAgo * 60_000).toISOString();
+    const pod = structuredClone(anOnlinePod(1));
+    Object.assign(pod.status?.containerStatuses?.[0] ?? {}, {
+      started: true,
+      lastState: { terminated: { reason, exitCode: 137, finishedAt } },
+    });
+    return statusOf(online.with(1, pod)).warnings;
+  };
+  t.match(killed(59), [{
+    reason: "OutOfMemory",
+    message: /^main-1: container mysql .*Raise spec\.resources\.server\.limits\.memory$/,
+  }]);
+  t.equal(killed(61), undefined);
+  t.equal(killed(1, "Error"), undefined);
+});
+
+t.test("a single-primary Cluster names one primary during a switchover", async (t) => {
+  const both = (observedAt: string) =>
+    online.with(1, anOnlinePod(1, 3, { role: "primary", observedAt }));
+  t.equal(statusOf(both("2026-01-01T12:00:01Z")).primary, "main-1");
+  const known = aCluster(DATA_VOLUME, bootstrapped({ primary: "main-0" }));
+  t.equal(statusOf(both("2026-01-01T12:00:00Z"), known).primary, "main-1", "in the same second");
+  const multi = aCluster({ ...DATA_VOLUME, multiPrimary: true }, bootstrapped());
+  t.equal(statusOf(both("2026-01-01T12:00:01Z"), multi).primary, "main-0,main-1");
+});
+
+t.test("in progress, done and refused can be told apart", async (t) => {
+  const changed = (spec: object) => aCluster({ ...DATA_VOLUME, ...spec }, bootstrapped());
+  const tuned = changed({ mysqld: { max_connections: 500 } });
+  const pending = [0, 1, 2].map((ordinal) => {
+    const pod = anOnlinePod(ordinal);
+    const annotations = { ...pod.metadata.annotations, [ASKED_ANNOTATION]: "earlier" };
+    return { ...pod, metadata: { ...pod.metadata, annotations } };
+  });
+  const rows: [string, OwnStatus, string, string][] = [
+    ["done", statusOf(online), "False Stable", "False AsExpected"],
+    ["new", statusOf([], aCluster(DATA_VOLUME)), "True Creating", "False AsExpected"],
+    ["first seen", statusOf(online, tuned, healthy), "True Updating", "False AsExpected"],
+    ["tested", statusOf(pending, tuned), "True Updating", "False AsExpected"],
+    ["stopped", statusOf([], changed({ stopped: true })), "False Stopped", "False AsExpected"],
+    [
+      "a downgrade",
+      statusOf(online, changed({ version: "8.4" }), healthy),
+      "False ChangeRefused",
+      "True ChangeRefused",
+    ],
+    [
+      "an invalid spec",
+      statusOf(online, changed({ members: 10 }), healthy),
+      "False InvalidSpec",
+      "True InvalidSpec",
+    ],
+  ];
+  for (const [name, status, reconciling, stalled] of rows) {
+    const seen = [verdict(status, "Reconciling"), verdict(status, "Stalled")];
+    t.strictSame(seen, [reconciling, stalled], name);
+  }
+  t.equal(verdict(statusOf(pending, tuned), "Progressing"), "True Updating");
+});
+
+t.test("the Event of a new Cluster says what was created", async (t) => {
+  const { actions, verdict } = planCluster(aSnapshot(), OPTIONS);
+  const after = { conditions: [] };
+  const [synced] = eventsOf({ before: undefined, after, verdict, performed: { done: actions } });
+  t.match(synced?.message, /^Created Secret main-root-password, Secret main-agent, [^(]*$/);
+});
