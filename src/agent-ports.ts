@@ -1,7 +1,7 @@
 // What one agent reaches on its machine: its files, its programs, its server's protocol and its accounts. Decides nothing.
 
 import { existsSync, readFileSync } from "node:fs";
-import { access, readFile, rm } from "node:fs/promises";
+import { access, readFile } from "node:fs/promises";
 import type { ArchivePlace } from "./agent/act/archive.ts";
 import type { PerformOptions } from "./agent/act/call.ts";
 import { KeptPasswords } from "./agent/act/kept-passwords.ts";
@@ -11,13 +11,14 @@ import type { OpenSession } from "./agent/context.ts";
 import {
   authoritiesFile,
   OWN_SETTINGS,
+  prepareLaterStarts,
   readOptional,
   readPassword,
   renderServerFile,
   replaceFile,
   writeClientFile,
 } from "./agent/init/init.ts";
-import { dataDirectory, FIRST_START } from "./agent/init/scripts.ts";
+import { dataDirectory } from "./agent/init/scripts.ts";
 import { type DiskPorts, volumePorts } from "./agent/observe/disk.ts";
 import type { ServerFiles } from "./agent/observe/pending.ts";
 import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/settings.ts";
@@ -35,6 +36,7 @@ import { createExec, type Exec, withShortLog } from "./mysql/exec.ts";
 import { normaliseGtidSet } from "./mysql/gtid.ts";
 import { ownSettings } from "./mysql/my-cnf.ts";
 import { type Login, openSession } from "./mysql/session.ts";
+import { readAccounts } from "./mysql/stored-accounts.ts";
 
 const TEMPORARY_DIRECTORY = "/tmp";
 const SETTINGS_FILE = "cluster.json";
@@ -67,6 +69,8 @@ export type AgentPorts = {
   readonly openArchive: () => Promise<ArchivePlace | undefined>;
   readonly disk: DiskPorts;
   readonly serverFiles: ServerFiles;
+  /** Absent for servers without grant tables, as in the simulation. */
+  readonly readAccounts?: typeof readAccounts;
 };
 
 export function openPorts(
@@ -98,6 +102,7 @@ export function openPorts(
   return {
     exec: withShortLog(createExec(clock), `${runDirectory}/shell/mysqlsh.log`),
     open: openSession,
+    readAccounts,
     login: async () => {
       const [login, past] = await Promise.all([ownAccount.login(), ownAccount.past.read()]);
       const others = passwordsBefore(past, login.password).map((one) => new Secret(one));
@@ -107,7 +112,7 @@ export function openPorts(
     rootAccount: kept(root, "root"),
     adopt: async (password) => {
       await writeClientFile({ runDirectory, settings }, password.reveal());
-      await rm(`${runDirectory}/${FIRST_START}`, { force: true });
+      await prepareLaterStarts({ runDirectory, settings }, password.reveal());
     },
     readExporterPassword: async () => {
       const text = await readOptional(config.exporterPasswordFile);

@@ -1,11 +1,21 @@
 // The account by which a metrics exporter asks the server beside it for its state.
 
 import type { Secret } from "../base/secret.ts";
+import { type AccountDefinition, grantStatements } from "./accounts.ts";
+import { SHA2_PLUGIN } from "./password-hash.ts";
 import type { Session } from "./session.ts";
 
 const HOST = "127.0.0.1";
 /** One for each scrape at a time, and some that are late. */
 const LIMIT = "WITH MAX_USER_CONNECTIONS 5 PASSWORD EXPIRE NEVER";
+
+export function exporterAccount(user: string): AccountDefinition {
+  const grants = [
+    { schema: "*", privileges: ["PROCESS", "REPLICATION CLIENT"] },
+    { schema: "performance_schema", privileges: ["SELECT"] },
+  ];
+  return { user, host: HOST, options: LIMIT, grants, grantOption: false };
+}
 
 /**
  * Makes it for the whole group, or gives it this password. It is let in with the password only after the last step, so whoever
@@ -16,13 +26,11 @@ export async function makeExporter(
   user: string,
   password: Secret,
 ): Promise<void> {
-  const account = [user, HOST];
-  const login = [...account, password.reveal()];
-  const locked = `${LIMIT} ACCOUNT LOCK`;
-  await session.query(`CREATE USER IF NOT EXISTS ?@? IDENTIFIED BY ? ${locked}`, login);
-  await session.query("GRANT PROCESS, REPLICATION CLIENT ON *.* TO ?@?", account);
-  await session.query("GRANT SELECT ON performance_schema.* TO ?@?", account);
-  await session.query("ALTER USER ?@? IDENTIFIED BY ? ACCOUNT UNLOCK", login);
+  const login = [user, HOST, password.reveal()];
+  const identified = `?@? IDENTIFIED WITH ${SHA2_PLUGIN} BY ?`;
+  await session.query(`CREATE USER IF NOT EXISTS ${identified} ${LIMIT} ACCOUNT LOCK`, login);
+  for (const grant of grantStatements(exporterAccount(user))) await session.query(grant);
+  await session.query(`ALTER USER ${identified} ACCOUNT UNLOCK`, login);
 }
 
 /** Says whether there was one. Only for a primary. @throws SqlError */

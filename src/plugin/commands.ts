@@ -9,7 +9,7 @@ import { APPROVE_PLAN_ANNOTATION, CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "
 import { rootPasswordSecretName } from "../api/names.ts";
 import { AGENT_PORT } from "../api/places.ts";
 import type { KubeObject } from "../kube/object.ts";
-import { renderOptionFile } from "../mysql/accounts.ts";
+import { passwordIn, renderOptionFile } from "../mysql/accounts.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { type EventLine, renderPlan, renderStatus } from "./status-text.ts";
 
@@ -104,7 +104,7 @@ function connect(kubectl: Kubectl, [name = ""]: readonly string[], { replica }: 
   const secret = kubectl.get<{ data: Record<string, string> }>(
     ...["secret", rootPasswordSecretName(name, spec)],
   );
-  const password = Buffer.from(secret.data["password"] ?? "", "base64").toString();
+  const password = passwordIn(Buffer.from(secret.data["password"] ?? "", "base64").toString());
   const inServer = ["exec", "--stdin", pod, "--container=mysql"];
   const login = renderOptionFile({ user: "root", password });
   const file = kubectl.run([...inServer, "--", "sh", "-c", KEEP], login).trim();

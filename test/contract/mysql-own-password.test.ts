@@ -107,8 +107,13 @@ t.test("the agents' password is changed in its Secret", async (t) => {
   const age = ["SET SESSION sql_log_bin = 0", `${since} WHERE User = '${AGENT_USER}'`];
   (await stage.server(4101).hold(...age, "FLUSH PRIVILEGES"))();
   primary.isWhole = false;
-  for (let look = 0; look < 5; look++) await primary.until("a look", () => true);
-  t.ok(await primary.takes(AGENT_PASSWORD), "not while a member is away that knows no other");
+  for (let look = 0; look < 5; look++) {
+    await primary.until("a look", () => true);
+  }
+  t.ok(
+    await primary.takes(AGENT_PASSWORD),
+    "not while a member is away that knows no other",
+  );
   primary.isWhole = true;
   await primary.until(
     "the end of the one before",
@@ -123,8 +128,6 @@ t.test("the agents' password is changed in its Secret", async (t) => {
   const accounts = {
     agentUser: AGENT_USER,
     agentPassword: "the third",
-    rootPassword: "",
-    gtidTags: true,
   };
   await writeFile(file, renderAgentSql(accounts));
   await stage.server(4102).restart({ options: { "init-file": file } });

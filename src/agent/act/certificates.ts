@@ -5,11 +5,13 @@
 // one before counts too, or agents would lock each other out.
 
 import { readFile, rename, writeFile } from "node:fs/promises";
+import type { Finding } from "../../api/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
 import { reloadTls } from "../../mysql/statements.ts";
+import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
 
 export type CertificateOptions = {
@@ -33,12 +35,20 @@ export class Certificates {
   /** What the server was last told to read. */
   #loaded: string | undefined;
   #refused = "";
+  readonly #failure = new RepeatedFailure(
+    "reloading the TLS certificates",
+    "The server still uses the previous ones. Check ca.crt, tls.crt and tls.key in the Secret of spec.sslSecret",
+  );
   /** When each authority was last in use. */
   readonly #trusted = new Map<string, number>();
 
   constructor(options: CertificateOptions) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
+  }
+
+  get findings(): readonly Finding[] {
+    return this.#failure.findings;
   }
 
   /** Begins a look if it is time. Waits for nothing. */
@@ -48,6 +58,7 @@ export class Certificates {
     this.#rounds.begin(async () => {
       await this.#keep(directory, isUp).catch((error: unknown) => {
         log.warn("certificates not read", { err: describeError(error) });
+        this.#failure.failed(error);
       });
       return EVERY_MS;
     });
@@ -59,17 +70,19 @@ export class Certificates {
     const files = await Promise.all(names.map((name) => readFile(`${directory}/${name}`, "utf8")));
     await this.#trust(files[0] ?? "");
     const text = files.join("\n");
-    if (!isUp || text === this.#loaded) return;
+    if (!isUp || text === this.#loaded) return this.#failure.succeeded();
     try {
       await local.withSession(reloadTls);
       if (this.#loaded !== undefined) log.info("server has read the renewed certificates");
       this.#loaded = text;
       this.#refused = "";
+      this.#failure.succeeded();
     } catch (error) {
       // It goes on with what it has.
       const why = describeError(error);
       if (why !== this.#refused) log.error("server refuses the certificates", { err: error });
       this.#refused = why;
+      this.#failure.failed(error);
     }
   }
 

@@ -4,12 +4,15 @@
 //
 // As root, by its Secret: the agents' account sees no events.
 
+import type { Finding } from "../../api/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
 import { ACCESS_DENIED, type Session, sqlErrno } from "../../mysql/session.ts";
 import { keepEvents } from "../../mysql/events.ts";
+import { RepeatedFailure } from "../observe/failures.ts";
+import { isRefusal } from "./account-keeper.ts";
 import type { SecretLogin } from "./secret-login.ts";
 
 type EventOptions = {
@@ -26,10 +29,18 @@ export class EventKeeper {
   #wasPrimary = false;
   #failed = "";
   #isLockedOut = false;
+  readonly #failure = new RepeatedFailure(
+    "enabling scheduled events on the primary",
+    "Until that is fixed, enable them there with ALTER EVENT",
+  );
 
   constructor(options: EventOptions) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
+  }
+
+  get findings(): readonly Finding[] {
+    return this.#failure.findings;
   }
 
   /** Whether root's password in the Secret is another than the server's. */
@@ -47,6 +58,7 @@ export class EventKeeper {
   async #wait(): Promise<number> {
     const { log, root } = this.#options;
     this.#isLockedOut = false;
+    this.#failure.succeeded();
     await root.remember().catch((error: unknown) => {
       log.debug("root's password not read", { err: describeError(error) });
     });
@@ -62,7 +74,11 @@ export class EventKeeper {
       if (enabled.length > 0) log.info("events enabled at the new primary", { events: enabled });
       this.#failed = "";
       this.#isLockedOut = false;
+      this.#failure.succeeded();
     } catch (error) {
+      // account-keeper.ts reports what is wrong with root, with the remedy.
+      if (isRefusal(error)) this.#failure.succeeded();
+      else this.#failure.failed(error);
       this.#isLockedOut = sqlErrno(error) === ACCESS_DENIED;
       const why = describeError(error);
       if (why !== this.#failed) log.warn("events of the users may not run here", { err: error });

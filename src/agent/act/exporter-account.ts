@@ -1,6 +1,7 @@
 // The account of a metrics exporter (spec.metrics): the primary's agent makes it, by the password in the exporter's own Secret,
 // and removes it when there is no exporter any more. It sees the server's state and no table of the users'.
 
+import type { Finding } from "../../api/findings.ts";
 import { EXPORTER_USER } from "../../api/names.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -9,6 +10,7 @@ import { Rounds } from "../../base/rounds.ts";
 import type { Secret } from "../../base/secret.ts";
 import { dropExporter, makeExporter } from "../../mysql/exporter-account.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session, sqlErrno } from "../../mysql/session.ts";
+import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
 
 type Options = {
@@ -28,21 +30,37 @@ export class ExporterAccount {
   /** The password for which there is nothing left to do; "" for none. */
   #settled: string | undefined;
   #failed = "";
+  readonly #failure = new RepeatedFailure(
+    "setting up the metrics exporter's account",
+    "If a password policy refuses it, put a password that meets the policy into the exporter's Secret",
+  );
 
   constructor(options: Options) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
   }
 
+  get findings(): readonly Finding[] {
+    return this.#failure.findings;
+  }
+
+  /** The Secret's password, once the account has been set up with it. account-keeper.ts then watches it. */
+  async settledPassword(): Promise<Secret | undefined> {
+    const password = await this.#options.readExporterPassword();
+    return password?.reveal() === this.#settled ? password : undefined;
+  }
+
   /** Begins a look if it is time and the own server speaks for the group. Waits for nothing. */
   look(speaks: boolean): void {
-    if (!speaks) return;
+    if (!speaks) return this.#failure.succeeded();
     this.#rounds.begin(async () => {
       const why = await this.#keep().then(() => "", describeError);
       if (why !== "" && why !== this.#failed) {
         this.#options.log.warn("the metrics exporter has no account yet", { err: why });
       }
       this.#failed = why;
+      if (why === "") this.#failure.succeeded();
+      else this.#failure.failed(why);
       return EVERY_MS;
     });
   }

@@ -4,12 +4,14 @@
 //
 // The one before ends after ten minutes, and not while a member is away: its server has learnt of no other.
 
+import type { Finding } from "../../api/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
 import type { Secret } from "../../base/secret.ts";
-import type { Login, Session } from "../../mysql/session.ts";
+import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../mysql/session.ts";
+import { RepeatedFailure } from "../observe/failures.ts";
 import type { SecretLogin } from "./secret-login.ts";
 
 type OwnPasswordOptions = {
@@ -39,17 +41,34 @@ export class OwnPassword {
   /** For which password, and in which role, there is nothing left to do. */
   #settled = "";
   #failed = "";
+  readonly #failure = new RepeatedFailure(
+    "giving the agents' account the password of its Secret",
+    "If a password policy refuses it, put another password, or the previous one, into the Secret",
+  );
 
   constructor(options: OwnPasswordOptions) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
   }
 
+  get findings(): readonly Finding[] {
+    return this.#failure.findings;
+  }
+
   /** Begins a look if it is time. Waits for nothing. */
   look(place: OwnPlace): void {
-    if (!place.isUp) return;
+    if (!place.isUp) return this.#failure.succeeded();
     this.#rounds.begin(async () => {
-      const why = await this.#keep(place).then(() => "", describeError);
+      let why = "";
+      try {
+        await this.#keep(place);
+        this.#failure.succeeded();
+      } catch (error) {
+        why = describeError(error);
+        // A secondary is refused until the Secret has reached the primary, which takes minutes.
+        if (!place.isPrimary && sqlErrno(error) === ACCESS_DENIED) this.#failure.succeeded();
+        else this.#failure.failed(error);
+      }
       if (why !== "" && why !== this.#failed) {
         this.#options.log.warn("the agents' password is not yet that of its Secret", { err: why });
       }

@@ -3,13 +3,14 @@
 // Files with a password are readable by the Pod's user only and are replaced whole.
 
 import { readFileSync } from "node:fs";
-import { chmod, mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { AGENT_USER } from "../../api/names.ts";
 import type { PreviousData } from "../../api/restore.ts";
 import { parseVersion, seriesOf } from "../../api/version.ts";
 import type { Logger } from "../../base/log.ts";
 import { decodeText } from "../../base/text.ts";
 import {
+  passwordIn,
   renderAgentSql,
   renderInitSql,
   renderOptionFile,
@@ -45,6 +46,9 @@ export type InitOptions = {
 /** What of my.cnf the version that wrote it sets by itself. */
 export const OWN_SETTINGS = "own.cnf";
 
+const INIT_SQL = "init.sql";
+const TAKE_OVER_SQL = "take-over.sql";
+
 /** Writes all files. @throws when a mounted file is missing or a password cannot be used */
 export async function initialise(options: InitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
@@ -69,7 +73,7 @@ export async function initialise(options: InitOptions): Promise<void> {
     rootPassword,
     agentUser: AGENT_USER,
     agentPassword,
-    gtidTags: knowsTags(settings),
+    clusterUid: settings.clusterUid,
   };
   const caFile = trustedFile(options);
   const files: (readonly [name: string, text: string, mode: number])[] = [
@@ -78,8 +82,8 @@ export async function initialise(options: InitOptions): Promise<void> {
     ["initialize.cnf", (await renderServerFile(options, true)).text, 0o644],
     ["initialize.sh", renderInitializeScript(options, mark), 0o755],
     ["mysqld.sh", renderServerScript(options), 0o755],
-    ["init.sql", renderInitSql(accounts), 0o600],
-    ["take-over.sql", renderTakeOverSql(accounts), 0o600],
+    [INIT_SQL, renderInitSql(accounts), 0o600],
+    [TAKE_OVER_SQL, renderTakeOverSql(accounts), 0o600],
     [FIRST_START, renderAgentSql(accounts), 0o600],
     ...caFile === undefined ? [] : [
       [
@@ -95,6 +99,21 @@ export async function initialise(options: InitOptions): Promise<void> {
     directory: runDirectory,
     files: files.map(([name]) => name),
   });
+}
+
+/**
+ * Once the agent has logged in with this password: later starts of mysqld restore its account with
+ * it. The files of the init container are removed; in Pods of earlier versions they hold passwords.
+ */
+export async function prepareLaterStarts(
+  { runDirectory, settings: { clusterUid } }: ClientPlace,
+  agentPassword: string,
+): Promise<void> {
+  const sql = renderAgentSql({ agentUser: AGENT_USER, agentPassword, clusterUid }, "later");
+  await replaceFile(`${runDirectory}/${FIRST_START}`, sql, 0o600);
+  for (const name of [INIT_SQL, TAKE_OVER_SQL]) {
+    await rm(`${runDirectory}/${name}`, { force: true });
+  }
 }
 
 type ClientPlace = Pick<InitOptions, "runDirectory" | "settings">;
@@ -149,16 +168,10 @@ function placeOf(options: ServerFileOptions): InstancePlace {
   };
 }
 
-// TRANSACTION_GTID_TAG came with 8.3; an older server would refuse the whole GRANT.
-function knowsTags(settings: AgentSettings): boolean {
-  const version = parseVersion(settings.serverVersion);
-  return version === undefined || version.major > 8 || version.major === 8 && version.minor >= 3;
-}
-
 /** A mounted password; the line break that an editor leaves at the end is not part of it. */
 export async function readPassword(file: string): Promise<string> {
   // A Secret is in memory: four trips to another thread would cost more than the reading.
-  const text = readFileSync(file, "utf8").replace(/\r?\n$/, "");
+  const text = passwordIn(readFileSync(file, "utf8"));
   if (text === "") throw new Error(`Cannot use the password in ${file}: it is empty`);
   return text;
 }

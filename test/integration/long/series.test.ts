@@ -1,5 +1,5 @@
 // Real servers of every supported series: a group of 8.0 becomes one of 8.4, and that one of the newest, member by member
-// while the others serve, as the operator restarts them.
+// while the others serve, as the operator restarts them. The upgraded group can then do all that needs MySQL Shell.
 
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
@@ -8,16 +8,26 @@ import { findServerRoot } from "../../../fixtures/mysqld/server-root.ts";
 import { parseVersion, seriesOf } from "../../../src/api/version.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { clusters } from "../../../src/api/group.ts";
-import { configMaps } from "../../../src/api/kinds.ts";
-import { FORM_MS, startInstances, untilHealthy } from "../agent-cluster.ts";
+import { configMaps, pods } from "../../../src/api/kinds.ts";
+import { SET_PRIMARY_ANNOTATION } from "../../../src/api/labels.ts";
+import {
+  FORM_MS,
+  groupStart,
+  HEAL_MS,
+  startInstances,
+  untilHealthy,
+  untilIdle,
+  untilRestarted,
+} from "../agent-cluster.ts";
 import { drain } from "../agent-drain.ts";
-import { type Instance, rootServer, type ServerProgram } from "../agent-instance.ts";
+import { Instance, rootServer, type ServerProgram } from "../agent-instance.ts";
 import { LIMIT, waitFor, World } from "../operator-world.ts";
 
-t.setTimeout(800_000);
+t.setTimeout(1_220_000);
 
 /** A server's first start on data of an earlier series changes its system tables. */
 const UPGRADE_MS = 300_000;
+const PORT = 15191;
 const GET = new URL("../../../fixtures/get-package.sh", import.meta.url).pathname;
 
 async function serverOf(version: string): Promise<ServerProgram> {
@@ -28,13 +38,13 @@ async function serverOf(version: string): Promise<ServerProgram> {
   return { command: [`${base}/bin/mysqld`], base, plugins: `${base}/lib/plugin` };
 }
 
-t.test("a group goes from series to series", { timeout: 780_000 }, async (t) => {
+t.test("a group goes from series to series", { timeout: 1_200_000 }, async (t) => {
   const world = await World.start(t);
   world.operator(t);
   const namespace = "versions";
   const first = await serverOf("8.0.33");
   const instances = await startInstances(t, world, {
-    ...{ namespace, members: 3, port: 15191 },
+    ...{ namespace, members: 3, port: PORT },
     spec: { version: "8.0.34" }, // the oldest that the API takes
     prepare: (instance) => instance.useServer(first),
   });
@@ -72,6 +82,33 @@ t.test("a group goes from series to series", { timeout: 780_000 }, async (t) => 
       t.equal(seriesIs, seriesOf(parseVersion(version)!), `${instance.pod} runs ${row?.version}`);
     }
   }
-  const [row] = await of(primary).sql("SELECT COUNT(*) n FROM app.t");
-  t.equal(row?.n, 6, "every row is there");
+
+  const patch = (body: object) =>
+    world.client.of(clusters).patch({ namespace, name: "main" }, { body }, LIMIT);
+  const next = instances.find(({ pod }) => pod !== primary)!.pod;
+  await patch({ metadata: { annotations: { [SET_PRIMARY_ANNOTATION]: next } } });
+  await waitFor(`a switchover to ${next}`, HEAL_MS, async () => {
+    primary = await untilHealthy(world, namespace, HEAL_MS);
+    return primary === next || `the primary is ${primary}`;
+  });
+
+  await patch({ spec: { members: 4 } });
+  await waitFor("a fourth Pod", 60_000, async () => {
+    return (await world.list(pods, namespace)).length === 4 || "not yet";
+  });
+  const fourth = await Instance.make(world, { namespace, ordinal: 3, port: PORT });
+  instances.push(fourth);
+  await fourth.initialise(silentLogger);
+  await fourth.startAgent();
+  fourth.startServer();
+  await untilHealthy(world, namespace, UPGRADE_MS);
+  await untilIdle(world, namespace);
+
+  const before = await groupStart(fourth);
+  await Promise.all(instances.map((instance) => instance.killServer()));
+  await untilRestarted(world, { namespace, instances, before }, UPGRADE_MS);
+  for (const instance of instances) {
+    const [row] = await instance.sql("SELECT COUNT(*) n FROM app.t");
+    t.equal(row?.n, 6, `after a complete outage ${instance.pod} has every row`);
+  }
 });

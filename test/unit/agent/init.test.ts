@@ -4,6 +4,7 @@ import t from "tap";
 import { initialise, type InitOptions } from "../../../src/agent/init/init.ts";
 import { identityOf, parseAgentSettings, podOfMember } from "../../../src/agent/settings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
+import { matchesHash, SHA2_PLUGIN } from "../../../src/mysql/password-hash.ts";
 
 const POD = {
   clusterName: "main",
@@ -57,11 +58,15 @@ t.test("initialise() writes the instance's files, twice the same", async (t) => 
   t.match(read("my.cnf"), /^super_read_only = ON$/m);
   t.notMatch(read("initialize.cnf"), /super_read_only|plugin_load_add|loose_/);
   t.match(read("client.cnf"), /^password="agent-pw"$/m);
-  t.match(read("init.sql"), /IDENTIFIED BY 'root-pw'/, "without the line break at the end");
+  const [, hash = ""] = /'root'@'%' IDENTIFIED .* AS '(.*?)'/.exec(read("init.sql")) ?? [];
+  t.ok(
+    matchesHash(SHA2_PLUGIN, hash, "root-pw"),
+    "without the line break at the end",
+  );
   const secret = names.filter((name) => /root-pw|agent-pw/.test(read(name)));
   t.same(
     secret,
-    ["client.cnf", "first-start.sql", "init.sql", "take-over.sql"],
+    ["client.cnf"],
     "passwords are nowhere else",
   );
   for (const name of secret) t.equal(statSync(join(root, "run", name)).mode & 0o777, 0o600, name);

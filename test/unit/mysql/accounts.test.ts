@@ -1,28 +1,48 @@
 import t from "tap";
 import { parseOptionFile } from "../../../fixtures/mysqlsh/shell/option-file.ts";
 import { START_UP_OPTIONS } from "../../../fixtures/mysqlsh/shell/start-up-options.ts";
-import { renderInitSql, renderOptionFile } from "../../../src/mysql/accounts.ts";
+import {
+  passwordIn,
+  renderAgentSql,
+  renderInitSql,
+  renderOptionFile,
+} from "../../../src/mysql/accounts.ts";
 
 const ACCOUNTS = {
   rootPassword: `r'o\\o"t\n`,
   agentUser: "mysqlagent",
-  agentPassword: "pw",
-  gtidTags: true,
+  agentPassword: "agent-pw",
 };
 
-t.test("renderInitSql() is one statement per line, not binlogged, with quoted passwords", (t) => {
-  const lines = renderInitSql(ACCOUNTS).trimEnd().split("\n");
-  t.equal(lines[0], "SET SESSION sql_log_bin = 0;");
-  t.ok(lines.every((line) => line.endsWith(";")));
-  t.ok(
-    lines.includes(
-      String
-        .raw`ALTER USER IF EXISTS 'root'@'localhost' IDENTIFIED BY 'r\'o\\o"t\n' PASSWORD EXPIRE NEVER;`,
-    ),
-  );
-  t.ok(
-    lines.some((line) => /CREATE USER IF NOT EXISTS 'mysqlagent'@'%' .* REQUIRE SSL;/.test(line)),
-  );
+t.test("the SQL files are one statement per line, not binlogged, and hold no password", (t) => {
+  const files = [
+    renderInitSql(ACCOUNTS),
+    renderAgentSql(ACCOUNTS),
+    renderAgentSql(ACCOUNTS, "later"),
+  ];
+  for (const text of files) {
+    const lines = text.trimEnd().split("\n");
+    t.equal(lines[0], "SET SESSION sql_log_bin = 0;");
+    t.ok(lines.every((line) => line.endsWith(";")));
+    t.match(text, /CREATE USER IF NOT EXISTS 'mysqlagent'@'%' .* REQUIRE SSL /);
+    t.notMatch(
+      text,
+      /IDENTIFIED(?! WITH caching_sha2_password AS )/,
+      "whatever the default is",
+    );
+    t.notMatch(text, ACCOUNTS.agentPassword);
+    t.match(
+      text,
+      "/*!80300 , TRANSACTION_GTID_TAG */",
+      "an older server skips the privilege",
+    );
+  }
+  t.end();
+});
+
+t.test("passwordIn() leaves out one final line break", (t) => {
+  const texts = ["pw", "pw\n", "pw\r\n", " pw \n"];
+  t.same(texts.map(passwordIn), ["pw", "pw", "pw", " pw "]);
   t.end();
 });
 
@@ -32,12 +52,6 @@ t.test("renderInitSql() gives the agent nothing on application schemas", (t) => 
     t.match(grant, / ON (\*\.\*|mysql\.\*|mysql_innodb_cluster_metadata\w*\.\*) TO /);
     if (/ ON \*\.\* /.test(grant)) t.notMatch(grant, /\b(INSERT|UPDATE|DELETE|DROP|ALL|SUPER)\b/);
   }
-  t.end();
-});
-
-t.test("renderInitSql() leaves out what an older server does not know", (t) => {
-  t.match(renderInitSql(ACCOUNTS), /TRANSACTION_GTID_TAG/);
-  t.notMatch(renderInitSql({ ...ACCOUNTS, gtidTags: false }), /TRANSACTION_GTID_TAG/);
   t.end();
 });
 

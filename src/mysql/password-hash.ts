@@ -1,0 +1,76 @@
+// Password hashes as mysql.user stores them. With them an SQL file can set a password without
+// containing it, and the agent can tell whether a stored account still has its Secret's password.
+
+import { createHash } from "node:crypto";
+
+export const SHA2_PLUGIN = "caching_sha2_password";
+
+const ALPHABET = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+const SALT_BYTES = 20;
+/** `$A$`, the rounds in thousands as three hexadecimal digits, `$`, the salt, the digest. */
+const STORED = /^\$A\$([0-9A-F]{3})\$(.{20})(.{43})$/s;
+/** The server refuses a longer one at every login. */
+const MAX_PASSWORD_BYTES = 256;
+
+/**
+ * The hash for `IDENTIFIED WITH caching_sha2_password AS`; it needs no escaping in SQL. The salt is
+ * derived from `saltSeed`, so equal input gives an equal hash. @throws for a password that is too long
+ */
+export function hashPassword(password: string, saltSeed: string): string {
+  const key = Buffer.from(password);
+  if (key.length > MAX_PASSWORD_BYTES) {
+    throw new Error(`Cannot use the password: MySQL accepts at most ${MAX_PASSWORD_BYTES} bytes`);
+  }
+  const seed = sha256([Buffer.from(saltSeed)]).subarray(0, SALT_BYTES);
+  const salt = Array.from(seed, (byte) => ALPHABET[byte % ALPHABET.length]).join("");
+  return `$A$005$${salt}${shaCrypt(key, Buffer.from(salt), 5_000)}`;
+}
+
+/** Whether `hash` (in latin1) is of this password. Undefined for a format that is not known here. */
+export function matchesHash(plugin: string, hash: string, password: string): boolean | undefined {
+  if (hash === "") return false;
+  if (plugin === "mysql_native_password") {
+    const once = createHash("sha1").update(password).digest();
+    return hash === `*${createHash("sha1").update(once).digest("hex").toUpperCase()}`;
+  }
+  const [, thousands, salt = "", digest] = (plugin === SHA2_PLUGIN && STORED.exec(hash)) || [];
+  if (thousands === undefined) return undefined;
+  const rounds = parseInt(thousands, 16) * 1000;
+  return shaCrypt(Buffer.from(password), Buffer.from(salt, "latin1"), rounds) === digest;
+}
+
+/** The SHA-256 variant of Unix crypt. MySQL differs from it only by its longer salt. */
+function shaCrypt(key: Buffer, salt: Buffer, rounds: number): string {
+  const alternate = sha256([key, salt, key]);
+  const start = [key, salt, Buffer.alloc(key.length, alternate)];
+  for (let bits = key.length; bits > 0; bits >>= 1) start.push(bits & 1 ? alternate : key);
+  let digest = sha256(start);
+  const keyBlock = Buffer.alloc(key.length, sha256(Array(key.length).fill(key)));
+  const saltBlock = Buffer.alloc(salt.length, sha256(Array(16 + digest.readUInt8(0)).fill(salt)));
+  for (let round = 0; round < rounds; round++) {
+    const isOdd = round % 2 === 1;
+    const parts = [isOdd ? keyBlock : digest];
+    if (round % 3 !== 0) parts.push(saltBlock);
+    if (round % 7 !== 0) parts.push(keyBlock);
+    parts.push(isOdd ? digest : keyBlock);
+    digest = sha256(parts);
+  }
+  return encode(digest);
+}
+
+/** crypt's base64: groups of bytes that lie ten apart, least significant digit first. */
+function encode(digest: Buffer): string {
+  const at = (index: number): number => digest.readUInt8(index % 30);
+  const digits = (value: number, count: number): string =>
+    Array.from({ length: count }, (_, place) => ALPHABET[value >> 6 * place & 63]).join("");
+  let text = "";
+  for (let group = 0; group < 10; group++) {
+    const first = group * 21;
+    text += digits(at(first) << 16 | at(first + 10) << 8 | at(first + 20), 4);
+  }
+  return text + digits(digest.readUInt16LE(30), 3);
+}
+
+function sha256(parts: readonly Buffer[]): Buffer {
+  return createHash("sha256").update(Buffer.concat(parts)).digest();
+}
