@@ -52,6 +52,8 @@ const CONFIRM_MS = 5_000;
 const REPAIR_AGAIN_MS = 60_000;
 /** Some accounts are locked after a few wrong passwords. */
 const ROOT_AGAIN_MS = 10 * 60_000;
+/** While the agent is locked out, it waits for an administrator to correct root. */
+const LOCKED_OUT_AGAIN_MS = 30_000;
 const LIMITS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
 /** Access denied (five forms), password expired (two), offline mode, account locked. */
@@ -130,9 +132,8 @@ export class AccountKeeper implements Task {
     if (!isConfirmed && (damaged.length > 0 || root !== undefined)) return CONFIRM_MS;
     const isPaused = round.view.cluster?.paused === true;
     const reported = damaged.filter(({ damage }) => damage !== "outdated");
-    const place = { ...this.#options.identity, isPaused };
     this.#findings = [
-      ...reported.length > 0 ? [damageFinding(reported, place)] : [],
+      ...reported.length > 0 ? [damageFinding(reported, isPaused)] : [],
       ...root === undefined ? [] : [rootFinding(root)],
     ];
     if (damaged.length === 0) this.#repaired = { state: "", at: -Infinity };
@@ -159,7 +160,7 @@ export class AccountKeeper implements Task {
     } catch (error) {
       if (!isRefusal(error)) throw error;
     }
-    const root = await this.#openRoot(round, "agent");
+    const root = await this.#openRoot(round, "locked out", LOCKED_OUT_AGAIN_MS);
     return root && await read(root).catch((error: unknown) => {
       if (isRefusal(error)) return undefined;
       throw error;
@@ -222,7 +223,7 @@ export class AccountKeeper implements Task {
     const needsRoot = seen.problems.some(({ damage, role }) =>
       role === "root" || role === "agent" && damage !== "outdated"
     );
-    const root = needsRoot ? await this.#openRoot(round, "repair") : undefined;
+    const root = needsRoot ? await this.#openRoot(round, "repair", LOCKED_OUT_AGAIN_MS) : undefined;
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
         // The agent cannot grant itself a static privilege, and must not drop its own account.
@@ -294,12 +295,16 @@ export class AccountKeeper implements Task {
   }
 
   /** Undefined if root is refused. In the same `situation` the same password is not tried again soon. */
-  async #openRoot(round: Round, situation: string): Promise<Session | undefined> {
+  async #openRoot(
+    round: Round,
+    situation: string,
+    againMs = ROOT_AGAIN_MS,
+  ): Promise<Session | undefined> {
     const { clock, identity, rootAccount } = this.#options;
     const login = await rootAccount.login();
     const [state, now] = [`${situation} ${login.password.reveal()}`, clock.monotonic()];
     const refused = this.#rootRefused;
-    if (state === refused.state && now - refused.at < ROOT_AGAIN_MS) return undefined;
+    if (state === refused.state && now - refused.at < againMs) return undefined;
     try {
       return await this.#open(round, identity.local, login);
     } catch (error) {

@@ -64,17 +64,14 @@ const WORDS: Readonly<Record<Damage | "refused", string>> = {
 export type DamagedAccount = { readonly account: AccountName; readonly damage: Damage | "refused" };
 
 /** One finding for all of a member's damaged accounts. */
-export function damageFinding(
-  damaged: readonly DamagedAccount[],
-  place: { namespace: string; podName: string; isPaused: boolean },
-): Finding {
+export function damageFinding(damaged: readonly DamagedAccount[], isPaused: boolean): Finding {
   const facts = damaged.map(({ account, damage }) => `${quoteAccount(account)} ${WORDS[damage]}`);
-  const repair = place.isPaused
+  const repair = isPaused
     ? "The agents repair nothing while spec.paused is set"
-    : "The agents repair this within a minute if they can still log in; do not run FLUSH " +
-      "PRIVILEGES meanwhile. If this message stays, restart the members that report it, one at a " +
-      `time (kubectl -n ${place.namespace} delete pod ${place.podName}): every start restores the ` +
-      "agent's account. Without spec.volumeClaimTemplate a deleted Pod loses its data";
+    : "The agents repair this within a minute; do not run FLUSH PRIVILEGES meanwhile. If this " +
+      "message stays, they cannot log in as root either: give 'root'@'%' the password of its Secret " +
+      "and all privileges. Or delete the Pods of all members that report this, which stops the " +
+      "group for a moment and needs spec.volumeClaimTemplate: every start restores the agent's account";
   const cause = "A common cause is a dump that includes the mysql schema";
   return { reason: "AccountsDamaged", message: `${facts.join(", ")}. ${cause}. ${repair}` };
 }

@@ -1,0 +1,79 @@
+// Real agents whose accounts are gone, as after a dump of all databases and FLUSH PRIVILEGES: the
+// Cluster says so while the servers run, and both remedies of its message work.
+
+import t from "tap";
+import { silentLogger } from "../../../src/base/log.ts";
+import { FORM_MS, startInstances, untilHealthy, untilIdle } from "../agent-cluster.ts";
+import { PASSWORDS } from "../agent-instance.ts";
+import { waitFor, World } from "../operator-world.ts";
+
+t.setTimeout(900_000);
+
+const ADMIN = { user: "admin", password: "admin-pw" };
+const REPAIR_MS = 240_000;
+
+t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
+  const world = await World.start(t);
+  world.operator(t);
+  const namespace = "accounts";
+  const instances = await startInstances(t, world, { namespace, members: 2, port: 15_281 });
+  const asAdmin = async (pod: string, ...statements: string[]): Promise<void> => {
+    const connection = await instances.find((one) => one.pod === pod)!.connection(ADMIN);
+    try {
+      for (const statement of statements) await connection.query(statement);
+    } finally {
+      connection.end();
+    }
+  };
+  const until = (what: string, isSo: (conditions: string) => boolean) =>
+    waitFor(what, REPAIR_MS, async () => {
+      const conditions = JSON.stringify((await world.cluster(namespace)).status?.conditions);
+      return isSo(conditions) || conditions;
+    });
+  const isDamaged = (conditions: string) => /AccountsDamaged|A common cause/.test(conditions);
+  const lockOut = async (pod: string): Promise<void> => {
+    await untilIdle(world, namespace);
+    const ours = "mysqlagent, mysql_innodb_cluster_1000, mysql_innodb_cluster_1001";
+    await asAdmin(pod, "ALTER USER root IDENTIFIED BY 'of the source'", `DROP USER ${ours}`);
+    await until("AccountsDamaged", isDamaged);
+  };
+  const restoreRoot = `ALTER USER root IDENTIFIED BY ${JSON.stringify(PASSWORDS.root)}`;
+  const accounts = async () => {
+    const sql = "SELECT COUNT(*) n FROM mysql.user WHERE User REGEXP '^mysql(agent|_innodb_)'";
+    return await Promise.all(instances.map(async (one) => (await one.sql(sql))[0]?.n));
+  };
+  const untilRepaired = async (): Promise<string> => {
+    await waitFor("all three accounts on both members", REPAIR_MS, async () => {
+      const counts = await accounts();
+      return counts.every((count) => count === 3) || `${counts}`;
+    });
+    await until("no finding", (conditions) => !isDamaged(conditions));
+    return await untilHealthy(world, namespace, REPAIR_MS);
+  };
+
+  let primary = await untilHealthy(world, namespace, FORM_MS);
+  await instances.find(({ pod }) => pod === primary)!.session([
+    `CREATE USER admin IDENTIFIED BY '${ADMIN.password}'`,
+    "GRANT ALL ON *.* TO admin WITH GRANT OPTION",
+  ]);
+
+  await lockOut(primary);
+  await asAdmin(primary, restoreRoot);
+  primary = await untilRepaired();
+  t.same(await accounts(), [3, 3], "with root's password the agents repair the rest");
+
+  await lockOut(primary);
+  await Promise.all(instances.map(async (instance) => {
+    await instance.stopServer();
+    await instance.stopAgent();
+  }));
+  for (const instance of instances) {
+    await instance.initialise(silentLogger);
+    await instance.startAgent();
+    instance.startServer();
+  }
+  await until("a group that only lacks root", (text) => text.includes("RootPasswordDiffers"));
+  await asAdmin(await untilHealthy(world, namespace, REPAIR_MS), restoreRoot);
+  await untilRepaired();
+  t.same(await accounts(), [3, 3], "and so do new Pods");
+});
