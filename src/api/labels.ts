@@ -25,6 +25,12 @@ export const ASKED_ANNOTATION = "mysql.oracle.com/asked";
 export const BESIDES_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
 /** On a Pod: the container of its agent that was exchanged last. */
 export const EXCHANGED_ANNOTATION = "mysql.oracle.com/exchanged-agent";
+/** On a Pod: that container's id and the image in the Pod's spec before the exchange. */
+export const EXCHANGED_FROM_ANNOTATION = "mysql.oracle.com/exchanged-from";
+/** On a Pod and its template: the agent's image as the operator named it. Admission may rewrite the container's. */
+export const AGENT_IMAGE_ANNOTATION = "mysql.oracle.com/agent-image";
+/** On a Pod and its template: the same for the server's image. */
+export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
 /** On a Cluster, written by a person: the hash of the recovery plan that may be carried out. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
 /** On the Pod that tries a change: stands for what it tries. */

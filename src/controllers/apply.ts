@@ -12,6 +12,7 @@ import type { KubeObject } from "../kube/object.ts";
 import type { KubeRequest } from "../kube/request.ts";
 import { resourcePath, type ResourceType } from "../kube/resource.ts";
 import { firstDifference } from "./difference.ts";
+import { APPLIED_ANNOTATION } from "./fingerprint.ts";
 import type { Overruled } from "./overruled.ts";
 import type { RecentWrites } from "./recent-writes.ts";
 
@@ -40,6 +41,8 @@ export type Action = {
   readonly subresource?: string;
   /** Of a patch that this server may not know, or refuse: what is patched then. */
   readonly refused?: PatchBody;
+  /** Of a patch: identifies it in `Overruled`, if admission changes the `spec` that it sends. */
+  readonly intent?: string;
   /** Of a create: an object of that name is the same one. */
   readonly mayExist?: boolean;
   /** Of an apply: the object that is there already. */
@@ -124,14 +127,18 @@ async function performOne(
 const REFUSALS = [403, 404, 405, 422];
 
 async function patch(
-  { body = {}, object, reason, refused, resource, subresource }: Action,
-  { client, log, recent }: Performer,
+  { body = {}, intent, object, reason, refused, resource, subresource }: Action,
+  { client, log, overruled, recent }: Performer,
   signal: AbortSignal,
 ): Promise<boolean> {
   const send = async ({ metadata, ...rest }: PatchBody, how: { subresource?: string } = {}) => {
     const whole = { ...rest, metadata: { ...metadata, ...asSeen(object) } };
     const options = { ...how, body: whole };
-    recent.note(await client.of(resource).patch(object.metadata, options, signal));
+    const result = await client.of(resource).patch(object.metadata, options, signal);
+    recent.note(result);
+    if (intent !== undefined && firstDifference(rest, result) !== undefined) {
+      overruled.note(result, intent);
+    }
   };
   try {
     await send(body, subresource === undefined ? {} : { subresource });
@@ -149,12 +156,13 @@ async function apply(
   { client, recent, overruled, log }: Performer,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (live !== undefined && overruled.has(live, object)) return false;
+  const intent = object.metadata.annotations?.[APPLIED_ANNOTATION] ?? "";
+  if (live !== undefined && overruled.intentOf(live) === intent) return false;
   const result = await client.of(resource).apply(object, { fieldManager: FIELD_MANAGER }, signal);
   recent.note(result);
   const difference = firstDifference(object, result);
   if (difference !== undefined) {
-    overruled.note(result, object);
+    overruled.note(result, intent);
     const { kind, metadata: { name } } = object;
     log.warn("changed by somebody else while it was applied", { kind, name, difference });
   }

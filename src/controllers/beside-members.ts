@@ -2,7 +2,7 @@
 // files, rights and place. They hold no member's volume unless somebody mounts it.
 
 import { type Cluster, parseClusterSpec } from "../api/cluster.ts";
-import type { Container, PodSpec, PodTemplateSpec, Volume } from "../api/kinds.ts";
+import type { Container, PodSpec, PodTemplateSpec, StatefulSet, Volume } from "../api/kinds.ts";
 import { podName } from "../api/names.ts";
 import { PLACES, SCRATCH_ENDED, SCRATCH_ERRORS } from "../api/places.ts";
 
@@ -74,6 +74,12 @@ export function scratchVolume(template: PodTemplateSpec, cluster: Cluster): Volu
     ...(storageClassName !== undefined && { storageClassName }),
   };
   return [{ name, ephemeral: { volumeClaimTemplate: { spec } } } as Volume];
+}
+
+/** An empty directory in place of each claim of a member. */
+export function emptyClaimVolumes({ spec }: StatefulSet): Volume[] {
+  const claims = spec.volumeClaimTemplates ?? [];
+  return claims.map((claim) => ({ name: claim.metadata?.name ?? "", emptyDir: {} }));
 }
 
 /** Over the members' own options. It is of no group, runs no events of the users, and nobody reaches it from outside. */

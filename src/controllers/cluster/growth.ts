@@ -6,7 +6,7 @@ import { persistentVolumeClaims, type StatefulSet } from "../../api/kinds.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
 import { quantityValue } from "../../api/quantity.ts";
 import type { Action } from "../apply.ts";
-import type { ClusterSnapshot } from "./snapshot.ts";
+import type { ClusterSnapshot, Wait } from "./snapshot.ts";
 
 type Templates = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>;
 type Size = string | number | undefined;
@@ -49,6 +49,26 @@ export function growClaims(
       reason,
       remedy,
     }];
+  });
+}
+
+/** The claims whose volume is still smaller than they request. */
+export function expansionWaits({ claims, cluster }: ClusterSnapshot): Wait[] {
+  const { name, namespace } = cluster.metadata;
+  return claims.flatMap((claim): Wait[] => {
+    const { capacity, conditions = [] } = claim.status ?? {};
+    const has = capacity?.["storage"];
+    if (has === undefined || !isLarger(sizeOf(claim), has)) return [];
+    const held = conditions.filter(({ status }) => status === "True");
+    const error = held.find(({ type }) => type.endsWith("ResizeError"));
+    const cause = error !== undefined
+      ? `${error.type}: ${error.message ?? "no message"}. Remove the cause; Kubernetes tries again`
+      : held.some(({ type }) => type === "FileSystemResizePending")
+      ? "the node has yet to expand its file system (FileSystemResizePending). If that lasts, " +
+        `the driver needs a restart: kubectl -n ${namespace} rollout restart statefulset ${name}`
+      : "the storage driver has not expanded it yet. If that lasts, see the claim's Events";
+    const message = `Volume claim ${claim.metadata.name} has ${has} of ${sizeOf(claim)}: ${cause}`;
+    return [{ reason: "VolumeExpansionPending", message }];
   });
 }
 

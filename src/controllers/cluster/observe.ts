@@ -42,6 +42,7 @@ import {
 import type { ResourceType } from "../../kube/resource.ts";
 import type { Store } from "../../kube/store.ts";
 import type { KubeObject } from "../../kube/object.ts";
+import type { Overruled } from "../overruled.ts";
 import type { RecentWrites } from "../recent-writes.ts";
 import type { SeenSecrets } from "../seen-secrets.ts";
 import { EXPORTER } from "./render/exporter.ts";
@@ -70,6 +71,7 @@ export type Observer = {
   readonly client: KubeClient;
   readonly stores: ClusterStores;
   readonly recent: RecentWrites;
+  readonly overruled: Overruled;
   readonly secrets: SeenSecrets;
 };
 
@@ -90,7 +92,7 @@ export async function observeCluster(
 ): Promise<ClusterSnapshot> {
   const parsed = parseClusterSpec(cluster.spec);
   const pods = observePods(observer, cluster);
-  const seen = { cluster, parsed, pods, reports: reportsOf(pods) };
+  const seen = { now: observer.clock.now(), cluster, parsed, pods, reports: reportsOf(pods) };
   const isLeaving = cluster.metadata.deletionTimestamp !== undefined;
   const { namespace, name } = cluster.metadata;
   const stored = storedStatefulSet(observer, cluster);
@@ -138,11 +140,12 @@ export async function observeCluster(
     : await observer.client.of(restores).get({ namespace, name: asked }, signal);
   const subject = { cluster, spec: parsed.spec, members: pods };
   const claimHolders = await observeClaimHolders(observer.client, subject, signal);
-  const late = { pods, statefulSet, now: observer.clock.now() };
+  const late = { pods, statefulSet, now: seen.now };
   const warnings = await observeWarnings(observer.client, late, signal);
   const restart = await observeRestart(observer.client, { ...seen, reports, statefulSet }, signal);
   return {
     ...{ ...seen, reports, live, claims, warnings, missingReferences, userText, configChanges },
+    overruled: observer.overruled.intentsOf([...live.values(), ...pods], objectId),
     remembers,
     claimHolders,
     nodes: new Map([...nodes, ...restart.nodes]),

@@ -6,7 +6,8 @@
 // Why this matters: a mysqld that has run may hold what nobody else has, where the data lives in its Pod, and may still
 // count in the group. Only a Pod in which none ever ran may go unasked, and one at a time.
 
-import type { Pod } from "../../api/kinds.ts";
+import type { Container, Pod } from "../../api/kinds.ts";
+import { AGENT_IMAGE_ANNOTATION, SERVER_IMAGE_ANNOTATION } from "../../api/labels.ts";
 import { firstDifference } from "../difference.ts";
 import { containerOf, podProblem, sidecarsOf } from "../pod-problem.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
@@ -64,16 +65,31 @@ export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): bo
 }
 
 /**
- * Whether a Pod that runs is made otherwise. What was changed in place does not count, nor do containers that have ended: the
- * StatefulSet goes by a revision of the whole.
+ * Whether a running Pod differs from the template in a way that only a restart changes. Images and
+ * resources are compared through the annotations, because admission may rewrite them in Pods alone.
+ * Of a Pod from an earlier operator only the metadata is compared, which covers the user's changes.
  */
 export function runsOtherwise(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownStatefulSet(snapshot)?.spec.template;
   if (template === undefined || !hasOldTemplate(pod, snapshot)) return false;
-  const { metadata: { annotations, labels } = {}, spec } = template;
-  const { containers, securityContext, volumes } = spec;
-  const lasting = { containers, initContainers: sidecarsOf(spec), securityContext, volumes };
+  const { metadata: { annotations: all = {}, labels } = {}, spec } = template;
+  const { [AGENT_IMAGE_ANNOTATION]: _agent, ...annotations } = all;
+  if (pod.metadata.annotations?.[SERVER_IMAGE_ANNOTATION] === undefined) {
+    delete annotations[SERVER_IMAGE_ANNOTATION];
+    return firstDifference({ metadata: { annotations, labels } }, pod) !== undefined;
+  }
+  const lasting = {
+    containers: spec.containers.map(comparablePart),
+    initContainers: sidecarsOf(spec).map(comparablePart),
+    securityContext: spec.securityContext,
+    volumes: spec.volumes,
+  };
   return firstDifference({ metadata: { annotations, labels }, spec: lasting }, pod) !== undefined;
+}
+
+function comparablePart(container: Container): Container {
+  const { image: _image, imagePullPolicy: _pull, resources: _resources, ...rest } = container;
+  return rest;
 }
 
 function whyKept(pod: Pod, { pods, reports }: ClusterSnapshot): string | undefined {

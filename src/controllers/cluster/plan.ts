@@ -30,15 +30,16 @@ import type { RenderContext, RenderSettings } from "./render/context.ts";
 import { renderExporterSecret, renderServiceMonitor } from "./render/exporter.ts";
 import { renderObjects, renderPasswordSecret } from "./render/objects.ts";
 import { findOutdated, type OutdatedPod } from "./outdated.ts";
-import { growClaims, grownClaims } from "./growth.ts";
+import { expansionWaits, growClaims, grownClaims } from "./growth.ts";
 import { exchangeAgents } from "./exchange.ts";
 import { findRollout, markPods, type Rollout } from "./rollout.ts";
 import { releaseClaim } from "./release-claim.ts";
-import { resizeNext } from "./resize.ts";
+import { resizeNext, resizeWaits } from "./resize.ts";
 import { planRestore } from "./restore.ts";
 import { endRestore } from "./restoring.ts";
 import { type Settled, settleSpec } from "./settle.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
+import { aroundSidecars } from "./sidecars.ts";
+import { type ClusterSnapshot, ownStatefulSet, type Wait } from "./snapshot.ts";
 import { leftBehind } from "./stopped.ts";
 import { planTrial } from "./trial.ts";
 import { askBeforeRestart, endWish } from "./wanted-primary.ts";
@@ -55,6 +56,8 @@ export type ClusterPlan = {
   readonly rollout?: Rollout;
   /** Of the change for which they are. */
   readonly trial?: Trial;
+  /** Changes that wait for Kubernetes. */
+  readonly waits?: readonly Wait[];
   /** Look again after this time, because what we wait for is not watched. */
   readonly recheckAfterMs?: number;
 };
@@ -127,7 +130,7 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
       const { context: { cluster: { metadata }, members } } = settled;
       const instances = deriveInstances(metadata.name, members, snapshot);
       const wanted = settled.stopping === undefined
-        ? findRollout(snapshot, instances, settled.isBetweenVersions)
+        ? aroundSidecars(findRollout(snapshot, instances, settled.isBetweenVersions), instances)
         : undefined;
       const { actions: tries, hold, trial } = planTrial(snapshot, wanted);
       const rollout = wanted && hold !== undefined ? { ...wanted, hold } : wanted;
@@ -136,8 +139,12 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
       const marks = markPods(snapshot, settled.statefulSet);
       const stays = isReady && marks.length === 0 && rollout === undefined &&
         settled.stopping === undefined;
-      // The ConfigMap of somebody who corrects it is not watched, nor are Nodes and Events.
-      const looksAgain = snapshot.configChanges.length > 0 ||
+      const waits = findWaits(snapshot, instances);
+      const growth = grow(snapshot, parsed.spec);
+      // The user's ConfigMap, claims, Nodes and Events are not watched. An apply that admission
+      // reverts changes nothing, so no watch event follows it.
+      const looksAgain = snapshot.configChanges.length > 0 || waits.length + growth.length > 0 ||
+        [...ground, ...last].some(({ live }) => live !== undefined) ||
         leftBehind([...snapshot.reports.values()]).size > 0 ||
         isAwaited(snapshot.pods, ownStatefulSet(snapshot)) || rollout !== undefined ||
         settled.stopping?.reason === "Restoring";
@@ -155,11 +162,12 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
           ...isReady ? restart(rollout) : [],
           // Whoever is restarted gets the new agent by that.
           ...stays ? goesOn(snapshot, instances) : [],
-          ...grow(snapshot, parsed.spec),
+          ...growth,
           ...tellPrometheus(snapshot, settled.context),
         ],
         settled,
         outdated,
+        ...(waits.length > 0 && { waits }),
         ...(rollout !== undefined && { rollout }),
         ...(trial !== undefined && { trial }),
         recheckAfterMs: looksAgain ? BLOCKED_RECHECK_MS : options.resyncMs,
@@ -171,8 +179,14 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
 /** What changes of Pods whose servers go on: one thing at a time. */
 function goesOn(snapshot: ClusterSnapshot, instances: readonly Instance[]): Action[] {
   const template = ownStatefulSet(snapshot)?.spec.template;
-  const resizes = template === undefined ? [] : resizeNext(instances, template);
+  const resizes = template === undefined ? [] : resizeNext(instances, template, snapshot);
   return resizes.length > 0 ? resizes : exchangeAgents(snapshot, instances);
+}
+
+function findWaits(snapshot: ClusterSnapshot, instances: readonly Instance[]): Wait[] {
+  const template = ownStatefulSet(snapshot)?.spec.template;
+  if (template === undefined) return [];
+  return [...resizeWaits(instances, template), ...expansionWaits(snapshot)];
 }
 
 function grow(snapshot: ClusterSnapshot, spec: ClusterSpec): Action[] {
@@ -255,7 +269,9 @@ function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): Actio
     : isControlledBy(live, snapshot.cluster)
     ? firstDifference(desired, live) ?? stale(object, live)
     : "has lost its owner";
-  if (reason === undefined) return [];
+  const intent = object.metadata.annotations?.[APPLIED_ANNOTATION];
+  // What admission has made of this very apply counts as applied.
+  if (reason === undefined || snapshot.overruled?.get(objectId(desired)) === intent) return [];
   const resource = typeOf(object);
   if (live === undefined) return [{ type: "apply", resource, object, reason }];
   // With the live object's uid the API server refuses to write to another one of the same name.

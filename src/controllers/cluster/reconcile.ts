@@ -13,19 +13,19 @@ import { isAlreadyExists, isConflict } from "../../kube/api-error.ts";
 import type { EventRecorder } from "../recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
 import { perform, type Performed } from "../apply.ts";
-import type { Overruled } from "../overruled.ts";
 import { writeStatus } from "../status.ts";
 import { eventsOf } from "./events.ts";
 import { observeCluster, type Observer } from "./observe.ts";
+import { observeAdmittedAgentImage } from "./observe-admission.ts";
 import { drawPassword } from "./passwords.ts";
 import { isSameToPlan, planCluster, type PlanOptions } from "./plan.ts";
+import { ownStatefulSet } from "./snapshot.ts";
 import { deriveClusterStatus, type OwnStatus, statusDiffers } from "./status.ts";
 
 export type ClusterReconciler = Observer & {
   readonly clock: Clock;
   readonly recorder: Pick<EventRecorder, "emit">;
   readonly options: Omit<PlanOptions, "passwords">;
-  readonly overruled: Overruled;
 };
 
 /** Nothing tells of a StorageClass or a quota that somebody has put right. */
@@ -51,7 +51,14 @@ export async function reconcileCluster(
       agent: drawPassword(),
       exporter: drawPassword(),
     };
-    return { snapshot, plan: planCluster(snapshot, { ...options, passwords }) };
+    const plan = planCluster(snapshot, { ...options, passwords });
+    const statefulSet = ownStatefulSet(snapshot);
+    const replacesAgent = plan.actions.some(({ event }) => event === "AgentReplaced");
+    const isFinal = !snapshot.remembers;
+    if (!replacesAgent || !isFinal || statefulSet === undefined) return { snapshot, plan };
+    const image = await observeAdmittedAgentImage(reconciler.client, statefulSet, signal);
+    const admitted = { ...snapshot, admittedAgentImage: image };
+    return { snapshot: admitted, plan: planCluster(admitted, { ...options, passwords }) };
   };
   const first = await look(true);
   // Nothing is written, and nobody is told to wait, upon what was only remembered: a member that is restarted needs its Secrets.

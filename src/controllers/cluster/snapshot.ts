@@ -4,6 +4,7 @@
 
 import type { Backup } from "../../api/backup.ts";
 import type { Cluster, ParsedSpec } from "../../api/cluster.ts";
+import type { Reason } from "../../api/conditions.ts";
 import type { InstanceReport } from "../../api/instance-report.ts";
 import { statefulSetName } from "../../api/names.ts";
 import type { Restore } from "../../api/restore.ts";
@@ -34,12 +35,21 @@ export type RestoreFacts = {
   readonly missing: readonly string[];
 };
 
+/** A change that waits for Kubernetes, with the cause and the remedy. */
+export type Wait = { readonly reason: Reason; readonly message: string };
+
 export type ClusterSnapshot = {
+  /** Milliseconds since 1970. */
+  readonly now: number;
   readonly cluster: Cluster;
   /** The stored spec, checked; nobody reads cluster.spec itself. */
   readonly parsed: ParsedSpec;
   /** What is live under each name that the Cluster needs, ours or not, by objectId; Secrets without values. */
   readonly live: ReadonlyMap<string, KubeObject>;
+  /** By objectId, the intent of each write that admission changed and that is futile to repeat. */
+  readonly overruled?: ReadonlyMap<string, string>;
+  /** The agent image that admission gives a new Pod; read only before an agent is replaced. */
+  readonly admittedAgentImage?: string | undefined;
   /** Secrets and ConfigMaps that the spec names and that are missing or lack a key, as sentences. */
   readonly missingReferences: readonly string[];
   /** Whether Secrets may have gone since. */

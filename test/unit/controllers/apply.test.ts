@@ -65,6 +65,11 @@ t.test("a write that an admission webhook changes back is not repeated in every 
 
   await pass(service("NodePort", { clusterIP: "None" }));
   t.equal(server.applied, 2, "but once more when something else is wanted");
+  server.stored = { ...server.stored, status: { loadBalancer: {} } };
+  server.version++;
+  await pass(service("NodePort", { clusterIP: "None" }));
+  t.equal(server.applied, 2, "not when only its status has changed");
+  server.stored = { ...server.stored, spec: { type: "ClusterIP" } };
   server.version++;
   await pass(service("NodePort", { clusterIP: "None" }));
   t.equal(server.applied, 3, "when somebody has changed the object");

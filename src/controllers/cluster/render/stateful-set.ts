@@ -5,11 +5,13 @@
 // The selector and the claim templates can never change after the first apply.
 
 import {
+  AGENT_IMAGE_ANNOTATION,
   APP_INSTANCE_LABEL,
   APP_NAME_LABEL,
   ASKED_ANNOTATION,
   BESIDES_RESOURCES_ANNOTATION,
   selectorLabels,
+  SERVER_IMAGE_ANNOTATION,
 } from "../../../api/labels.ts";
 import {
   agentServiceAccountName,
@@ -78,6 +80,8 @@ function renderPodTemplate(context: RenderContext): PodTemplateSpec {
         ...spec.podMetadata?.annotations,
         [ASKED_ANNOTATION]: askedOf(spec),
         [BESIDES_RESOURCES_ANNOTATION]: askedOf(spec, "resources"),
+        [AGENT_IMAGE_ANNOTATION]: context.settings.agentImage,
+        [SERVER_IMAGE_ANNOTATION]: context.serverImage,
       },
     },
     spec: renderPod(context),

@@ -74,6 +74,7 @@ export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
   const cluster = options.cluster ?? aCluster();
   const live = new Map((options.live ?? []).map((object) => [objectId(object), object]));
   return {
+    now: NOW,
     cluster,
     parsed: parseClusterSpec(cluster.spec),
     missingReferences: [],

@@ -1,0 +1,43 @@
+// Members that serve although a sidecar keeps their Pod unready. Pure.
+
+import type { Pod } from "../../api/kinds.ts";
+import { unreadySidecars } from "../../api/sidecars.ts";
+import { podProblem } from "../pod-problem.ts";
+import type { Instance } from "./instances.ts";
+import type { Rollout } from "./rollout.ts";
+import type { Wait } from "./snapshot.ts";
+
+const hasUnready = (pod: Pod): boolean =>
+  pod.metadata.deletionTimestamp === undefined && unreadySidecars(pod).length > 0;
+
+/**
+ * Restarts the members with an unready sidecar first, because the PodDisruptionBudget lets no other
+ * go. If such a member already has the change, the change may be the cause, and the restart stops.
+ */
+export function aroundSidecars(
+  rollout: Rollout | undefined,
+  instances: readonly Instance[],
+): Rollout | undefined {
+  if (rollout === undefined || rollout.hold !== undefined) return rollout;
+  // A member that is not ONLINE goes first whatever its sidecars do.
+  if (instances.some(({ state }) => state !== "Online")) return rollout;
+  const isDue = (pod: Pod) => rollout.members.some((member) => member.pod === pod);
+  const blocker = instances.find(({ pod }) => pod && hasUnready(pod) && !isDue(pod));
+  if (blocker !== undefined) {
+    return { ...rollout, hold: `once all containers of ${blocker.name} are ready` };
+  }
+  const members = rollout.members
+    .toSorted((a, b) => Number(hasUnready(b.pod)) - Number(hasUnready(a.pod)));
+  return { ...rollout, members };
+}
+
+export function sidecarWaits(instances: readonly Instance[]): Wait[] {
+  return instances.flatMap(({ name, pod }): Wait[] => {
+    if (pod === undefined || !hasUnready(pod)) return [];
+    const problem = podProblem(pod);
+    const message = `${name} runs, but container ${unreadySidecars(pod).join(", ")} is not ready` +
+      `${problem === undefined ? "" : ` (${problem})`}. Repair or remove that container: ` +
+      "until then the member gets clients only as a primary, and other members cannot be evicted";
+    return [{ reason: "SidecarNotReady", message }];
+  });
+}
