@@ -2,23 +2,11 @@
 // files, rights and place. They hold no member's volume unless somebody mounts it.
 
 import { type Cluster, parseClusterSpec } from "../api/cluster.ts";
-import type { Container, PodSpec, PodTemplateSpec, StatefulSet, Volume } from "../api/kinds.ts";
+import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../api/kinds.ts";
 import { podName } from "../api/names.ts";
 import { PLACES, SCRATCH_ENDED, SCRATCH_ERRORS } from "../api/places.ts";
 
 export type Resources = NonNullable<Container["resources"]>;
-
-/** Everything but containers and volumes; it runs where there is room. */
-export function placeOf({ spec }: PodTemplateSpec): PodSpec {
-  const {
-    affinity: _near,
-    topologySpreadConstraints: _spread,
-    initContainers: _first,
-    volumes: _volumes,
-    ...place
-  } = spec;
-  return { ...place, restartPolicy: "Never", containers: [] };
-}
 
 /** A program of the server's image. POSIX sh, in the words of Kubernetes: it reads `$$` as `$`. */
 export function serverContainer(

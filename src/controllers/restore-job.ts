@@ -7,6 +7,7 @@ import type { PreviousData } from "../api/restore.ts";
 import { renderUntil, type UntilSpec } from "../api/until.ts";
 import type { ObjectMeta } from "../kube/object.ts";
 import { containerOf, filesContainer, scratchServer, serverContainer } from "./beside-members.ts";
+import { firstUserAffinity } from "./placement.ts";
 import { PROGRAM_RESOURCES, renderJob, storageContainer } from "./storage-job.ts";
 import type { Storage } from "./storage-volumes.ts";
 
@@ -62,6 +63,8 @@ export function renderRestoreJob(metadata: ObjectMeta, target: Target, source: S
     ...REPLAY_SETTINGS,
   ]);
   const job = renderJob(metadata, template, source, {
+    // A drill has no claim, and an in-place restore has a volume that exists.
+    ...(claimName !== "" && inPlace === undefined && { affinity: firstUserAffinity(template) }),
     initContainers: [
       filesContainer(template, clusterName, PROGRAM_RESOURCES),
       ...inPlace?.previousData === "Delete" ? [validateContainer(template)] : [],

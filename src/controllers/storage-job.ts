@@ -14,7 +14,8 @@ import { CLIENT_LABEL, CLUSTER_LABEL } from "../api/labels.ts";
 import { controllerRef } from "../api/owner.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../kube/object.ts";
-import { containerOf, placeOf, type Resources } from "./beside-members.ts";
+import { containerOf, type Resources } from "./beside-members.ts";
+import { placeOf, sharedMetadata } from "./placement.ts";
 import { causeOf, podProblem } from "./pod-problem.ts";
 import { type Mount, type Storage, storageVolumes } from "./storage-volumes.ts";
 
@@ -65,6 +66,7 @@ export function renderJob(
   pod: Partial<PodSpec>,
 ): Job {
   const account = s3?.serviceAccountName;
+  const { annotations, labels } = sharedMetadata(template);
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -74,7 +76,10 @@ export function renderJob(
       activeDeadlineSeconds: LONGEST_SECONDS,
       ttlSecondsAfterFinished: KEPT_SECONDS,
       template: {
-        metadata: { labels: { [CLIENT_LABEL]: metadata.labels?.[CLUSTER_LABEL] ?? "" } },
+        metadata: {
+          labels: { ...labels, [CLIENT_LABEL]: metadata.labels?.[CLUSTER_LABEL] ?? "" },
+          ...(Object.keys(annotations).length > 0 && { annotations }),
+        },
         spec: {
           ...placeOf(template),
           // Nothing in it has to be stopped in order.
@@ -151,8 +156,18 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   // Kubernetes says so of each for a moment.
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
-    : problem;
+    : problem ?? (last && describeLingering(last, container));
   return { state: "running", failure, obstacle };
+}
+
+/** A Job's Pod has one regular container. An injected one that never exits keeps the Job running. */
+function describeLingering({ status }: Pod, container: string): string | undefined {
+  const statuses = status?.containerStatuses ?? [];
+  const other = statuses.find(({ name, state }) => name !== container && state?.running);
+  const hasEnded = statuses.some(({ name, state }) => name === container && state?.terminated);
+  if (other === undefined || !hasEnded) return undefined;
+  return `the injected container ${other.name} keeps its Pod from ending: ` +
+    "turn the injection off in the Cluster's spec.podMetadata, or inject a native sidecar";
 }
 
 function isFinalTry({ spec }: Job, { status }: Pod): boolean {

@@ -1,11 +1,12 @@
 // Reads the Secrets and ConfigMaps that a Cluster's spec names: the Pods mount them.
 
 import type { Cluster, ClusterSpec } from "../../api/cluster.ts";
-import { type ConfigMap, configMaps, type Secret, secrets } from "../../api/kinds.ts";
+import { type ConfigMap, configMaps, type PersistentVolumeClaim, persistentVolumeClaims, type Secret, secrets, type StatefulSet } from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { decodeText } from "../../base/text.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import { missingReferences, type Reference, storageReferences } from "../references.ts";
+import { describeUnsharedClaim } from "./archive-claim.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
 export type Reading = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
@@ -17,14 +18,19 @@ export type ReadingSecrets = Reading & {
 export async function observeReferences(
   client: KubeClient,
   { metadata: { namespace } }: Cluster,
-  { spec, getSecret, signal }: ReadingSecrets,
+  { spec, getSecret, running, signal }: ReadingSecrets & { readonly running: StatefulSet | undefined },
 ): Promise<Pick<ClusterSnapshot, "missingReferences" | "userText">> {
   let userText: string | undefined;
-  const seen = ({ field }: Reference, object: Partial<ConfigMap>) => {
+  let unshared: string | undefined;
+  const seen = ({ field, type }: Reference, object: Partial<ConfigMap>) => {
+    if (type === persistentVolumeClaims) {
+      unshared = describeUnsharedClaim(object as PersistentVolumeClaim, spec, running);
+    }
     if (field === "spec.config") userText = textOf(object, "my.cnf");
   };
   const asked = { namespace, references: referencesOf(spec), getSecret, seen };
-  return { missingReferences: await missingReferences(client, asked, signal), userText };
+  const missing = await missingReferences(client, asked, signal);
+  return { missingReferences: unshared === undefined ? missing : [...missing, unshared], userText };
 }
 
 function referencesOf(spec: ClusterSpec): Reference[] {

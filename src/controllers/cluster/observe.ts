@@ -113,9 +113,10 @@ export async function observeCluster(
   const remembers = mayRemember && stored !== undefined && !isAwaited(pods, stored);
   const getSecret = (name: string) =>
     observer.secrets.get(observer.client, { namespace, name, mustBeNew: !remembers }, signal);
+  const reading = { spec: parsed.spec, getSecret, signal };
   const [live, { missingReferences, userText }, nodes, configChanges] = await Promise.all([
-    observeLive(observer, cluster, { spec: parsed.spec, getSecret, signal }),
-    observeReferences(observer.client, cluster, { spec: parsed.spec, getSecret, signal }),
+    observeLive(observer, cluster, reading),
+    observeReferences(observer.client, cluster, { ...reading, running: stored }),
     observeNodes(observer.client, seen, signal),
     observeConfigChanges(observer.client, seen, { spec: parsed.spec, signal }),
   ]);

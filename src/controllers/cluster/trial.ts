@@ -10,10 +10,11 @@ import { configMapName, trialPodName } from "../../api/names.ts";
 import { controllerRef } from "../../api/owner.ts";
 import { PLACES } from "../../api/places.ts";
 import type { Action } from "../apply.ts";
-import { filesContainer, placeOf, serverContainer } from "../beside-members.ts";
+import { emptyClaimVolumes, filesContainer, serverContainer } from "../beside-members.ts";
 import { fingerprint } from "../fingerprint.ts";
 import { idOf } from "./needs.ts";
-import { podProblem } from "../pod-problem.ts";
+import { placeOf, sharedMetadata } from "../placement.ts";
+import { containerOf, podProblem } from "../pod-problem.ts";
 import type { Rollout } from "./rollout.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 
@@ -48,10 +49,12 @@ export function planTrial(snapshot: ClusterSnapshot, rollout: Rollout | undefine
     return { trial: running, actions: remove(trialPod), hold };
   }
   const problem = podProblem(trialPod);
-  if (trialPod.status?.phase === "Succeeded") {
+  // An injected container may keep the Pod running, or fail by itself.
+  const exitCode = containerOf(trialPod, "mysql")?.state?.terminated?.exitCode;
+  if (exitCode === 0 || trialPod.status?.phase === "Succeeded") {
     return { trial: { of, state: "Passed" }, actions: remove(trialPod), hold };
   }
-  if (trialPod.status?.phase === "Failed") {
+  if (exitCode !== undefined || trialPod.status?.phase === "Failed") {
     // Killed, or its node went away: that says nothing of the change.
     if (!hasEndedByItself(trialPod)) return { trial: running, actions: remove(trialPod), hold };
     const message = problem ?? "the Pod has failed";
@@ -95,25 +98,25 @@ const RESOURCES = {
 };
 const VALIDATE = `exec mysqld --defaults-file=${PLACES.run}/my.cnf --validate-config`;
 
-function renderTrial(snapshot: ClusterSnapshot, { spec }: StatefulSet, of: string): Pod {
+function renderTrial(snapshot: ClusterSnapshot, statefulSet: StatefulSet, of: string): Pod {
+  const { spec } = statefulSet;
   const { metadata: { name, namespace } } = snapshot.cluster;
-  // What is a claim of each member is an empty folder here.
-  const own = spec.volumeClaimTemplates ?? [];
-  const volumes = own.map((claim) => ({ name: claim.metadata?.name ?? "", emptyDir: {} }));
+  const { annotations, labels } = sharedMetadata(spec.template);
   return {
     apiVersion: "v1",
     kind: "Pod",
     metadata: {
       name: trialPodName(name),
       ...(namespace !== undefined && { namespace }),
-      annotations: { [TRIED_ANNOTATION]: of },
+      ...(Object.keys(labels).length > 0 && { labels }),
+      annotations: { ...annotations, [TRIED_ANNOTATION]: of },
       ownerReferences: [controllerRef(snapshot.cluster)],
     },
     spec: {
       ...placeOf(spec.template),
       initContainers: [filesContainer(spec.template, name, RESOURCES)],
       containers: [serverContainer(spec.template, VALIDATE, RESOURCES)],
-      volumes: [...spec.template.spec.volumes ?? [], ...volumes],
+      volumes: [...spec.template.spec.volumes ?? [], ...emptyClaimVolumes(statefulSet)],
     },
   };
 }

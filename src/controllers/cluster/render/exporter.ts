@@ -42,6 +42,8 @@ export function renderExporterSecret(
     `password=${password}`,
     "host=127.0.0.1",
     `port=${MYSQL_PORT}`,
+    // With require_secure_transport the server refuses a plain connection, also from 127.0.0.1.
+    "tls=preferred",
     "",
   ].join("\n");
   return {

@@ -2,6 +2,7 @@
 // the PodDisruptionBudget, who may connect, the agents' Lease, and the Secrets with generated passwords. In this order they
 // are made.
 
+import { asBlock } from "../../../api/address-block.ts";
 import { clusters, GROUP } from "../../../api/group.ts";
 import {
   type ConfigMap,
@@ -215,20 +216,17 @@ type ClientService = {
 };
 
 function clientService(context: RenderContext, wanted: ClientService): Service {
-  const { annotations, type, loadBalancerSourceRanges: ranges } = wanted.options;
+  const { annotations, externalTrafficPolicy, type, loadBalancerSourceRanges: ranges } = wanted.options;
   // The API server refuses source ranges on a Service that is no load balancer.
   const sources = type === "LoadBalancer" && ranges
     ? { loadBalancerSourceRanges: ranges.map(asBlock) }
     : {};
+  // It also refuses a traffic policy on a Service that is not reachable from outside.
+  const traffic = type !== "ClusterIP" && externalTrafficPolicy ? { externalTrafficPolicy } : {};
   return {
     ...envelope(context, { type: services, name: wanted.name }, annotations),
-    spec: { type, ...sources, ...wanted.selector, ports: PORTS },
+    spec: { type, ...sources, ...traffic, ...wanted.selector, ports: PORTS },
   };
-}
-
-/** A single address is a block of one, which Kubernetes wants to be told. */
-function asBlock(address: string): string {
-  return address.includes("/") ? address : `${address}/${address.includes(":") ? 128 : 32}`;
 }
 
 /**

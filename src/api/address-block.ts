@@ -1,0 +1,46 @@
+// Addresses and CIDR blocks of a spec, in the canonical form that Kubernetes demands from 1.36 on.
+
+/**
+ * An address becomes a block of one, and a block loses the bits after its prefix: 10.1.2.3/16 is
+ * 10.1.0.0/16. Text that is neither is returned as it is, for the API server to refuse.
+ */
+export function asBlock(text: string): string {
+  const [address = "", prefix] = text.split("/");
+  const isV6 = address.includes(":");
+  const groups = isV6 ? parseV6(address) : parseV4(address);
+  const width = isV6 ? 16 : 8;
+  if (groups === undefined) return text;
+  const length = prefix === undefined ? groups.length * width : Number(prefix);
+  if (!(length <= groups.length * width)) return text;
+  const masked = groups.map((group, index) => {
+    const dropped = Math.min(width, Math.max(0, (index + 1) * width - length));
+    return group >> dropped << dropped;
+  });
+  if (!isV6) return `${masked.join(".")}/${length}`;
+  // Kubernetes refuses IPv4-mapped IPv6 addresses.
+  const [high = 0, low = 0] = masked.slice(6);
+  if (masked.slice(0, 6).join() === "0,0,0,0,0,65535") {
+    return `${[high >> 8, high & 255, low >> 8, low & 255].join(".")}/${length - 96}`;
+  }
+  return `${compress(masked.map((group) => group.toString(16)).join(":"))}/${length}`;
+}
+
+function parseV4(address: string): number[] | undefined {
+  const groups = address.split(".").map(Number);
+  const isValid = /^\d+(\.\d+){3}$/.test(address) && groups.every((group) => group < 256);
+  return isValid ? groups : undefined;
+}
+
+function parseV6(address: string): number[] | undefined {
+  const short = compress(address);
+  if (short === undefined) return undefined;
+  const [head = [], tail = []] = short.split("::").map((part) =>
+    part === "" ? [] : part.split(":").map((group) => parseInt(group, 16))
+  );
+  return [...head, ...Array<number>(8 - head.length - tail.length).fill(0), ...tail];
+}
+
+/** URLs write an IPv6 host in the shortest form, in hexadecimal throughout. */
+function compress(address: string): string | undefined {
+  return URL.parse(`http://[${address}]/`)?.hostname.slice(1, -1);
+}
