@@ -1,5 +1,9 @@
-# RBAC lets an agent patch the Pods of its Cluster, because the primary's agent labels all members by their role.
-# This leaves of that right what an agent needs: no image, no owner, no other label, and the report of its own Pod only.
+# RBAC lets an agent patch the Pods of its Cluster and the Service NAME-primary. This policy narrows that to what
+# an agent needs.
+#
+# It runs after mutating admission, so it also sees what a webhook has added to the agent's request. The API server
+# records the request's own changes in managedFields before admission. A field that no entry owns is therefore the
+# webhook's, provided that the request was recorded at all (`isRecorded`).
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -10,7 +14,7 @@ spec:
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
-        resources: [pods]
+        resources: [pods, services]
         operations: [UPDATE]
     objectSelector:
       matchExpressions:
@@ -23,6 +27,8 @@ spec:
         && request.userInfo.username == 'system:serviceaccount:' + request.namespace + ':'
         + oldObject.metadata.labels['v1alpha1.mysql.oracle.com/cluster'] + '-agent'
   variables:
+    - name: isPod
+      expression: request.resource.resource == 'pods'
     - name: labels
       expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
     - name: oldLabels
@@ -31,30 +37,79 @@ spec:
       expression: "has(object.metadata.annotations) ? object.metadata.annotations : {}"
     - name: oldNotes
       expression: "has(oldObject.metadata.annotations) ? oldObject.metadata.annotations : {}"
+    - name: finalizers
+      expression: "has(object.metadata.finalizers) ? object.metadata.finalizers : []"
+    - name: oldFinalizers
+      expression: "has(oldObject.metadata.finalizers) ? oldObject.metadata.finalizers : []"
+    - name: spec
+      expression: dyn(object.spec)
+    - name: oldSpec
+      expression: dyn(oldObject.spec)
+    - name: changedSpec
+      expression: >-
+        variables.spec.filter(key, !(key in variables.oldSpec) || variables.spec[key] != variables.oldSpec[key])
+        + variables.oldSpec.filter(key, !(key in variables.spec))
     - name: isOwnPod
       expression: >-
         !has(request.userInfo.extra)
         || !('authentication.kubernetes.io/pod-name' in request.userInfo.extra)
         || request.userInfo.extra['authentication.kubernetes.io/pod-name'].exists(name, name == object.metadata.name)
+    - name: writableLabels
+      expression: "variables.isPod ? ['v1alpha1.mysql.oracle.com/role'] : []"
+    - name: writableNotes
+      expression: >-
+        !variables.isPod ? ['mysql.oracle.com/primary-view']
+        : variables.isOwnPod ? ['mysql.oracle.com/instance', 'mysql.oracle.com/heartbeat'] : []
+    - name: reserved
+      expression: >-
+        r'^((v1alpha1\.)?mysql\.oracle\.com/|(apps|statefulset)\.kubernetes\.io/|controller-revision-hash$)'
+    - name: isRecorded
+      expression: >-
+        has(dyn(object.metadata).managedFields) && has(dyn(oldObject.metadata).managedFields)
+        && dyn(object.metadata).managedFields != dyn(oldObject.metadata).managedFields
+    - name: owned
+      expression: dyn(object.metadata).managedFields.filter(entry, has(entry.fieldsV1)).map(entry, entry.fieldsV1)
+    - name: ownedMetadata
+      expression: variables.owned.filter(set, 'f:metadata' in set).map(set, set['f:metadata'])
   validations:
-    - message: an agent does not change what a Pod is made of
-      expression: object.spec == oldObject.spec
-    - message: an agent does not change owners or finalizers of a Pod
+    - message: >-
+        an agent does not change what a Pod is made of; a mutating webhook that rewrites images on update
+        would restart mysqld, so limit it to CREATE or restart the members
+      expression: >-
+        !variables.isPod || variables.changedSpec.all(key, key == 'tolerations' && variables.isRecorded
+        && !variables.owned.exists(set, 'f:spec' in set && 'f:tolerations' in set['f:spec']))
+    - message: an agent changes nothing in the spec of a Service but selector and publishNotReadyAddresses
+      expression: >-
+        variables.isPod || variables.changedSpec.all(key, key in ['selector', 'publishNotReadyAddresses'])
+    - message: an agent points a Service only at one member of its own Cluster
+      expression: >-
+        variables.isPod || !('selector' in variables.changedSpec)
+        || ('selector' in variables.spec && 'statefulset.kubernetes.io/pod-name' in variables.spec.selector
+        && variables.spec.selector['statefulset.kubernetes.io/pod-name']
+        .matches('^' + variables.oldLabels['v1alpha1.mysql.oracle.com/cluster'] + '-[0-9]$'))
+    - message: an agent does not change owners or finalizers
       expression: >-
         has(object.metadata.ownerReferences) == has(oldObject.metadata.ownerReferences)
         && (!has(object.metadata.ownerReferences) || object.metadata.ownerReferences == oldObject.metadata.ownerReferences)
-        && has(object.metadata.finalizers) == has(oldObject.metadata.finalizers)
-        && (!has(object.metadata.finalizers) || object.metadata.finalizers == oldObject.metadata.finalizers)
-    - message: an agent changes no label of a Pod but its role
+        && variables.oldFinalizers.all(name, name in variables.finalizers)
+        && variables.finalizers.all(name, name in variables.oldFinalizers || (variables.isRecorded
+        && !variables.ownedMetadata.exists(set, 'f:finalizers' in set && ('v:"' + name + '"') in set['f:finalizers'])))
+    - message: an agent changes no label of a Pod but its role, and none of a Service
       expression: >-
-        variables.labels.all(key, key == 'v1alpha1.mysql.oracle.com/role' || key in variables.oldLabels)
-        && variables.oldLabels.all(key, key == 'v1alpha1.mysql.oracle.com/role'
-        || (key in variables.labels && variables.labels[key] == variables.oldLabels[key]))
-    - message: an agent changes no annotation of a Pod but the report of its own
+        variables.oldLabels.all(key, key in variables.writableLabels || key in variables.labels)
+        && variables.labels.all(key, key in variables.writableLabels
+        || (key in variables.oldLabels && variables.labels[key] == variables.oldLabels[key])
+        || (!key.matches(variables.reserved) && variables.isRecorded
+        && !variables.ownedMetadata.exists(set, 'f:labels' in set && ('f:' + key) in set['f:labels'])))
+    - message: >-
+        an agent changes no annotation of a Pod but the report of its own and its heartbeat,
+        and none of a Service but the primary's view
       expression: >-
-        variables.notes.all(key, (key == 'mysql.oracle.com/instance' && variables.isOwnPod) || key in variables.oldNotes)
-        && variables.oldNotes.all(key, (key == 'mysql.oracle.com/instance' && variables.isOwnPod)
-        || (key in variables.notes && variables.notes[key] == variables.oldNotes[key]))
+        variables.oldNotes.all(key, key in variables.writableNotes || key in variables.notes)
+        && variables.notes.all(key, key in variables.writableNotes
+        || (key in variables.oldNotes && variables.notes[key] == variables.oldNotes[key])
+        || (!key.matches(variables.reserved) && variables.isRecorded
+        && !variables.ownedMetadata.exists(set, 'f:annotations' in set && ('f:' + key) in set['f:annotations'])))
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

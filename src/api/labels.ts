@@ -19,6 +19,8 @@ export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (instance-report.ts). */
 export const INSTANCE_ANNOTATION = "mysql.oracle.com/instance";
+/** On a Pod with an unready sidecar: the time at which its agent was last alive (sidecars.ts). */
+export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: stands for the parts of the spec from which it was made. */
 export const ASKED_ANNOTATION = "mysql.oracle.com/asked";
 /** On a Pod: the same without the resources, which Kubernetes may change in place. */

@@ -1,12 +1,19 @@
-// What an agent may change of the Pods of its Cluster, by the shipped rights and the shipped admission policy, on a real
+// What an agent may change of its Cluster's Pods and primary Service, by the shipped rights and the shipped admission policy, on a real
 // API server.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { requestToken } from "../../fixtures/apiserver/tokens.ts";
-import { type Pod, pods } from "../../src/api/kinds.ts";
-import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
+import { type Pod, pods, services } from "../../src/api/kinds.ts";
+import {
+  HEARTBEAT_ANNOTATION,
+  INSTANCE_ANNOTATION,
+  PRIMARY_VIEW_ANNOTATION,
+  ROLE_LABEL,
+} from "../../src/api/labels.ts";
+import { overridePatch } from "../../src/api/sidecars.ts";
+import { mutate } from "./admission.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
@@ -34,9 +41,10 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
   const otherImage = (pod: Pod | undefined) => ({
     spec: { containers: pod?.spec.containers.map((one) => ({ ...one, image: "elsewhere/x:1" })) },
   });
+  let probes = 0;
   // The API server takes up a policy some moments after it was made.
   await waitFor("the policy", SECONDS, async () => {
-    const answer = await patch(own, metadata({ labels: { app: "shop" } }));
+    const answer = await patch(own, metadata({ labels: { probe: `${++probes}` } }));
     return answer !== "done" || answer;
   });
 
@@ -92,6 +100,32 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
       says: /^done$/,
     },
     {
+      name: "its own heartbeat",
+      pod: own,
+      body: metadata({ annotations: { [HEARTBEAT_ANNOTATION]: "1" } }),
+      says: /^done$/,
+    },
+    {
+      name: "another's heartbeat",
+      pod: other,
+      body: metadata({ annotations: { [HEARTBEAT_ANNOTATION]: "1" } }),
+      says: /no annotation of a Pod but/,
+    },
+    {
+      name: "a toleration",
+      pod: own,
+      body: {
+        spec: { tolerations: [...own?.spec.tolerations ?? [], { key: "b", operator: "Exists" }] },
+      },
+      says: /what a Pod is made of/,
+    },
+    {
+      name: "a label, with the record of managed fields cleared",
+      pod: other,
+      body: metadata({ labels: { app: "shop" }, managedFields: [{}] }),
+      says: /no label of a Pod but its role/,
+    },
+    {
       name: "another's role",
       pod: other,
       body: metadata({ labels: { [ROLE_LABEL]: "secondary" } }),
@@ -105,6 +139,65 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
     },
   ];
   for (const { name, pod, body, says } of rows) t.match(await patch(pod, body), says, name);
+
+  const primary = { namespace, name: "main-primary" };
+  const patchService = (body: object): Promise<string> =>
+    agent.of(services).patch(primary, { body }, LIMIT).then(() => "done", String);
+  const pointTo = (pod: string) => ({
+    metadata: { annotations: { [PRIMARY_VIEW_ANNOTATION]: pod } },
+    spec: { selector: { "statefulset.kubernetes.io/pod-name": pod } },
+  });
+  const serviceRows: [name: string, body: object, says: RegExp][] = [
+    ["the first primary", pointTo("main-0"), /^done$/],
+    ["the readiness override", { spec: overridePatch(true, false) }, /^done$/],
+    ["the next primary", pointTo("main-1"), /^done$/],
+    ["the end of the override", { spec: overridePatch(false, false) }, /^done$/],
+    ["a Pod of another Cluster", pointTo("main-1-0"), /one member of its own Cluster/],
+    ["no selector", { spec: { selector: null } }, /one member of its own Cluster/],
+    ["externalIPs", { spec: { externalIPs: ["192.0.2.1"] } }, /nothing in the spec/],
+    ["its type", { spec: { type: "NodePort" } }, /nothing in the spec/],
+    ["an annotation", metadata({ annotations: { "a.b/c": "d" } }), /none of a Service/],
+    ["a label", metadata({ labels: { [ROLE_LABEL]: "primary" } }), /none of a Service/],
+  ];
+  for (const [name, body, says] of serviceRows) t.match(await patchService(body), says, name);
+
+  await t.test("what a mutating policy adds later is not the agent's change", async (t) => {
+    const added = "labels: {'team': 'a'}, annotations: {'a.b/by': request.userInfo.username}";
+    const toleration = "Object.spec.tolerations{key: 'a', operator: 'Exists'}";
+    const operations = ["UPDATE"] as const;
+    await mutate(world, {
+      namespace,
+      operations,
+      resources: ["services"],
+      expression: `Object{metadata: Object.metadata{${added}}}`,
+    });
+    await mutate(world, {
+      namespace,
+      operations,
+      resources: ["pods"],
+      expression: `[JSONPatch{op: 'add', path: '/metadata/labels/team', value: 'a'},
+        JSONPatch{op: 'add', path: '/metadata/finalizers', value: ['a.b/theirs']},
+        JSONPatch{op: 'add', path: '/spec/tolerations/-', value: ${toleration}}]`,
+    });
+    await waitFor("the policies are in force", SECONDS, async () => {
+      const options = { body: {}, dryRun: true };
+      const ref = { namespace, name: "main-0" };
+      const changed = [
+        await world.client.of(pods).patch(ref, options, LIMIT),
+        await world.client.of(services).patch(primary, options, LIMIT),
+      ];
+      return changed.every(({ metadata }) => metadata.labels?.["team"] === "a") || "not yet";
+    });
+    const role = { [ROLE_LABEL]: "secondary" };
+    t.match(await patch(other, metadata({ labels: { ...role, app: "shop" } })), /no label/);
+    t.equal(await patch(other, metadata({ labels: role })), "done");
+    // managedFields has whole seconds, so the agent's second write within one is refused and retried.
+    await waitFor("the Service is moved", SECONDS, async () => {
+      const answer = await patchService(pointTo("main-0"));
+      return answer === "done" || answer;
+    });
+    t.match(await patchService(metadata({ labels: { team: "a", more: "b" } })), /no label/);
+  });
 
   // Whoever is no agent of this Cluster is not asked about.
   const ref = { namespace, name: other?.metadata.name ?? "" };

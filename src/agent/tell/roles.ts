@@ -20,7 +20,7 @@ import type { RolePlan } from "../decide/role.ts";
 import { isOlderView } from "../../mysql/view-id.ts";
 import type { Uses } from "../context.ts";
 
-const POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name";
+export const POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name";
 const RETRY_MS = 1_000;
 const HOLD_MS = 5_000;
 const REFRESH_MS = 30_000;

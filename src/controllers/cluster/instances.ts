@@ -1,23 +1,18 @@
 // The state of each instance, from its agent's report, its Pod, and what the others see of it. Pure.
 //
 // A report is the last thing an agent said, not the present: the agent may have died since, its node may
-// be gone. So an instance counts as Online only if its report says so, its Pod is Ready, and no other such
+// be gone. So an instance counts as Online only if its report says so, its Pod serves (api/sidecars.ts), and no other such
 // instance with the same or a later view of the group has it unreachable or expelled.
 // Why this matters: clients, budgets and people act on `onlineMembers`; a dead primary must not count.
 
 import type { InstanceStatus } from "../../api/cluster.ts";
 import type { InstanceReport, InstanceState } from "../../api/instance-report.ts";
 import { ordinalOf, podName } from "../../api/names.ts";
+import { isServing } from "../../api/sidecars.ts";
 import { formatTime } from "../../base/clock.ts";
 import { isOlderView } from "../../mysql/view-id.ts";
 import type { Node, Pod } from "../../api/kinds.ts";
-import {
-  containerOf,
-  containersWereReady,
-  isReady,
-  podProblem,
-  readyCondition,
-} from "../pod-problem.ts";
+import { containerOf, containersWereReady, podProblem, readyCondition } from "../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 import { leftBehind, stoppedBy } from "./stopped.ts";
 import { warningFor } from "./warnings.ts";
@@ -47,9 +42,9 @@ type Told = { readonly state: InstanceState; readonly message?: string };
 export function deriveInstances(
   clusterName: string,
   members: number,
-  { pods, reports, nodes, warnings }: Pick<
+  { now, pods, reports, nodes, warnings }: Pick<
     ClusterSnapshot,
-    "pods" | "reports" | "nodes" | "warnings"
+    "now" | "pods" | "reports" | "nodes" | "warnings"
   >,
 ): Instance[] {
   const byOrdinal = new Map(pods.flatMap((pod) => {
@@ -63,7 +58,7 @@ export function deriveInstances(
     const name = podName(clusterName, ordinal);
     const pod = byOrdinal.get(ordinal);
     const warning = warningFor({ name, pod }, clusterName, warnings);
-    return draft({ name, ordinal }, { pod, warning, report: reports.get(name) });
+    return draft({ name, ordinal }, { now, pod, warning, report: reports.get(name) });
   });
   const left = leftBehind(drafts.flatMap(({ report }) => report ?? []));
   return drafts
@@ -102,6 +97,7 @@ export function instanceStatus(
 }
 
 type Seen = {
+  readonly now: number;
   readonly pod: Pod | undefined;
   readonly report: InstanceReport | undefined;
   readonly warning: string | undefined;
@@ -109,7 +105,7 @@ type Seen = {
 
 function draft(
   which: Pick<Instance, "name" | "ordinal">,
-  { pod, report, warning }: Seen,
+  { now, pod, report, warning }: Seen,
 ): Instance {
   if (pod === undefined) {
     const message = ["its Pod does not exist", warning].filter((part) => part !== undefined);
@@ -120,7 +116,7 @@ function draft(
   const problem = known.length === 0 ? undefined : known.join("; ");
   const { state, message } = report === undefined
     ? { state: "Starting" as const, message: problem ?? "its agent has not reported yet" }
-    : told(pod, report, problem);
+    : told(pod, report, { now, problem });
   return {
     ...which,
     state,
@@ -131,7 +127,11 @@ function draft(
   };
 }
 
-function told(pod: Pod, report: InstanceReport, problem: string | undefined): Told {
+function told(
+  pod: Pod,
+  report: InstanceReport,
+  { now, problem }: { readonly now: number; readonly problem: string | undefined },
+): Told {
   if (!containerOf(pod, "agent")?.state?.running) {
     return { state: "Unknown", message: problem ?? "its agent does not run" };
   }
@@ -140,7 +140,7 @@ function told(pod: Pod, report: InstanceReport, problem: string | undefined): To
     const known = [describe(report), problem].filter((part) => part !== undefined);
     return withMessage(report.state, known.length === 0 ? undefined : known.join("; "));
   }
-  if (!isReady(pod)) return onlineButNotReady(pod, report, problem);
+  if (!isServing(pod, now)) return onlineButNotReady(pod, report, problem);
   if (!report.quorum) return withMessage("Unreachable", "it is cut off from the majority");
   const leaving = pod.metadata.deletionTimestamp !== undefined;
   return withMessage("Online", describe(report) ?? (leaving ? "its Pod is stopping" : undefined));

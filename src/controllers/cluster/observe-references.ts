@@ -1,7 +1,15 @@
 // Reads the Secrets and ConfigMaps that a Cluster's spec names: the Pods mount them.
 
 import type { Cluster, ClusterSpec } from "../../api/cluster.ts";
-import { type ConfigMap, configMaps, type PersistentVolumeClaim, persistentVolumeClaims, type Secret, secrets, type StatefulSet } from "../../api/kinds.ts";
+import {
+  type ConfigMap,
+  configMaps,
+  type PersistentVolumeClaim,
+  persistentVolumeClaims,
+  type Secret,
+  secrets,
+  type StatefulSet,
+} from "../../api/kinds.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { decodeText } from "../../base/text.ts";
 import type { KubeClient } from "../../kube/client.ts";
@@ -18,7 +26,9 @@ export type ReadingSecrets = Reading & {
 export async function observeReferences(
   client: KubeClient,
   { metadata: { namespace } }: Cluster,
-  { spec, getSecret, running, signal }: ReadingSecrets & { readonly running: StatefulSet | undefined },
+  { spec, getSecret, running, signal }: ReadingSecrets & {
+    readonly running: StatefulSet | undefined;
+  },
 ): Promise<Pick<ClusterSnapshot, "missingReferences" | "userText">> {
   let userText: string | undefined;
   let unshared: string | undefined;

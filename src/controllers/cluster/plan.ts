@@ -38,7 +38,7 @@ import { resizeNext, resizeWaits } from "./resize.ts";
 import { planRestore } from "./restore.ts";
 import { endRestore } from "./restoring.ts";
 import { type Settled, settleSpec } from "./settle.ts";
-import { aroundSidecars } from "./sidecars.ts";
+import { aroundSidecars, endOverride, sidecarWaits } from "./sidecars.ts";
 import { type ClusterSnapshot, ownStatefulSet, type Wait } from "./snapshot.ts";
 import { leftBehind } from "./stopped.ts";
 import { planTrial } from "./trial.ts";
@@ -151,6 +151,7 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
       return {
         verdict,
         actions: [
+          ...endOverride(snapshot, parsed.spec.multiPrimary),
           ...ground,
           ...last,
           ...marks,
@@ -186,7 +187,11 @@ function goesOn(snapshot: ClusterSnapshot, instances: readonly Instance[]): Acti
 function findWaits(snapshot: ClusterSnapshot, instances: readonly Instance[]): Wait[] {
   const template = ownStatefulSet(snapshot)?.spec.template;
   if (template === undefined) return [];
-  return [...resizeWaits(instances, template), ...expansionWaits(snapshot)];
+  return [
+    ...resizeWaits(instances, template),
+    ...expansionWaits(snapshot),
+    ...sidecarWaits(instances),
+  ];
 }
 
 function grow(snapshot: ClusterSnapshot, spec: ClusterSpec): Action[] {

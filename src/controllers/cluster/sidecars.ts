@@ -1,11 +1,20 @@
 // Members that serve although a sidecar keeps their Pod unready. Pure.
 
-import type { Pod } from "../../api/kinds.ts";
-import { unreadySidecars } from "../../api/sidecars.ts";
+import { type Pod, type Service, services } from "../../api/kinds.ts";
+import { primaryServiceName } from "../../api/names.ts";
+import {
+  hasOverride,
+  overridePatch,
+  selectedPrimaries,
+  unreadySidecars,
+  whyOverrideEnds,
+} from "../../api/sidecars.ts";
+import type { Action } from "../apply.ts";
 import { podProblem } from "../pod-problem.ts";
 import type { Instance } from "./instances.ts";
+import { idOf } from "./needs.ts";
 import type { Rollout } from "./rollout.ts";
-import type { Wait } from "./snapshot.ts";
+import type { ClusterSnapshot, Wait } from "./snapshot.ts";
 
 const hasUnready = (pod: Pod): boolean =>
   pod.metadata.deletionTimestamp === undefined && unreadySidecars(pod).length > 0;
@@ -29,6 +38,21 @@ export function aroundSidecars(
   const members = rollout.members
     .toSorted((a, b) => Number(hasUnready(b.pod)) - Number(hasUnready(a.pod)));
   return { ...rollout, members };
+}
+
+/** The agents do this too, but a single member has no peer to notice that its agent is gone. */
+export function endOverride(
+  { cluster, live, now, pods }: ClusterSnapshot,
+  multiPrimary: boolean,
+): Action[] {
+  const id = idOf(services.kind, primaryServiceName(cluster.metadata.name));
+  const object = live.get(id) as Service | undefined;
+  if (object === undefined || !hasOverride(object)) return [];
+  const why = whyOverrideEnds(selectedPrimaries(object, pods), now);
+  if (why === undefined) return [];
+  const body = { spec: overridePatch(false, multiPrimary) };
+  const reason = `the readiness override ends: ${why}`;
+  return [{ type: "patch", resource: services, object, body, reason }];
 }
 
 export function sidecarWaits(instances: readonly Instance[]): Wait[] {

@@ -108,10 +108,8 @@ function renderRole(context: RenderContext): Role {
     named([GROUP, `${clusters.plural}/status`, [name]], ["patch"]),
     named(["", "pods", podNames], ["get", "patch"]),
     named(["coordination.k8s.io", "leases", [leaseName(name)]], ["get", "update"]),
+    named(["", "services", [primaryServiceName(name)]], ["get", "patch"]),
   ];
-  if (!spec.multiPrimary) {
-    rules.push(named(["", "services", [primaryServiceName(name)]], ["get", "patch"]));
-  }
   if (template !== undefined) {
     const claims = podNames.map((pod) => dataClaimName(template.metadata.name, pod));
     rules.push(named(["", "persistentvolumeclaims", claims], ["get"]));
@@ -216,7 +214,8 @@ type ClientService = {
 };
 
 function clientService(context: RenderContext, wanted: ClientService): Service {
-  const { annotations, externalTrafficPolicy, type, loadBalancerSourceRanges: ranges } = wanted.options;
+  const { annotations, externalTrafficPolicy, type, loadBalancerSourceRanges: ranges } =
+    wanted.options;
   // The API server refuses source ranges on a Service that is no load balancer.
   const sources = type === "LoadBalancer" && ranges
     ? { loadBalancerSourceRanges: ranges.map(asBlock) }

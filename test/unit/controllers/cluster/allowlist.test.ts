@@ -1,11 +1,11 @@
 // Who may connect to the members of a Cluster with spec.ipAllowlist.
 
 import t from "tap";
-import type { NetworkPolicy } from "../../../../src/api/kinds.ts";
+import type { NetworkPolicy, Service } from "../../../../src/api/kinds.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { aCluster, aSnapshot, liveObjects, OPTIONS } from "./builders.ts";
 
-const LISTED = { ipAllowlist: ["10.1.2.3", "10.2.0.0/16", "2001:db8::1"] };
+const LISTED = { ipAllowlist: ["10.1.2.3", "10.2.3.4/16", "2001:db8::1"] };
 
 const writes = (...[snapshot]: Parameters<typeof aSnapshot>) =>
   planCluster(aSnapshot(snapshot), OPTIONS).actions;
@@ -43,4 +43,18 @@ t.test("a list that is taken back lets everybody in again", async (t) => {
   const [write, ...more] = writes({ cluster: aCluster(), live });
   t.match(write, { type: "delete", object: { kind: "NetworkPolicy" } });
   t.strictSame(more, []);
+});
+
+t.test("a Service can preserve the client's address", async (t) => {
+  const externalTrafficPolicy = "Local";
+  const services = {
+    primary: { type: "NodePort", externalTrafficPolicy },
+    replicas: { externalTrafficPolicy },
+  } as const;
+  const [write, ...more] = writes({
+    cluster: aCluster({ services }),
+    live: liveObjects(aCluster()),
+  });
+  t.match((write?.object as Service).spec, services.primary);
+  t.strictSame(more, [], "Kubernetes refuses it for ClusterIP");
 });

@@ -3,9 +3,11 @@
 import t from "tap";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import {
+  AGENT_IMAGE_ANNOTATION,
   ASKED_ANNOTATION,
   BESIDES_RESOURCES_ANNOTATION,
   EXCHANGED_ANNOTATION,
+  EXCHANGED_FROM_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
 } from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
@@ -26,7 +28,11 @@ const OLD = "registry.example/mysql-operator:0";
 const NEW = SETTINGS.agentImage;
 
 /** With an agent of this image, which runs in this container. */
-function withAgent(pod: Pod, image: string, { runs = "c1", exchanged = "" } = {}): Pod {
+function withAgent(
+  pod: Pod,
+  image: string,
+  { runs = "c1", exchanged = "", named = "", from = "" } = {},
+): Pod {
   const parsed = aSnapshot({ cluster: aCluster(DATA_VOLUME) }).parsed;
   if (!parsed.ok) throw new Error("not valid");
   const annotations = {
@@ -34,6 +40,8 @@ function withAgent(pod: Pod, image: string, { runs = "c1", exchanged = "" } = {}
     [ASKED_ANNOTATION]: askedOf(parsed.spec),
     [BESIDES_RESOURCES_ANNOTATION]: askedOf(parsed.spec, "resources"),
     ...(exchanged && { [EXCHANGED_ANNOTATION]: exchanged }),
+    ...(named && { [AGENT_IMAGE_ANNOTATION]: named }),
+    ...(from && { [EXCHANGED_FROM_ANNOTATION]: from }),
   };
   const initContainers = [
     { name: "config", image },
@@ -82,6 +90,28 @@ const rows: Row[] = [
   {
     name: "one got an agent that does not start, and the operator was corrected",
     pods: [online(0, NEW), online(1, NEW), withAgent(BROKEN, OLD)],
+    next: /^main-2's agent /,
+  },
+  {
+    name: "admission has rewritten the image in the Pods",
+    pods: [0, 1, 2].map((n) => online(n, `mirror/${NEW}`, { named: NEW })),
+  },
+  {
+    name: "admission has turned the new image into the old one, so nothing restarts",
+    pods: [
+      online(0, OLD),
+      online(1, OLD),
+      online(2, "pinned", { named: NEW, exchanged: "c1", from: "c1 pinned" }),
+    ],
+    next: /^main-1's agent /,
+  },
+  {
+    name: "an earlier operator has put its agent back and left the annotation",
+    pods: [
+      online(0, NEW),
+      online(1, NEW),
+      online(2, OLD, { named: NEW, runs: "c3", exchanged: "c2", from: `c1 ${OLD}` }),
+    ],
     next: /^main-2's agent /,
   },
   {
@@ -138,3 +168,12 @@ for (const { name, pods, members = 3, multiPrimary = false, wish, next } of rows
     ], "and nothing else of it");
   });
 }
+
+t.test("Pods of an earlier version that have the admitted image are only annotated", async (t) => {
+  const cluster = aCluster(DATA_VOLUME, bootstrapped());
+  const admittedAgentImage = `mirror/${NEW}`;
+  const pods = [0, 1, 2].map((n) => online(n, admittedAgentImage));
+  const snapshot = aSnapshot({ cluster, live: liveObjects(cluster), pods, admittedAgentImage });
+  const parts = planCluster(snapshot, OPTIONS).actions.map(({ body }) => Object.keys(body ?? {}));
+  t.strictSame(parts, [["metadata"], ["metadata"], ["metadata"]]);
+});

@@ -29,6 +29,7 @@ t.test("a Cluster whose group exists gets an exporter", async (t) => {
   const { password = "", "my.cnf": file = "" } = secret.stringData ?? {};
   t.match(password, /[a-z].*[A-Z].*\d.*-/, "also a server with strict rules takes it");
   t.ok(file.split("\n").includes(`password=${password}`));
+  t.ok(file.split("\n").includes("tls=preferred"), "for a server with require_secure_transport");
   t.match(service.spec.ports?.map(({ name }) => name), ["mysql", "exporter"]);
   const { containers, initContainers = [] } = statefulSet.spec.template.spec;
   t.strictSame(containers.map(({ name }) => name), ["mysql", "exporter"]);

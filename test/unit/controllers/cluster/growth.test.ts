@@ -57,3 +57,27 @@ t.test("a label that was taken from the template is refused, and the rest goes o
   const { object } = actions.at(-1) ?? {};
   t.match(object, { spec: { volumeClaimTemplates: [{ metadata: { labels: { team: "a" } } }] } });
 });
+
+t.test("a volume that has not grown is reported with what the claim says", async (t) => {
+  const planFor = (storage: string, types: readonly string[]) => {
+    const conditions = types.map((type) => ({ type, status: "True", message: "quota exceeded" }));
+    const status = { phase: "Bound", capacity: { storage }, conditions };
+    return planCluster(
+      aSnapshot({
+        cluster: aCluster(volume("2Gi"), bootstrapped()),
+        live: liveObjects(aCluster(volume("1Gi"), bootstrapped())),
+        claims: [{ ...claim(0, "2Gi"), status }],
+      }),
+      OPTIONS,
+    );
+  };
+  const rows = [
+    { types: [], message: /^Volume claim data-main-0 has 1Gi of 2Gi: the storage driver/ },
+    { types: ["Resizing", "ControllerResizeError"], message: /ControllerResizeError: quota/ },
+    { types: ["FileSystemResizePending"], message: /rollout restart statefulset main$/ },
+  ];
+  for (const { message, types } of rows) {
+    t.match(planFor("1Gi", types).waits, [{ reason: "VolumeExpansionPending", message }]);
+  }
+  t.equal(planFor("3Gi", []).waits, undefined);
+});

@@ -4,6 +4,7 @@ import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { ASKED_ANNOTATION, BESIDES_RESOURCES_ANNOTATION } from "../../../../src/api/labels.ts";
+import { formatTime } from "../../../../src/base/clock.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import {
   aCluster,
@@ -12,6 +13,7 @@ import {
   bootstrapped,
   DATA_VOLUME,
   liveObjects,
+  NOW,
   OPTIONS,
 } from "./builders.ts";
 
@@ -33,10 +35,13 @@ function made(ordinal: number, spec: Spec, given: Spec = spec, condition = ""): 
   const pod = anOnlinePod(ordinal);
   const { metadata } = setOf(spec).spec.template;
   const annotations = { ...metadata?.annotations, ...pod.metadata.annotations };
-  const [type = "", reason = ""] = condition.split(" ");
+  const [type = "", reason = "", minutes = "0"] = condition.split(" ");
+  const lastTransitionTime = formatTime(NOW - Number(minutes) * 60_000);
   const conditions = [
     ...pod.status?.conditions ?? [],
-    ...condition === "" ? [] : [{ type, reason, status: "True" }],
+    ...condition === ""
+      ? []
+      : [{ type, reason, status: "True", lastTransitionTime, message: "not enough memory" }],
   ];
   return {
     ...pod,
@@ -101,6 +106,18 @@ const rows: Row[] = [
     next: "create main-trial ",
   },
   {
+    name: "a limit without a request, which Kubernetes adds to the Pod",
+    spec: ofServer({}, { limits: { memory: "2Gi" } }),
+    pods: [0, 1, 2].map((n) =>
+      made(
+        n,
+        ofServer({}, { limits: { memory: "1Gi" } }),
+        ofServer({ memory: "1Gi" }, { limits: { memory: "1Gi" } }),
+      )
+    ),
+    next: "patch main-2 resize",
+  },
+  {
     name: "a limit is new: restarted",
     spec: ofServer({ cpu: "0.3", memory: "1Gi" }, { limits: { memory: "2Gi" } }),
     pods: [0, 1, 2].map((n) => made(n, BEFORE)),
@@ -138,3 +155,47 @@ for (const { name, spec = AFTER, pods, next } of rows) {
     }
   });
 }
+
+function planFor(spec: Spec, pods: readonly Pod[]) {
+  const cluster = aCluster(spec, bootstrapped());
+  return planCluster(aSnapshot({ cluster, live: liveObjects(cluster), pods }), OPTIONS);
+}
+
+t.test("a deferred resize is reported, and becomes a restart after five minutes", async (t) => {
+  const after = (minutes: number) =>
+    planFor(AFTER, [
+      made(0, BEFORE),
+      made(1, BEFORE),
+      made(2, BEFORE, AFTER, `PodResizePending Deferred ${minutes}`),
+    ]);
+  t.match(after(4), {
+    waits: [{ reason: "ResizePending", message: /^main-2 .*not enough memory.*After 5 minutes/ }],
+    recheckAfterMs: 5_000,
+  });
+  t.strictSame(after(4).actions, []);
+  t.strictSame(after(5).actions.map(({ body }) => body), [
+    { metadata: { annotations: { [BESIDES_RESOURCES_ANNOTATION]: null } } },
+  ]);
+  const alone = made(0, BEFORE, AFTER, "PodResizePending Deferred 60");
+  const { actions, waits } = planFor({ ...AFTER, members: 1 }, [alone]);
+  t.strictSame(actions, [], "the only member might find no node");
+  t.match(waits, [{ message: /kubectl -n db delete pod main-0$/ }]);
+});
+
+t.test("a resize is not done before the kubelet has seen it", async (t) => {
+  const pod = made(2, BEFORE, AFTER);
+  const status = { ...pod.status, observedGeneration: 1 };
+  const unseen = { ...pod, metadata: { ...pod.metadata, generation: 2 }, status };
+  t.strictSame(planFor(AFTER, [made(0, BEFORE), made(1, BEFORE), unseen]).actions, []);
+});
+
+t.test("the finished init container is resized only where it would hold resources", async (t) => {
+  const memoryAfter = (from: Spec, to: Spec) => {
+    const [action] = planFor(to, [0, 1, 2].map((n) => made(n, from))).actions;
+    const { initContainers = [] } = action?.body?.spec as Pod["spec"];
+    return initContainers.find(({ name }) => name === "initialize")?.resources?.requests
+      ?.["memory"];
+  };
+  t.equal(memoryAfter(AFTER, BEFORE), "700Mi");
+  t.equal(memoryAfter(BEFORE, AFTER), "700Mi", "Kubernetes before 1.36 would refuse more");
+});

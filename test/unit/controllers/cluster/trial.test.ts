@@ -29,7 +29,13 @@ const asked = (spec: Cluster["spec"] & object): string => {
   const parsed = parseClusterSpec(spec);
   return parsed.ok ? askedOf(parsed.spec) : "";
 };
-const CHANGED = { ...DATA_VOLUME, config: { name: "shop" }, priorityClassName: "database" };
+const CHANGED = {
+  ...DATA_VOLUME,
+  config: { name: "shop" },
+  priorityClassName: "database",
+  podMetadata: { labels: { "sidecar.istio.io/inject": "false" }, annotations: { mesh: "no" } },
+  affinity: { nodeAffinity: {} },
+};
 
 /** One pass over a Cluster whose members were made for another spec. */
 function pass(more: { trial?: Trial; trialPod?: Pod; userText?: string; made?: string } = {}) {
@@ -71,7 +77,10 @@ t.test("it runs mysqld on the files of the first member, and on nobody's volume"
   t.match(after.trial, { state: "Running" });
   t.match(plan.rollout?.hold, /^once that has been tried in Pod main-trial$/);
   const { metadata, spec } = plan.actions[0]?.object as Pod;
-  t.notOk(metadata.labels, "no Service, budget or StatefulSet takes it for a member");
+  t.notOk(
+    metadata.labels?.["v1alpha1.mysql.oracle.com/cluster"],
+    "no Service, budget or StatefulSet takes it for a member",
+  );
   t.match(spec.containers, [{
     image: /mysql-server/,
     command: ["/bin/sh", "-c", /--validate-config$/],
@@ -124,4 +133,16 @@ t.test("nothing is left of a change that was taken back", async (t) => {
   const trial = { of: "x", state: "Running" as const };
   const back = pass({ trial, trialPod: ended("Pending"), made: asked(CHANGED) });
   t.same([back.actions, back.after.trial], [["evict main-trial"], undefined]);
+});
+
+t.test("a mesh's opt-out reaches the Pod, and an injected container does not decide", async (t) => {
+  const { metadata, spec } = ended("Pending");
+  t.strictSame(metadata.labels, CHANGED.podMetadata.labels);
+  t.match(metadata.annotations, CHANGED.podMetadata.annotations);
+  t.strictSame(spec.affinity, CHANGED.affinity);
+  const trial = { of: pass().after.trial?.of ?? "", state: "Running" } as const;
+  for (const [code, state] of [[0, "Passed"], [1, "Failed"], [137, "Running"]] as const) {
+    const { actions, after } = pass({ trial, trialPod: ended("Running", "", code) });
+    t.same([actions, after.trial?.state], [["evict main-trial"], state], `exit code ${code}`);
+  }
 });
