@@ -2,11 +2,12 @@
 // a Cluster without spec.initFrom works also where the operator may not read them.
 
 import type { Cluster, ClusterSpec } from "../../api/cluster.ts";
-import { backups, clusters } from "../../api/group.ts";
+import { clusters } from "../../api/group.ts";
 import { jobs, persistentVolumeClaims } from "../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
 import type { KubeClient } from "../../kube/client.ts";
+import { findBackup } from "../backup/availability.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../storage-job.ts";
 import { restoreJobNumber, sourceOf } from "./restore.ts";
@@ -25,11 +26,12 @@ export async function observeRestore(
     { length: members },
     (_, ordinal) => dataClaimName(volumeClaimTemplate?.metadata.name, podName(name, ordinal)),
   );
-  const [backup, { items }, ...found] = await Promise.all([
-    initFrom?.backup && client.of(backups).get(of(initFrom.backup.name), signal),
+  const [named, { items }, ...found] = await Promise.all([
+    initFrom?.backup && findBackup(client, of(initFrom.backup.name), signal),
     client.of(jobs).list({ namespace, labelSelector }, signal),
     ...claims.map((claim) => client.of(persistentVolumeClaims).get(of(claim), signal)),
   ]);
+  const { areBackupsDisabled, backup } = named ?? {};
   const live = items.filter((job) => restoreJobNumber(name, job) > 0)
     .toSorted((a, b) => restoreJobNumber(name, a) - restoreJobNumber(name, b)).at(-1);
   const source = sourceOf(spec, backup);
@@ -44,6 +46,7 @@ export async function observeRestore(
   return {
     sourceCluster: sourceName ? await client.of(clusters).get(of(sourceName), signal) : undefined,
     ...{ backup, job: live, pods: await podsOf(client, live === undefined ? [] : [live], signal) },
+    areBackupsDisabled,
     claims: found.flatMap((claim) => claim ?? []),
     missing: await missingReferences(client, { namespace, references }, signal),
   };

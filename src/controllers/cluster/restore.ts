@@ -18,6 +18,7 @@ import { parseRecoveryPoint } from "../../api/recovery-point.ts";
 import { describeUntilProblem } from "../../api/until.ts";
 import type { Action } from "../apply.ts";
 import { describeMovedArchive } from "../backup/archive-match.ts";
+import { BACKUPS_DISABLED } from "../backup/availability.ts";
 import { fingerprint } from "../fingerprint.ts";
 import { renderRestoreJob, RESTORE_CONTAINER, type Source } from "../restore-job.ts";
 import { describePoint, recordPoint } from "../restored-point.ts";
@@ -28,7 +29,10 @@ import type { Settled } from "./settle.ts";
 import type { ClusterSnapshot, RestoreFacts } from "./snapshot.ts";
 
 type RestorePlan = {
-  readonly reason: Extract<Reason, "Restoring" | "RestoreFailed" | "ReferenceMissing">;
+  readonly reason: Extract<
+    Reason,
+    "Restoring" | "RestoreFailed" | "ReferenceMissing" | "BackupsDisabled"
+  >;
   readonly message: string;
   readonly actions: readonly Action[];
 };
@@ -167,6 +171,10 @@ function begin(
   const until = spec.initFrom?.until;
   const problem = describeUntilProblem(until, "spec.initFrom.until");
   if (problem !== undefined) return say("RestoreFailed", problem);
+  if (snapshot.restore?.areBackupsDisabled) {
+    const remedy = "spec.initFrom.backup needs a Backup; spec.initFrom.location does not";
+    return say("BackupsDisabled", `${remedy}. ${BACKUPS_DISABLED}`);
+  }
   const source = sourceOf(spec, backup);
   if (source === undefined) return { ...waitForBackup(snapshot, backup), actions: [] };
   const moved = until?.latest && describeMovedArchive(backup, sourceCluster);

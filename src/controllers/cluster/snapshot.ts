@@ -25,6 +25,7 @@ export type ConfigChange = {
 export type RestoreFacts = {
   /** That spec.initFrom names. */
   readonly backup?: Backup | undefined;
+  readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster that the Backup names; read only for `until.latest`. */
   readonly sourceCluster?: Cluster | undefined;
   readonly job?: Job | undefined;
