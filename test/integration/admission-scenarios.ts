@@ -76,6 +76,7 @@ async function live(t: Test, stage: Stage, scenario: Scenario): Promise<void> {
     containerIn(pod, name)?.image?.includes(text) === true;
   let operator = start(1);
   await world.create(namespace, SPEC);
+  await world.untilCondition(namespace, "Ready", "False Creating");
   await world.pretendBootstrapped(namespace);
   const members = new Members(world, namespace);
   await members.until("the members run", () => true);

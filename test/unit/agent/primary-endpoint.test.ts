@@ -76,7 +76,13 @@ function start(multiPrimary = false) {
       for (const ordinal of alive) {
         const member = a.member(ordinal, ordinal === 0 ? first : {});
         const local = { ...a.up(member), at: clock.monotonic() };
-        agents[ordinal]?.look({ local, cluster: a.cluster(), isSteady: true, actsForGroup: false });
+        agents[ordinal]?.look({
+          local,
+          cluster: a.cluster(),
+          isSteady: true,
+          actsForGroup: false,
+          findings: [],
+        });
       }
       await settle();
     }
