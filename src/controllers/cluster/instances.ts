@@ -8,7 +8,7 @@
 import type { InstanceStatus } from "../../api/cluster.ts";
 import type { InstanceReport, InstanceState } from "../../api/instance-report.ts";
 import { ordinalOf, podName } from "../../api/names.ts";
-import { isServing } from "../../api/sidecars.ts";
+import { isServing, unreadySidecars } from "../../api/sidecars.ts";
 import { formatTime } from "../../base/clock.ts";
 import { isOlderView } from "../../mysql/view-id.ts";
 import type { Node, Pod } from "../../api/kinds.ts";
@@ -31,9 +31,13 @@ export type Instance = {
   readonly stopped?: string;
 };
 
-/** Whose turn is next, the lowest first: secondaries by falling ordinal, then the primary. */
-export function primaryLast({ ordinal, report }: Instance): number {
-  return (report?.role === "primary" ? 100 : 0) - ordinal;
+/**
+ * Whose turn is next, the lowest first: secondaries by falling ordinal, then the primary. Members with
+ * an unready sidecar precede the others, because the PodDisruptionBudget lets no other go.
+ */
+export function primaryLast({ ordinal, pod, report }: Instance): number {
+  const turn = (report?.role === "primary" ? 20 : 0) - ordinal;
+  return pod !== undefined && unreadySidecars(pod).length > 0 ? turn - 50 : turn;
 }
 
 type Told = { readonly state: InstanceState; readonly message?: string };

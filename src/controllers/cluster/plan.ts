@@ -38,7 +38,7 @@ import { resizeNext, resizeWaits } from "./resize.ts";
 import { planRestore } from "./restore.ts";
 import { endRestore } from "./restoring.ts";
 import { type Settled, settleSpec } from "./settle.ts";
-import { aroundSidecars, endOverride, sidecarWaits } from "./sidecars.ts";
+import { endOverride, holdForSidecars, sidecarWaits } from "./sidecars.ts";
 import { type ClusterSnapshot, ownStatefulSet, type Wait } from "./snapshot.ts";
 import { leftBehind } from "./stopped.ts";
 import { planTrial } from "./trial.ts";
@@ -130,7 +130,7 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
       const { context: { cluster: { metadata }, members } } = settled;
       const instances = deriveInstances(metadata.name, members, snapshot);
       const wanted = settled.stopping === undefined
-        ? aroundSidecars(findRollout(snapshot, instances, settled.isBetweenVersions), instances)
+        ? holdForSidecars(findRollout(snapshot, instances, settled.isBetweenVersions), instances)
         : undefined;
       const { actions: tries, hold, trial } = planTrial(snapshot, wanted);
       const rollout = wanted && hold !== undefined ? { ...wanted, hold } : wanted;

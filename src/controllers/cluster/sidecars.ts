@@ -19,25 +19,17 @@ import type { ClusterSnapshot, Wait } from "./snapshot.ts";
 const hasUnready = (pod: Pod): boolean =>
   pod.metadata.deletionTimestamp === undefined && unreadySidecars(pod).length > 0;
 
-/**
- * Restarts the members with an unready sidecar first, because the PodDisruptionBudget lets no other
- * go. If such a member already has the change, the change may be the cause, and the restart stops.
- */
-export function aroundSidecars(
+/** Stops the restart if a member has the change and an unready sidecar: the change may be the cause. */
+export function holdForSidecars(
   rollout: Rollout | undefined,
   instances: readonly Instance[],
 ): Rollout | undefined {
   if (rollout === undefined || rollout.hold !== undefined) return rollout;
-  // A member that is not ONLINE goes first whatever its sidecars do.
-  if (instances.some(({ state }) => state !== "Online")) return rollout;
-  const isDue = (pod: Pod) => rollout.members.some((member) => member.pod === pod);
+  const { members } = rollout;
+  const isDue = (pod: Pod) => members.some((member) => member.pod === pod);
   const blocker = instances.find(({ pod }) => pod && hasUnready(pod) && !isDue(pod));
-  if (blocker !== undefined) {
-    return { ...rollout, hold: `once all containers of ${blocker.name} are ready` };
-  }
-  const members = rollout.members
-    .toSorted((a, b) => Number(hasUnready(b.pod)) - Number(hasUnready(a.pod)));
-  return { ...rollout, members };
+  if (blocker === undefined) return rollout;
+  return { members, hold: `once all containers of ${blocker.name} are ready` };
 }
 
 /** The agents do this too, but a single member has no peer to notice that its agent is gone. */
