@@ -137,7 +137,7 @@ t.test("Backups, Restores and schedules are in progress until the operator says 
   const rows = [
     [backups, backupTemplate, "Reconciling"],
     [restores, { cluster, backup: { name: "b" }, scheduledMember: "old-0" }, "Stalled"],
-    [backupSchedules, { schedule: "0 0 30 2 *", backupTemplate }, "Stalled"],
+    [backupSchedules, { schedule: "61 * * * *", backupTemplate }, "Stalled"],
   ] as const;
   world.operator(t);
   for (const [type, spec, expected] of rows) {

@@ -48,8 +48,7 @@ function readCron(text: string, timeZone: string): Cron {
   }
   try {
     const cron = new Cron(text, { timezone: timeZone });
-    // A wrong time zone is noticed only here.
-    if (cron.nextRun(new Date(0)) === null) throw new Error("that date does not exist");
+    cron.nextRun(new Date(0)); // a wrong time zone is noticed only here
     return cron;
   } catch (cause) {
     const [why = ""] = String(cause instanceof Error ? cause.message : cause).split(". ");

@@ -51,7 +51,6 @@ t.test("what is no schedule is refused with what would be one", async (t) => {
     ["0 0 0 * * *", "UTC", /has 6 fields; minute, hour/],
     ["daily", "UTC", /has 1 fields/],
     ["61 * * * *", "UTC", /"61 \* \* \* \*" in the time zone UTC is no schedule/],
-    ["0 0 30 2 *", "UTC", /is no schedule: that date does not exist/],
     ["@every 5", "UTC", /needs a duration of a minute or more/],
     ["@every 5s", "UTC", /needs a duration of a minute or more/],
     ["0 0 * * *", "Europe/Nowhere", /time zone Europe\/Nowhere is no schedule/],
