@@ -14,7 +14,8 @@ export const FINDING_REASONS = {
   SettingOverridden:
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
   RootPasswordDiffers: "root's password on the server is not the one in its Secret",
-  SwitchoverBlocked: "a switchover waits for a long statement; the message names its connection",
+  SwitchoverBlocked:
+    "a switchover waits for a long statement, a lagging member or differing schemas; the message names it",
   BinaryLogsPurged:
     "binary logs that the archive or an absent member still needed were purged to protect the volume",
   BinaryLogsRetained:

@@ -95,14 +95,14 @@ export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
     ),
     primaries: census.primaries.filter((one) => !isStuck(one) && !one.report?.readOnly),
   };
-  const main = { ready: ready(facts), progressing: progressing(facts) };
+  const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
   const verdicts = {
     Ready: main.ready,
     Available: available(facts),
     Progressing: main.progressing,
     Degraded: degraded(facts),
     Upgradeable: upgradeable(facts),
-    Applied: applied(facts),
+    Applied: main.applied,
     Archiving: census.archiving,
     ...judgeProgress(main),
   } as const;

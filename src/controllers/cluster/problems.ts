@@ -36,6 +36,8 @@ export function findProblems(observed: Observed): Problem[] {
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
     ...instances.flatMap((instance) => killedContainers(instance, now)),
     ...findingsOf(instances),
+    ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
+    ...backupsDisabled(plan),
     ...layoutWarnings(observed),
   ];
   return problems.toSorted((a, b) =>
@@ -84,6 +86,12 @@ function killedContainers({ name, pod }: Instance, now: number): Problem[] {
       `memory. Raise spec.resources.${field}.limits.memory`;
     return [warning("OutOfMemory", message)];
   });
+}
+
+function backupsDisabled({ settled, verdict }: ClusterPlan): Problem[] {
+  const isWaiting = verdict.state === "waiting" && verdict.reason === "BackupsDisabled";
+  const message = isWaiting ? verdict.message : settled?.backupsDisabled;
+  return message === undefined ? [] : [warning("BackupsDisabled", message)];
 }
 
 function layoutWarnings({ members, plan }: Observed): Problem[] {

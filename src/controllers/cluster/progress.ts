@@ -40,6 +40,8 @@ export function describeUpdate(snapshot: ClusterSnapshot, plan: ClusterPlan): st
     const names = rollout.members.map(({ pod }) => pod.metadata.name).join(", ");
     return `Rolling restart of ${names}${rollout.hold === undefined ? "" : `, ${rollout.hold}`}`;
   }
+  const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");
+  if (expansion !== undefined) return expansion.message;
   const wanted = ownStatefulSet(snapshot)?.spec.template.metadata?.annotations?.[ASKED_ANNOTATION];
   const resized = snapshot.pods.filter(({ metadata }) =>
     (metadata.annotations?.[ASKED_ANNOTATION] ?? wanted) !== wanted
@@ -49,12 +51,14 @@ export function describeUpdate(snapshot: ClusterSnapshot, plan: ClusterPlan): st
 }
 
 export function judgeProgress(
-  { ready, progressing }: { readonly ready: Verdict; readonly progressing: Verdict },
+  { applied, progressing, ready }: Readonly<Record<"applied" | "progressing" | "ready", Verdict>>,
 ): { readonly Reconciling: Verdict; readonly Stalled: Verdict } {
-  if (ready.status === "False" && STALLING.includes(ready.reason)) {
+  const isOverridden = applied.reason === "SettingOverridden" && progressing.status === "False";
+  const stall = STALLING.includes(ready.reason) ? ready : isOverridden ? applied : undefined;
+  if (stall !== undefined) {
     return {
-      Reconciling: { status: "False", reason: ready.reason, message: "See the condition Stalled" },
-      Stalled: { ...ready, status: "True" },
+      Reconciling: { status: "False", reason: stall.reason, message: "See the condition Stalled" },
+      Stalled: { ...stall, status: "True" },
     };
   }
   // A Secret or ConfigMap that is missing may be created later by the same release.

@@ -144,6 +144,12 @@ t.test("in progress, done and refused can be told apart", async (t) => {
     ["new", statusOf([], aCluster(DATA_VOLUME)), "True Creating", "False AsExpected"],
     ["first seen", statusOf(online, tuned, healthy), "True Updating", "False AsExpected"],
     ["tested", statusOf(pending, tuned), "True Updating", "False AsExpected"],
+    [
+      "overridden",
+      statusOf(reporting("SettingOverridden")),
+      "False SettingOverridden",
+      "True SettingOverridden",
+    ],
     ["stopped", statusOf([], changed({ stopped: true })), "False Stopped", "False AsExpected"],
     [
       "a downgrade",
@@ -163,6 +169,21 @@ t.test("in progress, done and refused can be told apart", async (t) => {
     t.strictSame(seen, [reconciling, stalled], name);
   }
   t.equal(verdict(statusOf(pending, tuned), "Progressing"), "True Updating");
+});
+
+t.test("the operator's own waits show in a condition and an Event", async (t) => {
+  const snapshot = aSnapshot({ cluster: healthy, live: liveObjects(healthy), pods: online });
+  const steady = planCluster(snapshot, OPTIONS);
+  for (const reason of ["ResizePending", "VolumeExpansionPending", "SidecarNotReady"] as const) {
+    const plan = { ...steady, waits: [{ reason, message: "why" }] };
+    const status = deriveClusterStatus({ snapshot, plan, now: NOW });
+    t.equal(verdict(status, "Applied"), `False ${reason}`);
+    t.strictSame(eventsBetween(statusOf(online), status), [`Warning ${reason}: why`]);
+  }
+  const waiting = { state: "waiting", reason: "BackupsDisabled", message: "why" } as const;
+  const status = deriveClusterStatus({ snapshot, plan: { ...steady, verdict: waiting }, now: NOW });
+  t.equal(verdict(status, "Stalled"), "True BackupsDisabled");
+  t.strictSame(eventsBetween(statusOf(online), status), ["Warning BackupsDisabled: why"]);
 });
 
 t.test("the Event of a new Cluster says what was created", async (t) => {
