@@ -28,6 +28,7 @@ import {
 import { LocalRestorer } from "./history/local-restore.ts";
 import { OPERATIONS } from "./history/operations.ts";
 import { drawPlan, type Plan } from "./history/plan.ts";
+import { DAILY_USE_SETUP } from "./history/daily-use.ts";
 import { CI_SEED } from "./history/sequences.ts";
 import {
   describeTarget,
@@ -127,7 +128,9 @@ async function setUp(t: Test, plan: Plan): Promise<Stage & { readonly bucket: st
     manifest(database, { members, archive }),
   );
   await waitUntilRight(database, members, STEP_TIMEOUT_MS);
-  for (const statement of SETUP) await sql(database, await primaryOf(database), statement);
+  for (const statement of [...SETUP, ...DAILY_USE_SETUP]) {
+    await sql(database, await primaryOf(database), statement);
+  }
   t.error(await history.client.write("create table", createTicks), "the Cluster takes writes");
   return { history, restorer, bucket: `${server.folder}/backups` };
 }
@@ -142,6 +145,7 @@ async function runSteps(history: History, { steps }: Plan): Promise<void> {
     if (operation.seconds === 0) continue;
     const problems = summarize(`after "${name}" the primary is wrong`, await history.settle());
     if (problems.length > 0) throw new WrongData(problems);
+    await history.waitForNoAlarm();
   }
   await history.stopLoad();
   await history.waitForArchive();

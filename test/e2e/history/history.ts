@@ -25,6 +25,7 @@ const TICK_MS = 200;
 const POLL_MS = 500;
 /** A new primary enables its events within 15 s. */
 const EVENTS_TIMEOUT_MS = 60_000;
+const HARMLESS = ["SingleMember", "EvenMembers", "NoBackup", "ArchiveLate"];
 const EVENT_RECORD_SQL =
   "SELECT attributes->>'$.tags.operator_events_off' FROM mysql_innodb_cluster_metadata.clusters";
 
@@ -122,6 +123,15 @@ export class History implements Past {
     }
   }
 
+  /** A healthy Cluster has no lasting warning but about its size and its backups. */
+  async waitForNoAlarm(): Promise<void> {
+    await waitFor("a status without alarms", EVENTS_TIMEOUT_MS, async () => {
+      const { warnings = [] } = (await getCluster(this.database)).status as ClusterStatus;
+      const alarms = warnings.filter(({ reason }) => !HARMLESS.includes(reason));
+      return alarms.length === 0 || JSON.stringify(alarms);
+    });
+  }
+
   failStorage(fault: StorageFault): void {
     this.#failingSince = Date.now();
     this.proxy.fail(fault);
@@ -190,7 +200,7 @@ export function controlPlaneNetwork(): string[] {
 }
 
 /** Unlike the shared connections of ../mysql.ts, it keeps its session and never reconnects. */
-export async function connectToPrimary(database: Database): Promise<Connection> {
+export async function connectToPrimary(database: Database, login = LOGIN): Promise<Connection> {
   const primary = await primaryOf(database);
   const pod = (await getPods(database)).find(({ metadata }) => metadata.name === primary);
   if (pod?.status.podIP === undefined) throw new Error(`${primary} has no address`);
@@ -199,7 +209,7 @@ export async function connectToPrimary(database: Database): Promise<Connection> 
   const child = spawn(file, args, { stdio: ["pipe", "pipe", "ignore"] });
   child.on("error", () => child.stdout.destroy());
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
-  const options = { ...LOGIN, stream, ssl: { rejectUnauthorized: false } };
+  const options = { ...login, stream, ssl: { rejectUnauthorized: false } };
   return await mysql.createConnection({ ...options, multipleStatements: true })
     .catch((error: unknown) => {
       child.kill();

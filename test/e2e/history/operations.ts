@@ -10,7 +10,9 @@ import { killServer, loseVolume } from "../faults.ts";
 import { kubectl, patchSpec } from "../kubectl.ts";
 import { waitFor } from "../wait.ts";
 import { applyRetention, restoreInPlace, takeBackup } from "./backup-objects.ts";
+import { DAILY_USE } from "./daily-use.ts";
 import { ARCHIVE_INTERVAL_SECONDS, type History, STEP_TIMEOUT_MS } from "./history.ts";
+import { requestSwitchover, waitForPrimary } from "./switchover.ts";
 import { type MakeWrite, WRITES } from "./writes.ts";
 
 /** What the generator knows about the Cluster, to draw only operations that are possible. */
@@ -66,7 +68,8 @@ const CLUSTER_OPERATIONS = {
     weight: ({ hasNewMember, members }) => members === 1 ? 0 : hasNewMember ? 20 : 2,
     seconds: 6,
     effect: () => ({ hasNewMember: false }),
-    run: switchOver,
+    run: async (history, chance) =>
+      waitForPrimary(history, await requestSwitchover(history, chance)),
   },
   "kill": {
     weight: () => 3,
@@ -133,7 +136,10 @@ const CLUSTER_OPERATIONS = {
   },
 } satisfies Record<string, Operation>;
 
-export type OperationName = keyof typeof WRITES | keyof typeof CLUSTER_OPERATIONS;
+export type OperationName =
+  | keyof typeof WRITES
+  | keyof typeof CLUSTER_OPERATIONS
+  | keyof typeof DAILY_USE;
 
 const WRITE_OPERATIONS = Object.fromEntries(
   Object.entries(WRITES).map(([name, make]) => [name, write(name, make)]),
@@ -142,6 +148,7 @@ const WRITE_OPERATIONS = Object.fromEntries(
 export const OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   ...WRITE_OPERATIONS,
   ...CLUSTER_OPERATIONS,
+  ...DAILY_USE,
 };
 
 function write(name: string, make: MakeWrite): Operation {
@@ -174,26 +181,6 @@ function storageFault(fault: StorageFault): Operation {
 /** The primary in at least half of the cases. */
 async function drawMember({ database, members }: History, chance: Chance): Promise<string> {
   return chance.is(0.5) ? await primaryOf(database) : `${database.name}-${chance.below(members)}`;
-}
-
-/** Prefers the member that joined last: its binary logs start latest. */
-async function switchOver(history: History, chance: Chance): Promise<void> {
-  const { database, newMember } = history;
-  const primary = await primaryOf(database);
-  const others = history.pods.filter((pod) => pod !== primary);
-  const candidate = others.find((pod) => pod === newMember) ?? chance.of(others);
-  await history.waitForEventRecord();
-  const annotate = ["annotate", "--overwrite", "mysqlcluster", database.name];
-  await kubectl([
-    "-n",
-    database.namespace,
-    ...annotate,
-    `mysql.oracle.com/set-primary=${candidate}`,
-  ]);
-  await waitFor(`${candidate} as the primary`, STEP_TIMEOUT_MS, async () => {
-    const { status } = await getCluster(database);
-    return status?.primary === candidate || `it is ${status?.primary}`;
-  });
 }
 
 async function replaceVolume(history: History, chance: Chance): Promise<void> {

@@ -7,7 +7,7 @@ import { CI_SEED, SEQUENCES, sequencesOf } from "../../e2e/history/sequences.ts"
 
 const PLANS = Array.from({ length: 30 }, (_, index) => drawPlan(index + 1));
 const NAMES = Object.keys(OPERATIONS) as OperationName[];
-const CI_SECONDS = 150;
+const CI_SECONDS = 190;
 
 const namesIn = (...plans: Plan[]): OperationName[] =>
   plans.flatMap(({ steps }) => steps.map(({ name }) => name));
