@@ -85,6 +85,11 @@ export const agentTable = {
     schema: wholeNumber(1, 65_535),
   },
   runDirectory: path("run-directory", at.run, "The memory volume that the containers share."),
+  agentDirectory: path(
+    "agent-directory",
+    at.agent,
+    "The memory volume that mysqld does not mount; if it is missing, the shared one is used.",
+  ),
   volumeDirectory: path(
     "volume-directory",
     at.volume,

@@ -9,6 +9,7 @@ import { saveErrant } from "./agent/act/save-errant.ts";
 import { type Account, passwordsBefore } from "./agent/act/secret-login.ts";
 import type { OpenSession } from "./agent/context.ts";
 import {
+  agentDirectoryOf,
   authoritiesFile,
   OWN_SETTINGS,
   prepareLaterStarts,
@@ -77,6 +78,7 @@ export function openPorts(
   { clock, config, identity, log, settings }: Place & { readonly log: Logger },
 ): AgentPorts {
   const { runDirectory, volumeDirectory } = config;
+  const agentDirectory = agentDirectoryOf(config);
   const places = { volumeDirectory, dataDirectory: dataDirectory(config) };
   const accountOf = (user: string, passwordFile: string, pastFile: string): Account => ({
     login: async () => ({
@@ -92,15 +94,15 @@ export function openPorts(
   const ownAccount = accountOf(
     AGENT_USER,
     config.agentPasswordFile,
-    `${runDirectory}/agent-passwords.json`,
+    `${agentDirectory}/agent-passwords.json`,
   );
   const kept = (account: Account, name: string): Account => {
     const file = `${volumeDirectory}/${name}-passwords`;
     return { ...account, past: new KeptPasswords({ account, agents: ownAccount, file, log }) };
   };
-  const root = accountOf("root", config.rootPasswordFile, `${runDirectory}/root-passwords.json`);
+  const root = accountOf("root", config.rootPasswordFile, `${agentDirectory}/root-passwords.json`);
   return {
-    exec: withShortLog(createExec(clock), `${runDirectory}/shell/mysqlsh.log`),
+    exec: withShortLog(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
     open: openSession,
     readAccounts,
     login: async () => {
@@ -111,7 +113,7 @@ export function openPorts(
     ownAccount: kept(ownAccount, "agent"),
     rootAccount: kept(root, "root"),
     adopt: async (password) => {
-      await writeClientFile({ runDirectory, settings }, password.reveal());
+      await writeClientFile({ runDirectory, agentDirectory, settings }, password.reveal());
       await prepareLaterStarts({ runDirectory, settings }, password.reveal());
     },
     readExporterPassword: async () => {
@@ -173,9 +175,9 @@ async function openArchive(
 }
 
 /** In a Pod of an earlier version the first look at the certificates makes the file. */
-async function readAuthorities({ runDirectory, tlsDirectory }: AgentConfig): Promise<string> {
-  const mounted = () => readFile(`${tlsDirectory}/ca.crt`, "utf8");
-  return await readFile(authoritiesFile(runDirectory), "utf8").catch(mounted);
+async function readAuthorities(config: AgentConfig): Promise<string> {
+  const mounted = () => readFile(`${config.tlsDirectory}/ca.crt`, "utf8");
+  return await readFile(authoritiesFile(agentDirectoryOf(config)), "utf8").catch(mounted);
 }
 
 /** What the server's files are made from. */

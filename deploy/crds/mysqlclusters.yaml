@@ -228,7 +228,7 @@ spec:
                           description: "Name of the volume; the claims are NAME-CLUSTER-ORDINAL. At most 63 characters. Default: data."
                           default: data
                           x-kubernetes-validations:
-                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token'])"
+                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
                               message: the Pods already have a volume of this name; use another one, such as data
                             - rule: self == oldSelf
                               message: the claims carry this name; put the old name back; to move the data, make a new Cluster and copy or restore it there
@@ -361,7 +361,7 @@ spec:
                           description: "Name of the volume; the claims are NAME-CLUSTER-ORDINAL. At most 63 characters. Default: backup."
                           default: backup
                           x-kubernetes-validations:
-                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token'])"
+                            - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
                               message: the Pods already have a volume of this name; use another one, such as backup
                             - rule: self == oldSelf
                               message: the claims carry this name; put the old name back; to move the data, make a new Cluster and copy or restore it there

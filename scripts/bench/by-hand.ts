@@ -68,7 +68,7 @@ export async function formGroup(database: Database, pods: readonly string[]): Pr
   const run = async (call: ShellCall): Promise<void> => {
     const { args, file } = shellRequest(call, session, {
       file: "/usr/bin/mysqlsh",
-      optionFile: clientFile(PLACES.run),
+      optionFile: clientFile(PLACES.agent),
       workDirectory: "/tmp",
       path: "",
     });

@@ -39,6 +39,7 @@ export const RESERVED_VOLUME_NAMES = [
   "agent-password",
   "ssl",
   "api-token",
+  "agent-files",
 ] as const;
 
 export const statefulSetName = (clusterName: string): string => clusterName;

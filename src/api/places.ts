@@ -7,6 +7,8 @@ export const PLACES = {
   volume: "/var/lib/mysql",
   /** A memory volume that the containers share. */
   run: "/run/mysql-operator",
+  /** A memory volume that only the containers of the operator's image mount. */
+  agent: "/run/mysql-agent",
   config: "/etc/mysql-operator/config",
   userConfig: "/etc/mysql-operator/user",
   rootPassword: "/etc/mysql-operator/root",

@@ -76,11 +76,11 @@ async function allNodesOff(t: Test, database: Database): Promise<void> {
 /** Reads through NAME-replicas reach secondaries only. */
 async function readsThroughReplicas(t: Test, database: Database): Promise<void> {
   const secondaries = await secondariesOf(database);
-  const read = "mysql --defaults-file=/run/mysql-operator/client.cnf -hmain-replicas -Ne " +
-    "'SELECT @@report_host, COUNT(*) FROM app.written'";
-  const script = `for i in 1 2 3 4 5 6 7 8; do ${read}; done`;
-  const shell = ["exec", "main-0", "-c", "mysql", "--", "/bin/sh", "-c", script];
-  const rows = (await kubectl(["-n", database.namespace, ...shell])).trim().split("\n");
+  const exec = ["-n", database.namespace, "exec", "main-0", "-c", "agent", "--", "mysql"];
+  const login = ["--defaults-file=/run/mysql-agent/client.cnf", "-hmain-replicas"];
+  const read = [...exec, ...login, "-Ne", "SELECT @@report_host, COUNT(*) FROM app.written"];
+  const rows: string[] = [];
+  for (let count = 0; count < 8; count++) rows.push(...(await kubectl(read)).trim().split("\n"));
   t.equal(rows.length, 8);
   const seen = [...new Set(rows.map((row) => row.split(".")[0] ?? ""))];
   t.ok(seen.every((pod) => secondaries.includes(pod)), `reads were answered by ${seen.join(", ")}`);

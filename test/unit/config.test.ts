@@ -154,6 +154,7 @@ const values: (Line & { name: string; config: Record<string, unknown> })[] = [
       healthPort: 10_512,
       port: 3306,
       runDirectory: "/run/mysql-operator",
+      agentDirectory: "/run/mysql-agent",
       volumeDirectory: "/var/lib/mysql",
       rootPasswordFile: "/etc/mysql-operator/root/password",
     },

@@ -1,8 +1,8 @@
-// `agent init`: writes the files of one instance into the memory volume, before any server runs. The same
+// `agent init`: writes the files of one instance into the memory volumes, before any server runs. The same
 // input gives the same files, so that running it again, also after an interruption, changes nothing.
 // Files with a password are readable by the Pod's user only and are replaced whole.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { AGENT_USER } from "../../api/names.ts";
 import type { PreviousData } from "../../api/restore.ts";
@@ -29,6 +29,7 @@ export type InitOptions = {
   readonly identity: Identity;
   readonly settings: AgentSettings;
   readonly runDirectory: string;
+  readonly agentDirectory?: string;
   readonly volumeDirectory: string;
   readonly temporaryDirectory: string;
   readonly userConfigFiles: readonly string[];
@@ -52,7 +53,10 @@ const TAKE_OVER_SQL = "take-over.sql";
 /** Writes all files. @throws when a mounted file is missing or a password cannot be used */
 export async function initialise(options: InitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
-  await mkdir(`${runDirectory}/shell`, { recursive: true });
+  // Also on the shared volume, for an earlier agent that a rollback of the operator puts into this Pod.
+  for (const directory of [runDirectory, agentDirectoryOf(options)]) {
+    await mkdir(`${directory}/shell`, { recursive: true });
+  }
   const [rootPassword, agentPassword] = await Promise.all([
     readPassword(options.rootPasswordFile),
     readPassword(options.agentPasswordFile),
@@ -85,15 +89,11 @@ export async function initialise(options: InitOptions): Promise<void> {
     [INIT_SQL, renderInitSql(accounts), 0o600],
     [TAKE_OVER_SQL, renderTakeOverSql(accounts), 0o600],
     [FIRST_START, renderAgentSql(accounts), 0o600],
-    ...caFile === undefined ? [] : [
-      [
-        "authorities.crt",
-        await readFile(`${options.tlsDirectory}/ca.crt`, "utf8"),
-        0o644,
-      ] as const,
-    ],
   ];
   for (const [name, text, mode] of files) await replaceFile(`${runDirectory}/${name}`, text, mode);
+  if (caFile !== undefined) {
+    await replaceFile(caFile, await readFile(`${options.tlsDirectory}/ca.crt`, "utf8"), 0o644);
+  }
   await writeClientFile(options, agentPassword);
   log.info("instance files written", {
     directory: runDirectory,
@@ -116,25 +116,31 @@ export async function prepareLaterStarts(
   }
 }
 
-type ClientPlace = Pick<InitOptions, "runDirectory" | "settings">;
+type Directories = Pick<InitOptions, "runDirectory" | "agentDirectory">;
+type ClientPlace = Directories & Pick<InitOptions, "settings">;
+
+/** Where the agent keeps its own files. A Pod of an earlier version has only the shared volume. */
+export function agentDirectoryOf({ agentDirectory, runDirectory }: Directories): string {
+  return agentDirectory !== undefined && existsSync(agentDirectory) ? agentDirectory : runDirectory;
+}
 
 /** By which mysqladmin and MySQL Shell log in. */
 export async function writeClientFile(place: ClientPlace, password: string): Promise<void> {
   const text = renderOptionFile({ user: AGENT_USER, password, caFile: trustedFile(place) });
-  await replaceFile(clientFile(place.runDirectory), text, 0o600);
+  await replaceFile(clientFile(agentDirectoryOf(place)), text, 0o600);
 }
 
-export function clientFile(runDirectory: string): string {
-  return `${runDirectory}/client.cnf`;
+export function clientFile(agentDirectory: string): string {
+  return `${agentDirectory}/client.cnf`;
 }
 
-function trustedFile({ runDirectory, settings }: ClientPlace): string | undefined {
-  return settings.tls ? authoritiesFile(runDirectory) : undefined;
+function trustedFile(place: ClientPlace): string | undefined {
+  return place.settings.tls ? authoritiesFile(agentDirectoryOf(place)) : undefined;
 }
 
 /** The authorities that the agent and MySQL Shell trust; act/certificates.ts keeps them. */
-export function authoritiesFile(runDirectory: string): string {
-  return `${runDirectory}/authorities.crt`;
+export function authoritiesFile(agentDirectory: string): string {
+  return `${agentDirectory}/authorities.crt`;
 }
 
 type ServerFileOptions = Omit<

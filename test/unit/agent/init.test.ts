@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { initialise, type InitOptions } from "../../../src/agent/init/init.ts";
+import { initialise, type InitOptions, prepareLaterStarts } from "../../../src/agent/init/init.ts";
 import { identityOf, parseAgentSettings, podOfMember } from "../../../src/agent/settings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { matchesHash, SHA2_PLUGIN } from "../../../src/mysql/password-hash.ts";
@@ -73,6 +73,21 @@ t.test("initialise() writes the instance's files, twice the same", async (t) => 
   const before = names.map(read);
   await initialise(options(root));
   t.same(names.map(read), before);
+});
+
+t.test("with a volume of the agent's own, mysqld can read no password", async (t) => {
+  const root = t.testdir({ ...FILES, run: {}, own: {}, tls: { "ca.crt": "authority\n" } });
+  const places = { agentDirectory: join(root, "own"), tlsDirectory: join(root, "tls") };
+  const given = { ...options(root, { tls: true }), ...places };
+  await initialise(given);
+  t.same(readdirSync(join(root, "own")).sort(), ["authorities.crt", "client.cnf", "shell"]);
+  const shared = () => readdirSync(join(root, "run")).filter((name) => name !== "shell");
+  for (const name of shared()) {
+    t.notMatch(readFileSync(join(root, "run", name), "utf8"), /root-pw|agent-pw/, name);
+  }
+  await prepareLaterStarts(given, "agent-pw");
+  t.same(shared().filter((name) => name.endsWith(".sql")), ["first-start.sql"]);
+  t.notMatch(readFileSync(join(root, "run/first-start.sql"), "utf8"), /root|agent-pw/);
 });
 
 t.test("initialise() with TLS", async (t) => {

@@ -1,8 +1,10 @@
 // The volumes of a Pod and where each container mounts them.
 //
 // Passwords are on the volumes root-password and agent-password, which only the containers of the
-// operator's image mount; mysqld never sees them. The API token is mounted into the agent alone.
-// The memory volume `run` is how the containers of one Pod talk: option files, scripts, the socket.
+// operator's image mount. So is `agent-files`, a memory volume with the agent's option file, its
+// earlier passwords and MySQL Shell's folder. mysqld gets password hashes only. The API token is
+// mounted into the agent alone. All containers share the memory volume `run`: the server's option
+// files, scripts, the socket.
 
 import {
   agentSecretName,
@@ -29,6 +31,7 @@ export function renderVolumes(context: RenderContext): Volume[] {
   const name = cluster.metadata.name;
   const volumes: Volume[] = [
     { name: "run", emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
+    { name: "agent-files", emptyDir: { medium: "Memory", sizeLimit: "16Mi" } },
     { name: "tmp", emptyDir: {} },
     { name: "config", configMap: { name: configMapName(name) } },
     passwordVolume("root-password", rootPasswordSecretName(name, spec)),
@@ -93,6 +96,7 @@ export function tlsMounts({ spec }: RenderContext): Mount[] {
 /** What the containers of the operator's image have besides. */
 export function settingsMounts({ spec }: RenderContext): Mount[] {
   const mounts: Mount[] = [
+    { name: "agent-files", mountPath: PLACES.agent },
     { name: "config", mountPath: PLACES.config, readOnly: true },
     { name: "root-password", mountPath: PLACES.rootPassword, readOnly: true },
     { name: "agent-password", mountPath: PLACES.agentPassword, readOnly: true },
