@@ -1,21 +1,77 @@
-// What the next series of servers would not do for everybody any more, asked while this one runs. Reads only.
+// What the next series of servers would refuse, asked while this one runs. Reads only.
 
+import { readMember } from "./queries.ts";
 import { listed, MOST } from "./restart-check.ts";
 import type { Session } from "./session.ts";
 
-const ACCOUNTS_SQL = `
-  SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) name FROM mysql.user
-   WHERE plugin = 'mysql_native_password' ORDER BY 1 LIMIT ${MOST + 1}`;
+/** A statement that selects names, and the sentence for them. */
+type Check = { readonly sql: string; readonly describe: (names: readonly string[]) => string };
+
+/** Servers with many thousands of tables take their time. */
+const LIMIT_MS = 60_000;
+
+const accountsSql = (condition: string): string =>
+  `SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) name FROM mysql.user WHERE ${condition}`;
+
+// controllers/cluster/upgrade.ts recognises this sentence by its beginning.
+const NATIVE_PASSWORDS: Check = {
+  sql: accountsSql("plugin = 'mysql_native_password'"),
+  describe: (accounts) =>
+    "accounts that log in with mysql_native_password, which 8.4 has off and 9.x does not have: " +
+    `${listed(accounts)}. Give each another password: ` +
+    `ALTER USER ${accounts[0]} IDENTIFIED WITH caching_sha2_password BY '...'`,
+};
+
+/** What only a server of 8.0 can have. */
+const BEFORE_8_4: readonly Check[] = [{
+  sql:
+    `SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) name FROM information_schema.COLUMNS
+         WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%auto_increment%'`,
+  describe: (columns) =>
+    `FLOAT or DOUBLE columns with AUTO_INCREMENT, on which the upgrade to 8.4 fails: ${
+      listed(columns)
+    }. ` +
+    "Give each an integer type: ALTER TABLE ... MODIFY ... BIGINT AUTO_INCREMENT",
+}, {
+  // PARTITION BY KEY () has no expression and uses the primary key.
+  sql: `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
+          FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
+         WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
+           AND s.SUB_PART IS NOT NULL
+           AND IF(COALESCE(p.PARTITION_EXPRESSION, '') = '',
+                  EXISTS (SELECT 1 FROM information_schema.COLUMNS c WHERE c.COLUMN_KEY = 'PRI'
+                    AND c.TABLE_SCHEMA = s.TABLE_SCHEMA AND c.TABLE_NAME = s.TABLE_NAME AND c.COLUMN_NAME = s.COLUMN_NAME),
+                  LOCATE(CONCAT('\`', s.COLUMN_NAME, '\`'), p.PARTITION_EXPRESSION) > 0)`,
+  describe: (tables) =>
+    `tables partitioned by KEY on a column with a prefix index, on which the upgrade to 8.4 fails: ${
+      listed(tables)
+    }. ` +
+    "Partition each by other columns, or run ALTER TABLE ... REMOVE PARTITIONING",
+}, {
+  sql: accountsSql(
+    "plugin = 'authentication_fido' OR User_attributes->'$.multi_factor_authentication' LIKE '%authentication_fido%'",
+  ),
+  describe: (accounts) =>
+    `accounts that log in with authentication_fido, which 8.4 does not have: ${
+      listed(accounts)
+    }. ` +
+    "Give each another authentication method with ALTER USER",
+}, {
+  sql: `SELECT PLUGIN_NAME name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'
+           AND PLUGIN_NAME IN ('authentication_fido', 'keyring_file', 'keyring_encrypted_file', 'keyring_oci')`,
+  describe: (plugins) =>
+    `plugins that 8.4 does not have: ${listed(plugins)}. Migrate a keyring's keys to the keyring ` +
+    "component, then stop loading the plugin",
+}];
 
 /** Each as a sentence with what to do; empty if nothing is in the way. @throws SqlError */
 export async function readUpgradeObstacles(session: Session): Promise<string[]> {
-  const accounts = (await session.query(ACCOUNTS_SQL)).map(({ name }) => String(name));
-  const [account] = accounts;
-  if (account === undefined) return [];
-  return [
-    `accounts that log in with mysql_native_password, which 8.4 has off and 9.x does not have: ${
-      listed(accounts)
-    }. Give each ` +
-    `another password: ALTER USER ${account} IDENTIFIED WITH caching_sha2_password BY '...'`,
-  ];
+  const { version } = await readMember(session);
+  const checks = [NATIVE_PASSWORDS, ...version.startsWith("8.0.") ? BEFORE_8_4 : []];
+  const obstacles: string[] = [];
+  for (const { describe, sql } of checks) {
+    const rows = await session.query(`${sql} ORDER BY 1 LIMIT ${MOST + 1}`, [], LIMIT_MS);
+    if (rows.length > 0) obstacles.push(describe(rows.map(({ name }) => String(name))));
+  }
+  return obstacles;
 }

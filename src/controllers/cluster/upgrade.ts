@@ -14,6 +14,8 @@ import {
 } from "../../api/version.ts";
 
 const SERIES: readonly string[] = SUPPORTED_SERIES;
+/** How agents of every version begin the one obstacle that 8.4 can be configured to accept. */
+const NATIVE_PASSWORDS = "accounts that log in with mysql_native_password";
 
 /** What the servers say they are, without repetitions, the oldest first. */
 export function versionsOf(reports: Iterable<InstanceReport>): string[] {
@@ -59,8 +61,8 @@ function refusal(
   const steps = SERIES.indexOf(to) - SERIES.indexOf(from);
   if (steps < 0) return `no ${to} opens data of ${from}`;
   if (steps > 1) return `go to ${SERIES[SERIES.indexOf(from) + 1]} first`;
-  // 8.4 can still be told to let such accounts in.
-  if (steps === 1 && to !== "8.4" && obstacles.length > 0) return obstacles.join(". ");
+  const blocking = obstacles.filter((one) => to !== "8.4" || !one.startsWith(NATIVE_PASSWORDS));
+  if (steps === 1 && blocking.length > 0) return blocking.join(". ");
   const isBack = from === "8.0" && to === "8.0" && compareVersions(next, now) < 0;
   return isBack ? "a group of 8.0 takes no older member" : undefined;
 }

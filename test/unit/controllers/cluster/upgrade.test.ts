@@ -38,9 +38,14 @@ for (const [running, wanted, why] of rows) {
 }
 
 t.test("accounts that could not log in keep a group from 9.7", (t) => {
-  const obstacles = ["accounts of old"];
-  t.match(whyNotTo("9.7.4", ["8.4.7"], obstacles), /^the members run 8\.4\.7: accounts of old/);
+  const obstacles = ["accounts that log in with mysql_native_password"];
+  t.match(whyNotTo("9.7.4", ["8.4.7"], obstacles), /^the members run 8\.4\.7: accounts that/);
   t.equal(whyNotTo("8.4.7", ["8.0.45"], obstacles), undefined, "8.4 can let them in");
+  t.equal(
+    whyNotTo("8.4.7", ["8.0.45"], [...obstacles, "FLOAT columns"]),
+    "the members run 8.0.45: FLOAT columns",
+    "any other obstacle keeps it from 8.4 too",
+  );
   t.equal(whyNotTo("9.7.5", ["9.7.4"], obstacles), undefined);
   t.end();
 });
