@@ -143,6 +143,10 @@ export function openPorts(
         text: (await renderServerFile(await mountedSettings(config, identity))).text,
         own: ownSettings(),
       },
+      user: {
+        userText: await readOptional(config.userConfigFile),
+        mysqld: (await readSettings(config)).mysqld,
+      },
     }),
     saveErrant: (session, discarded) => saveErrant({ session, ...discarded, ...places }),
   };

@@ -114,7 +114,8 @@ export class Observer {
     return uuid;
   }
 
-  // Everybody who may be in the group: by the spec, by the group's view, by the metadata.
+  // Everybody who may be in the group: by the spec, by the group's view, by the metadata. The last two may
+  // name servers of another Cluster, which are never asked.
   #peerAddresses(local: LocalView, cluster: ClusterFacts | undefined): string[] {
     const addresses = new Set(this.#self.addresses.slice(0, cluster?.members ?? 0));
     if (local.server === "up") {
@@ -122,7 +123,7 @@ export class Observer {
       for (const { address } of local.data?.metadata?.instances ?? []) addresses.add(address);
     }
     addresses.delete(this.#self.address);
-    return [...addresses].sort();
+    return [...addresses].filter((address) => this.#self.addresses.includes(address)).sort();
   }
 
   async #relation(

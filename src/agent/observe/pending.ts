@@ -6,6 +6,7 @@ import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
 import { withoutRefusal } from "../../mysql/entrance.ts";
+import type { UserSettings } from "../../mysql/my-cnf.ts";
 import { parseOptionFile } from "../../mysql/option-file.ts";
 
 export type ServerFile = {
@@ -19,6 +20,8 @@ export type ServerFiles = () => Promise<{
   readonly wanted: ServerFile;
   /** Stands for what it is made from. */
   readonly by: string;
+  /** The part of `wanted` that the user wrote. */
+  readonly user?: UserSettings;
 }>;
 
 const EVERY_MS = 15_000;

@@ -1,0 +1,105 @@
+// Pure: whether two spellings of a server variable's value mean the same. An option file, mysqld-auto.cnf and
+// performance_schema each have their own. Where the meaning is unknown, the values count as equal.
+
+import type { Variable } from "./variable-origins.ts";
+
+/** What the comparison needs to know of the variable. */
+export type ValueType = Pick<Variable, "name" | "min" | "max"> & {
+  /** The server rounds the value up to a multiple of this. */
+  readonly step?: bigint | undefined;
+};
+
+const UNITS = "KMGTPE";
+const BOOLEANS: Readonly<Record<string, string>> = { TRUE: "1", ON: "1", FALSE: "0", OFF: "0" };
+/** The server rounds sizes down to a block, which it does not publish. */
+const SIZE = /size|packet|length|limit|capacity|buffer|stack|mem/;
+const BLOCKS = [8n, 128n, 256n, 512n, 1024n, 4096n, 8192n];
+const MEGABYTE_BLOCKS = new Set(["innodb_redo_log_capacity", "innodb_log_file_size"]);
+/** Values that differ by case or punctuation. */
+const FREE_TEXT = /^init_|_file$|_path$|dir$|password|_pwd$|^ssl_(ca|cert|key)$/;
+/** Modes that stand for several; the server shows both. */
+const SQL_MODES: Readonly<Record<string, string>> = {
+  ANSI: "REAL_AS_FLOAT,PIPES_AS_CONCAT,ANSI_QUOTES,IGNORE_SPACE,ONLY_FULL_GROUP_BY",
+  TRADITIONAL: "STRICT_TRANS_TABLES,STRICT_ALL_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE," +
+    "ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION",
+};
+
+/** Whether a server that is given `wanted` would have the value `actual`. */
+export function isSameValue(type: ValueType, wanted: string, actual: string): boolean {
+  if (wanted === actual) return true;
+  if (FREE_TEXT.test(type.name)) return false;
+  const [a, b] = [canonical(wanted), canonical(actual)];
+  const [x, y] = [parseSize(a), parseSize(b)];
+  if (x !== undefined && y !== undefined) return isSameInteger(type, x, y);
+  if (isDecimal(a) && isDecimal(b)) return Math.abs(Number(a) - Number(b)) < 1e-6;
+  // An enumeration may be given by its index, and a set by its bits. The server does not publish either.
+  if (/^\d+$/.test(wanted) || /^\d+$/.test(actual)) return true;
+  if (type.name === "time_zone") return withHours(a) === withHours(b);
+  if (/^optimizer_(switch|trace|trace_features)$/.test(type.name)) return hasFlags(a, b);
+  return isSameSet(a, b) || isAbbreviation(a, b);
+}
+
+/** The integer that a value such as 512M stands for. */
+export function parseSize(value: string): bigint | undefined {
+  const [, digits, unit = ""] = /^\+?(-?\d+)([KMGTPE]?)$/i.exec(value) ?? [];
+  if (digits === undefined) return undefined;
+  const power = unit === "" ? 0 : UNITS.indexOf(unit.toUpperCase()) + 1;
+  return BigInt(digits) * 1024n ** BigInt(power);
+}
+
+function canonical(value: string): string {
+  const upper = value.trim().toUpperCase().replace(/^UTF8(?=_|$)/, "UTF8MB3");
+  return BOOLEANS[upper] ?? (upper === "NULL" ? "" : upper);
+}
+
+function isSameInteger(type: ValueType, wanted: bigint, actual: bigint): boolean {
+  const [value, shown] = [clamp(type, wanted), clamp(type, actual)];
+  if (value === shown) return true;
+  const { name, step } = type;
+  if (step !== undefined && step > 0n) return (value - 1n) / step === (shown - 1n) / step;
+  if (!SIZE.test(name)) return false;
+  const blocks = MEGABYTE_BLOCKS.has(name) ? [1024n ** 2n] : BLOCKS;
+  return shown >= 1024n && blocks.some((block) => value - value % block === shown);
+}
+
+function clamp({ max, min }: ValueType, value: bigint): bigint {
+  const [least = 0n, most = 0n] = [parseSize(min), parseSize(max)];
+  // A negative minimum is published as a large unsigned number.
+  if (most <= least) return value;
+  return value < least ? least : value > most ? most : value;
+}
+
+function isDecimal(value: string): boolean {
+  return /^[-+]?(\d+\.?\d*|\.\d+)(E[-+]?\d+)?$/.test(value);
+}
+
+function withHours(zone: string): string {
+  return zone.replace(/^([-+])(\d):/, "$10$2:").replace("-00:00", "+00:00");
+}
+
+/** Flags that are not named, or are set to their default, may have any value. */
+function hasFlags(wanted: string, actual: string): boolean {
+  const flagsOf = (text: string) =>
+    new Map(itemsOf(text).map((item) => [item.split("=")[0], item.split("=")[1]]));
+  const shown = flagsOf(actual);
+  return [...flagsOf(wanted)].every(([flag, state]) =>
+    state === "DEFAULT" || !shown.has(flag) || shown.get(flag) === state
+  );
+}
+
+function isSameSet(wanted: string, actual: string): boolean {
+  const setOf = (text: string) => {
+    const items = itemsOf(text).flatMap((item) => [item, ...itemsOf(SQL_MODES[item] ?? "")]);
+    return [...new Set(items)].sort().join(",");
+  };
+  return setOf(wanted) === setOf(actual);
+}
+
+function itemsOf(text: string): string[] {
+  return text.split(",").map((item) => item.trim()).filter((item) => item !== "");
+}
+
+/** An option file may shorten the name of an enumeration's value. */
+function isAbbreviation(wanted: string, actual: string): boolean {
+  return /^[A-Z][A-Z-]*$/.test(wanted) && new RegExp(`^${wanted}[A-Z-]+$`).test(actual);
+}

@@ -1,0 +1,126 @@
+// Overridden variables on a real server: how it spells values, and whom it names as their source.
+
+import t from "tap";
+import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
+import { systemClock as clock } from "../../src/base/clock.ts";
+import { Secret } from "../../src/base/secret.ts";
+import { describeOverrides } from "../../src/mysql/overrides.ts";
+import { openSession } from "../../src/mysql/session.ts";
+import { readVariables } from "../../src/mysql/variable-origins.ts";
+
+t.setTimeout(300_000);
+
+/** Values that the server shows in another spelling than the option file's. */
+const SPEC: Readonly<Record<string, string>> = {
+  "max_connections": "500",
+  "sync-binlog": "1",
+  "loose_tmp_table_size": "1G",
+  "max_allowed_packet": "100000000",
+  "join_buffer_size": "300001",
+  "innodb_buffer_pool_size": "100M",
+  "innodb_redo_log_capacity": "40000000",
+  "innodb_log_buffer_size": "2M",
+  "innodb_read_io_threads": "2",
+  "thread_cache_size": "999999",
+  "slow_query_log": "true",
+  "skip-innodb-adaptive-hash-index": "",
+  "long_query_time": ".5",
+  "sql_mode": '"no_auto_value_on_zero,traditional"',
+  "log_output": "table,file",
+  "transaction_isolation": "read-committed",
+  "binlog_row_image": "minimal",
+  "binlog_error_action": "1",
+  "optimizer_switch": "mrr=off,index_merge=default",
+  "character_set_server": "UTF8MB3",
+  "default_time_zone": "+2:00",
+  "slave_net_timeout": "77",
+  "lock_wait_timeout": "50",
+  "init_replica": "'SET @token = 4711'",
+};
+
+t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
+  const server = await startMysqld({ port: 10_470, serverId: 1, options: SPEC });
+  t.teardown(() => server.destroy());
+  const lines = Object.entries(SPEC).map(([name, value]) => value ? `${name} = ${value}` : name);
+  const userText = `[mysqld]\n${lines.join("\n")}\n`;
+  const file = `${userText}gtid_mode = ON\nreplica_preserve_commit_order = ON\n`;
+  const connect = () =>
+    openSession({
+      server,
+      login: { user: AGENT_USER, password: new Secret(AGENT_PASSWORD) },
+      connectTimeoutMs: 20_000,
+      queryTimeoutMs: 20_000,
+      clock,
+    });
+  let agent = await connect();
+  t.teardown(() => agent.close());
+  const run = async (statements: string) => {
+    for (const statement of statements.split("; ")) await server.query(statement);
+  };
+  const overrides = async () => {
+    const variables = await readVariables(agent);
+    const user = { userText };
+    return describeOverrides({
+      variables,
+      written: file,
+      wanted: file,
+      user,
+      agentUser: AGENT_USER,
+    });
+  };
+  const cure = async () => {
+    for (const message of await overrides()) {
+      await run(/Run on this member: (.*?)(\. |$)/.exec(message)?.[1] ?? "DO 0");
+    }
+  };
+  t.strictSame(await overrides(), [], "a server that nobody has touched");
+
+  const dynamic = Object.keys(SPEC).filter((name) => name !== "innodb_read_io_threads")
+    .map((name) => name.replaceAll("-", "_").replace(/^(loose|skip|default)_/, ""));
+  for (const name of dynamic) await run(`SET PERSIST ${name} = @@global.${name}`);
+  t.strictSame(await overrides(), [], "every value persisted as the server spells it");
+  await run("RESET PERSIST; SET SESSION sql_mode = ''; SET GLOBAL wait_timeout = 5");
+  t.strictSame(await overrides(), [], "session values, and variables that the spec does not name");
+
+  await agent.query("SET GLOBAL max_connections = 520");
+  t.strictSame(await overrides(), [], "what the agent sets");
+
+  await run(
+    "SET PERSIST max_connections = 40; SET GLOBAL sync_binlog = 0; SET PERSIST_ONLY tmp_table_size = 1048576; " +
+      "SET GLOBAL sql_mode = ''; SET GLOBAL replica_net_timeout = 5; SET GLOBAL binlog_format = STATEMENT; " +
+      "SET PERSIST replica_preserve_commit_order = OFF; SET GLOBAL innodb_adaptive_hash_index = ON",
+  );
+  // The agent's new session sets its own sql_mode.
+  agent.close();
+  agent = await connect();
+  t.strictSame(await overrides(), [
+    "binlog_format is set to another value, but the operator requires 'ROW'. Run on this member: SET GLOBAL binlog_format = 'ROW'",
+    "innodb_adaptive_hash_index is set to ON, but the spec says OFF. Run on this member: SET GLOBAL innodb_adaptive_hash_index = OFF",
+    "max_connections is set to 40, but the spec says 500. Run on this member: RESET PERSIST max_connections; SET GLOBAL max_connections = 500",
+    "replica_net_timeout is set to 5, but the spec says 77. Run on this member: SET GLOBAL replica_net_timeout = 77",
+    "replica_preserve_commit_order is set to OFF, but the operator requires ON. Run on this member: " +
+    "RESET PERSIST replica_preserve_commit_order; SET GLOBAL replica_preserve_commit_order = ON",
+    "sql_mode is set to another value, but the spec says 'no_auto_value_on_zero,traditional'. Run on this member: " +
+    "SET GLOBAL sql_mode = 'no_auto_value_on_zero,traditional'",
+    "sync_binlog is set to 0, but the spec says 1. Run on this member: SET GLOBAL sync_binlog = 1",
+    "tmp_table_size is persisted with 1048576 for the next start, but the spec says 1073741824. Run on this member: RESET PERSIST tmp_table_size",
+  ]);
+  await cure();
+  t.strictSame(await overrides(), [], "the statements in the messages cure them");
+
+  await run(
+    "SET PERSIST sync_binlog = 0; SET PERSIST_ONLY innodb_read_io_threads = 3; SET PERSIST init_replica = 'SET @token = 815'",
+  );
+  agent.close();
+  await server.restart();
+  agent = await connect();
+  const restarted = await overrides();
+  t.match(restarted, [
+    /^init_replica is set to another value, but the spec says otherwise\. .*RESET PERSIST init_replica\. Then delete its Pod/,
+    /^innodb_read_io_threads is set to 3, .*If the variable is read-only/,
+    /^sync_binlog is set to 0, but the spec says 1\. .*RESET PERSIST sync_binlog; SET GLOBAL/,
+  ]);
+  t.notMatch(restarted.join(), /4711|815/, "text that may be a secret is not shown");
+  await run("RESET PERSIST");
+  t.equal((await overrides()).length, 3, "RESET PERSIST alone leaves the running values");
+});
