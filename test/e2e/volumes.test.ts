@@ -80,6 +80,13 @@ t.test("the volumes of a Cluster", async (t) => {
   await waitUntilRight(kept!, 1);
   const found = await sql(kept!, "kept-0", "SELECT user FROM mysql.user WHERE user = 'kept'");
   t.strictSame(found, ["kept"], safety("a new Cluster of that name finds the data"));
+
+  // By the default memory request, and by the grown claim instead of the 1Gi of this spec.
+  await waitFor("a message cache of 128 MiB and log files of about 32 MiB", 30_000, async () => {
+    const sizes = "SELECT @@group_replication_message_cache_size >> 20, @@max_binlog_size >> 20";
+    const [row = ""] = await sql(kept!, "kept-0", sizes);
+    return /^128\t3[0-2]$/.test(row) || row;
+  });
 });
 
 function secondsOf([row = ""]: readonly string[]): number {

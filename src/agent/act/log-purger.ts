@@ -179,7 +179,7 @@ export class LogPurger implements Task {
     await local.withSession(async (session) => {
       await excludeOtherRounds(session, "relay-log");
       const variables = await readVariables(session, ["max_relay_log_size"]);
-      if (variables.get("max_relay_log_size")?.value === "0") await rotateRelayLog(session);
+      if (variables.get("max_relay_log_size")?.isUsers === false) await rotateRelayLog(session);
     });
   }
 }
