@@ -100,7 +100,13 @@ function agentOf(server: Mysqld, ordinal: number) {
   });
   const tick = async (): Promise<void> => {
     const { cluster } = world;
-    const view = { local: await local.look(signal), cluster, isSteady: true, actsForGroup: false };
+    const view = {
+      local: await local.look(signal),
+      cluster,
+      isSteady: true,
+      actsForGroup: false,
+      findings: [],
+    };
     archive.look(ordinal === 0 && !storage.isAway ? "primary" : "secondary", cluster);
     sizes.look(view);
     purger.look(view);

@@ -11,6 +11,7 @@ import {
   manifest,
   primaryOf,
   secondariesOf,
+  sql,
   waitUntilRight,
 } from "./database.ts";
 import { deletionSwitchesOver, drainIsRefused } from "./drain.ts";
@@ -30,6 +31,7 @@ import {
   TODAY,
   type Version,
 } from "./versions.ts";
+import { waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, startWriter } from "./writer.ts";
 
 t.test("an upgrade and the way back", async (t) => {
@@ -62,6 +64,13 @@ t.test("an upgrade and the way back", async (t) => {
     await waitUntilRight(database, 3);
   }
   t.strictSame(await lives(old, "mysql"), before, "no server was restarted");
+  for (const pod of ["old-0", "old-1", "old-2"]) {
+    await waitFor(`a bounded message cache and small log files on ${pod}`, 30_000, async () => {
+      const sizes = "SELECT @@group_replication_message_cache_size >> 20, @@max_binlog_size >> 20";
+      const [row = ""] = await sql(old, pod, sizes);
+      return /^128\t1[4-6]$/.test(row) || row;
+    });
+  }
   hasShortPause(t, "the upgrade", await writer.lap());
 
   t.strictSame(await podsMadeBy(previous, made), [remade], "a Pod of 696730c has today's agent");

@@ -20,20 +20,11 @@ type LimitParts = ReadersOptions & Uses<"client" | "dataClaim"> & {
   readonly disk: DiskPorts;
   readonly archive: LogArchive;
   readonly rootAccount: Account;
-  readonly groupSettings: Pick<Task, "findings">;
-  readonly weight: Pick<Task, "findings">;
 };
 
 export function createLimitTasks(parts: LimitParts): Task[] {
   const { clock, config, disk: { volume }, rootAccount, settings } = parts;
-  // The loop drives these two itself.
-  const keepers: Task = {
-    get findings() {
-      return [...parts.groupSettings.findings, ...parts.weight.findings];
-    },
-    look: () => {},
-  };
-  if (volume === undefined) return [keepers];
+  if (volume === undefined) return [];
   const allowance = new AllowanceObserver(parts);
   const purger = new LogPurger({
     ...parts,
@@ -44,5 +35,5 @@ export function createLimitTasks(parts: LimitParts): Task[] {
     rootLogin: rootAccount.login,
   });
   const sizes = new ServerSizes({ ...parts, allowance, volume });
-  return [keepers, sizes, purger, new OutOfMemoryObserver(config.runDirectory, clock)];
+  return [sizes, purger, new OutOfMemoryObserver(config.runDirectory, clock)];
 }
