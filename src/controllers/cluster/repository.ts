@@ -1,8 +1,9 @@
 // The repository of a Cluster's server image. Pure.
 
 import type { ClusterSpec } from "../../api/cluster.ts";
+import type { Pod, StatefulSet } from "../../api/kinds.ts";
+import { SERVER_IMAGE_ANNOTATION } from "../../api/labels.ts";
 import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../api/repositories.ts";
-import type { Pod } from "../../api/kinds.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 
 /**
@@ -18,13 +19,20 @@ export function chooseRepository(
     (currentImages(snapshot).some(isOracles) ? ORACLE_REPOSITORY : DEFAULT_REPOSITORY);
 }
 
-export function serverImageOf(pod: Pod["spec"] | undefined): string | undefined {
+/** The image as the operator rendered it: admission may have rewritten the container's. Older templates lack the annotation. */
+export function renderedImageOf(statefulSet: StatefulSet | undefined): string | undefined {
+  const template = statefulSet?.spec.template;
+  return template?.metadata?.annotations?.[SERVER_IMAGE_ANNOTATION] ??
+    serverImageOf(template?.spec);
+}
+
+function serverImageOf(pod: Pod["spec"] | undefined): string | undefined {
   return pod?.containers.find(({ name }) => name === "mysql")?.image;
 }
 
 /** The status outlives a deleted StatefulSet. Pods come last, because they lag behind during a rolling restart. */
 function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
-  const image = serverImageOf(ownStatefulSet(snapshot)?.spec.template.spec) ??
+  const image = renderedImageOf(ownStatefulSet(snapshot)) ??
     snapshot.cluster.status?.image;
   return image === undefined ? snapshot.pods.map(({ spec }) => serverImageOf(spec)) : [image];
 }

@@ -14,7 +14,7 @@ import { membersWhileLeaving } from "./leaving.ts";
 import { DOMAIN_VARIABLE } from "./render/containers.ts";
 import { renderStatefulSet } from "./render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "./render/context.ts";
-import { chooseRepository, serverImageOf } from "./repository.ts";
+import { chooseRepository, renderedImageOf } from "./repository.ts";
 import { startsFirstMemberAlone } from "./restoring.ts";
 import { planShutdown, type Stop } from "./shutdown.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
@@ -102,7 +102,7 @@ function keepVersion(
     readonly wantedImage: string;
   },
 ): { image: string; refusal: string; isBetweenVersions: boolean } | undefined {
-  const image = serverImageOf(running?.spec.template.spec);
+  const image = renderedImageOf(running);
   const isSame = image === undefined || versionOf(image) === versionOf(wantedImage);
   if (isSame || cluster.status?.bootstrap === undefined) return undefined;
   const ran = versionsOf(reports.values());

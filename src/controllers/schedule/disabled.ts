@@ -16,12 +16,14 @@ export function deriveDisabledStatus(
 ): ScheduleStatus {
   const { conditions = [], nextBackup: _never, ...kept } = status ?? {};
   const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const healthy: NewCondition<ScheduleConditionType, ScheduleReason> = {
-    type: "Healthy",
-    status: "False",
-    reason: "BackupsDisabled",
-    message: BACKUPS_DISABLED,
+  const why = { reason: "BackupsDisabled", message: BACKUPS_DISABLED, ...observed } as const;
+  const next: NewCondition<ScheduleConditionType, ScheduleReason>[] = [
+    { type: "Healthy", status: "False", ...why },
+    { type: "Stalled", status: "True", ...why },
+  ];
+  return {
+    ...kept,
     ...observed,
+    conditions: next.reduce((all, condition) => setCondition(all, condition, now), conditions),
   };
-  return { ...kept, conditions: setCondition(conditions, healthy, now) };
 }

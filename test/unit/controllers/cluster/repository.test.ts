@@ -16,6 +16,8 @@ type Situation = {
   readonly flag?: string;
   /** The repositories that these show. */
   readonly statefulSet?: string;
+  /** What admission has made of the StatefulSet's container image. */
+  readonly admitted?: string;
   readonly status?: string;
   readonly pod?: string;
 };
@@ -25,7 +27,7 @@ function statefulSetOf(repository: string): StatefulSet {
   return objects.find(({ kind }) => kind === "StatefulSet") as StatefulSet;
 }
 
-function imageFor({ flag, pod, spec, statefulSet, status }: Situation): string {
+function imageFor({ admitted, flag, pod, spec, statefulSet, status }: Situation): string {
   const known = status === undefined ? undefined : { image: `${status}:9.7.4` };
   const cluster = aCluster({ version: "9.7.4", ...spec }, known);
   const parsed = parseClusterSpec(cluster.spec);
@@ -37,6 +39,8 @@ function imageFor({ flag, pod, spec, statefulSet, status }: Situation): string {
     spec: statefulSetOf(repository).spec.template.spec,
   }));
   const live = statefulSet === undefined ? [] : [statefulSetOf(statefulSet)];
+  const [server] = live[0]?.spec.template.spec.containers ?? [];
+  if (server !== undefined && admitted !== undefined) server.image = admitted;
   const settings = { ...SETTINGS, serverRepository: flag ?? HUB, hasDefaultRepository: !flag };
   return settleSpec(aSnapshot({ cluster, live, pods }), parsed.spec, settings).context.serverImage;
 }
@@ -53,6 +57,11 @@ const ROWS: readonly (readonly [string, Situation, string])[] = [
   [
     "admission has added a digest",
     { statefulSet: `${ORACLE}@sha256:${"0".repeat(64)}` },
+    `${ORACLE}:9.7.4`,
+  ],
+  [
+    "admission has renamed it",
+    { statefulSet: ORACLE, admitted: "a.example/b:1" },
     `${ORACLE}:9.7.4`,
   ],
   ["it is moved by spec.repository", { ...OLD, spec: { repository: HUB } }, `${HUB}:9.7.4`],
