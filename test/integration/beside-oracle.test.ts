@@ -1,0 +1,147 @@
+// Our installations on a real API server that has the objects of Oracle's current operator, and the operator without its
+// Backup CRD.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { join } from "node:path";
+import t from "tap";
+import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
+import { helm, kubectl, ROOT } from "../contract/release.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { spawnOperator } from "./operator-process.ts";
+
+t.setTimeout(600_000);
+const LIMIT_MS = 90_000;
+const ORACLE = ["-f", "fixtures/apiserver/oracle-operator.yaml"];
+const CRD = "crd/mysqlbackups.mysql.oracle.com";
+const NAMESPACE = "mysql-cluster-operator";
+
+const server = await startApiServer(t, { controllers: false });
+const OPTIONS = { cwd: ROOT, encoding: "utf8", timeout: LIMIT_MS, stdio: "pipe" } as const;
+const flags = ["--kubeconfig", server.kubeconfig, "--cache-dir", join(server.dir, "cache")];
+const run = (...args: string[]): string => execFileSync(kubectl, [...flags, ...args], OPTIONS);
+const runHelm = (...args: string[]): string =>
+  execFileSync(helm, ["--kubeconfig", server.kubeconfig, ...args], OPTIONS);
+/** What kubectl prints as errors; empty if it succeeds. */
+function refusalOf(...args: string[]): string {
+  const { status, stderr } = spawnSync(kubectl, [...flags, ...args], OPTIONS);
+  return status === 0 ? "" : stderr;
+}
+
+function create(kind: string, name: string, spec: object, version = "v1alpha1"): void {
+  const object = { apiVersion: `mysql.oracle.com/${version}`, kind, metadata: { name }, spec };
+  execFileSync(kubectl, [...flags, "create", "-f", "-"], {
+    ...OPTIONS,
+    input: JSON.stringify(object),
+  });
+}
+
+const VERSIONS = "jsonpath={range .items[*]}{.kind} {.metadata.resourceVersion} {end}";
+const oraclesObjects = (): string => run("get", ...ORACLE, "-o", VERSIONS);
+const oraclesBackups = (): string =>
+  run("get", CRD, "mysqlbackups.v2.mysql.oracle.com/nightly", "-o", VERSIONS);
+
+run("apply", ...ORACLE);
+run("wait", "--for=condition=Established", CRD);
+create("MySQLBackup", "nightly", { clusterName: "main" }, "v2");
+const backups = oraclesBackups();
+
+t.test("the complete installation neither replaces nor deletes Oracle's CRD", async (t) => {
+  for (const how of [[], ["--server-side", "--force-conflicts"]]) {
+    const refusal = refusalOf("apply", ...how, "-k", "deploy");
+    t.match(refusal, /"mysqlbackups.mysql.oracle.com" is invalid/, `apply ${how.join(" ")}`);
+  }
+  const isGuarded = async () => refusalOf("delete", CRD, "--dry-run=server") !== "" || "not active";
+  await waitFor("the guard", LIMIT_MS, isGuarded);
+  const refusal = refusalOf("delete", "-k", "deploy");
+  t.equal(refusal.match(/may belong to Oracle's MySQL operator/g)?.length, 4, refusal);
+  t.equal(oraclesBackups(), backups);
+  run("apply", ...ORACLE);
+  t.match(
+    run("get", "clusterrole/mysql-operator", "-o", "yaml"),
+    /innodbclusters/,
+    "it is repaired",
+  );
+});
+
+t.test("Helm refuses the complete installation, and installs the one without Backups", async (t) => {
+  const before = oraclesObjects();
+  const install = ["install", "ours", "deploy", "-n", "helm", "--create-namespace"];
+  t.throws(() => runHelm(...install), { message: /mysqlbackups\.mysql\.oracle\.com/ });
+  t.throws(() => runHelm(...install, "--skip-crds"), { message: /--set backups\.enabled=false/ });
+  t.match(runHelm(...install, "--set", "backups.enabled=false"), /STATUS: deployed/);
+  runHelm("uninstall", "ours", "-n", "helm");
+  t.equal(oraclesObjects(), before, "Oracle's objects are untouched");
+});
+
+t.test("deploy/without-backups comes and goes without touching Oracle's objects", async (t) => {
+  const before = oraclesObjects();
+  run("apply", "-k", "deploy/without-backups");
+  const ours = run(
+    "get",
+    "-k",
+    "deploy/without-backups",
+    "-o",
+    "jsonpath={.items[*].metadata.uid}",
+  );
+  const theirs = run("get", ...ORACLE, "-o", "jsonpath={.items[*].metadata.uid}").split(" ");
+  t.strictSame(theirs.filter((uid) => ours.includes(uid)), [], "kubectl delete finds none of them");
+  t.equal(oraclesObjects(), before);
+});
+
+/** Waits until an object has this reason in a condition, and a Warning with it. */
+async function untilReported(object: string, reason: string): Promise<void> {
+  await waitFor(`${object} reports ${reason}`, LIMIT_MS, async () => {
+    const reasons = run("get", object, "-o", "jsonpath={.status.conditions[*].reason}");
+    if (!reasons.includes(reason)) return reasons;
+    const selector = `involvedObject.name=${object.split("/")[1]},reason=${reason},type=Warning`;
+    return run("get", "events", "--field-selector", selector, "-o", "name") !== "" || "no Event";
+  });
+}
+
+const volumeClaimTemplate = { spec: { resources: { requests: { storage: "1Gi" } } } };
+const storageProvider = {
+  s3: { bucket: "backups", region: "any", endpoint: "http://127.0.0.1:1" },
+};
+
+t.test("the operator runs Clusters and says that backups are off", async (t) => {
+  const kubeconfig = join(server.dir, "operator-kubeconfig");
+  const token = run("create", "token", "mysql-operator", "-n", NAMESPACE).trim();
+  server.writeKubeconfig(kubeconfig, { token });
+  const args = [`--leader-election-namespace=${NAMESPACE}`];
+  const { log, ports } = spawnOperator(t, { kubeconfig, args });
+  const [cluster, backup] = [{ name: "main" }, { name: "nightly" }];
+  create("Cluster", "main", { volumeClaimTemplate });
+  create("Cluster", "copy", { volumeClaimTemplate, initFrom: { backup } });
+  create("Cluster", "archived", { volumeClaimTemplate, members: 1, archive: { storageProvider } });
+  create("Restore", "back", { cluster, backup });
+  create("BackupSchedule", "daily", {
+    schedule: "0 3 * * *",
+    backupTemplate: { cluster, storageProvider },
+  });
+
+  for (const object of ["myr/back", "mybs/daily", "myc/copy", "myc/archived"]) {
+    await untilReported(object, "BackupsDisabled");
+  }
+  await waitFor("the StatefulSet", LIMIT_MS, async () => refusalOf("get", "sts/main") || true);
+  t.notMatch(run("get", "myc/main", "-o", "json"), /BackupsDisabled/);
+  t.equal((await fetch(`http://127.0.0.1:${(await ports()).healthPort}/readyz`)).status, 200);
+  t.equal(log().match(/"msg":"backups are off"/g)?.length, 1);
+  t.notMatch(log(), /watch keeps failing/);
+  t.equal(oraclesBackups(), backups, "Oracle's backup of the same name is untouched");
+
+  await t.test("backups come on without a restart when Oracle's CRD gives way", async (t) => {
+    run("delete", CRD);
+    run("apply", "-f", "deploy/crds/mysqlbackups.yaml");
+    run("apply", "-f", "deploy/everywhere/rbac.yaml");
+    const secrets = "--clusterrole=mysql-operator-secrets";
+    const account = `--serviceaccount=${NAMESPACE}:mysql-operator`;
+    run("create", "clusterrolebinding", "complete", "--clusterrole=mysql-operator", account);
+    run("create", "clusterrolebinding", "secrets", secrets, account);
+    await untilReported("myr/back", "BackupNotReady");
+    await waitFor("no object says that they are off", LIMIT_MS, async () => {
+      const reasons = run("get", "myc,mybs", "-o", "jsonpath={..conditions[*].reason}");
+      return !reasons.includes("BackupsDisabled") || reasons;
+    });
+    t.match(log(), /"msg":"backups are on"/);
+  });
+});
