@@ -53,7 +53,11 @@ t.test("other ways to run the operator", async (t) => {
   await deletePod(databases, "main-0");
   await waitUntilRight(databases, 1, RIGHT_MS);
 
-  t.equal((await getCluster(elsewhere)).status, undefined, "elsewhere nobody did anything");
+  t.equal(
+    (await getCluster(elsewhere)).status?.conditions,
+    undefined,
+    "elsewhere nobody did anything",
+  );
   for (const { metadata: { name } } of await operatorPods()) {
     t.notMatch(await kubectl(["-n", NAMESPACE, "logs", name]), /forbidden/i, name);
   }

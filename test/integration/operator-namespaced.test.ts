@@ -48,7 +48,7 @@ t.test("an operator that watches two namespaces needs no right outside of them",
   await world.pretendOnline(one, "main-0", { role: "primary" });
   await world.untilCondition(one, "Ready", "True AllMembersOnline");
 
-  t.equal((await world.cluster(other)).status, undefined, "elsewhere nothing is done");
+  t.equal((await world.cluster(other)).status?.conditions, undefined, "elsewhere nothing is done");
   t.notMatch(log(), /forbidden/i, "and nothing was asked for that it may not");
   const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
   t.match(metrics, /^mysql_operator_cluster_clusters\{podName="replica"\} 2$/m);

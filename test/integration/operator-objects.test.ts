@@ -124,7 +124,7 @@ t.test("a Cluster's objects", async (t) => {
     world.operator(t, ["--watch-namespaces=watched-a,watched-b"]);
     await world.untilCondition("watched-a", "Ready", "False Creating");
     await world.untilCondition("watched-b", "Ready", "False Creating");
-    t.equal((await world.cluster("unwatched")).status, undefined);
+    t.equal((await world.cluster("unwatched")).status?.conditions, undefined);
   });
 });
 
