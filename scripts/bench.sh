@@ -15,7 +15,7 @@
 #       with acknowledged rows counted on every member at the end; about 10 minutes each. If one cannot go on, the
 #       cluster is left for a look
 #
-#   switchover [--rows 1000000]   three members without Pods: no acknowledged row for how long when a requested switchover
+#   switchover [--rows 1000000] [--only REGEXP]   three members without Pods: no acknowledged row for how long when a requested switchover
 #       or a drain meets a long statement, a rollback of that many rows, or full servers; about 5 minutes
 #   agent   what the agents of a Cluster that nobody uses cost in a minute
 #   operator [--clusters 100,1000] [--quiet 60] [--rate 20] [--seconds 30]

@@ -12,22 +12,26 @@ import { type Figure, figureTable, isMet } from "./figures.ts";
 const MOST_SECONDS = 5;
 const BATCH = 20_000;
 
-const { values: flags } = parseArgs({ options: { rows: { type: "string", default: "1000000" } } });
+const { values: flags } = parseArgs({
+  options: { rows: { type: "string", default: "1000000" }, only: { type: "string", default: "" } },
+});
 const rows = Math.ceil(Number(flags.rows) / BATCH) * BATCH;
 if (!(rows > 0)) throw new Error(`--rows must be a positive number, not ${flags.rows}`);
 const LARGE_UPDATE = `UPDATE app.large SET v = 1 + SLEEP(IF(id = ${rows}, 1000, 0)) ORDER BY id`;
+const SLOW_PROCEDURE = "CREATE PROCEDURE app.slow() DO (SELECT SLEEP(1000) FROM app.updated)";
 
 const teardowns: (() => Promise<void>)[] = [];
 const figures: Figure[] = [];
 try {
   const stage = await SwitchoverStage.start({ teardown: (run) => teardowns.push(run) }, 15_211);
   await fillLargeTable(await stage.primary());
+  await (await stage.primary()).sql(SLOW_PROCEDURE);
   await stage.lostRows(); // waits until every member has applied that
   await measureStatements(stage);
   await measureFullServers(stage);
   const lost = (await stage.lostRows()).length;
   console.log(figureTable(figures, lost));
-  process.exitCode = figures.every(isMet) && lost === 0 ? 0 : 1;
+  process.exitCode = figures.length > 0 && figures.every(isMet) && lost === 0 ? 0 : 1;
 } finally {
   for (const run of teardowns.toReversed()) await run();
 }
@@ -37,6 +41,7 @@ async function measure(
   what: string,
   run: (primary: Instance) => Promise<unknown>,
 ): Promise<void> {
+  if (!new RegExp(flags.only).test(what)) return;
   await stage.settle();
   await run(await stage.primary());
   await stage.untilWritten();
@@ -61,14 +66,22 @@ async function measureStatements(stage: SwitchoverStage): Promise<void> {
       await primary.sql(`KILL ${id}`);
       await stage.untilPrimary(stage.after(primary));
     });
-    await measure(stage, `request, ${kind} starts after the check`, async (primary) => {
+    await measure(stage, `request, ${kind} retried after the check`, async (primary) => {
       const begin = (): Promise<void> => stage.request(stage.after(primary));
-      await stage.beforeShell(primary, { begin, between: () => stage.run(primary, sql) });
+      await stage.beforeShell(primary, { begin, between: () => stage.retry(primary, sql) });
       await stage.untilPrimary(stage.after(primary));
     });
     await measure(stage, `drain during ${kind}`, async (primary) => {
       await start(primary);
       await stage.drain(primary);
+    });
+  }
+  // Neither holds a switchover, but MySQL may wait for them.
+  for (const sql of ["SELECT SLEEP(1000) FROM app.updated", "CALL app.slow()"]) {
+    await measure(stage, `request during ${sql.split(" ")[0]}`, async (primary) => {
+      await stage.run(primary, sql);
+      await stage.request(stage.after(primary));
+      await stage.untilPrimary(stage.after(primary));
     });
   }
 }

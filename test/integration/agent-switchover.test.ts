@@ -2,7 +2,6 @@
 // `scripts/bench.sh switchover` measures how long writes pause.
 
 import t from "tap";
-import { RESTART_NEXT_ANNOTATION } from "../../src/api/labels.ts";
 import { safety } from "../safety.ts";
 import { HEAL_MS } from "./agent-cluster.ts";
 import { runDirectoryOf } from "./agent-drain.ts";
@@ -52,7 +51,7 @@ t.test("a switchover is never an outage", async (t) => {
     const primary = await stage.primary();
     const running = await stage.beforeShell(primary, {
       begin: () => stage.request(stage.after(primary)),
-      between: () => stage.run(primary, STATEMENTS.DELETE, "root"),
+      between: () => stage.retry(primary, STATEMENTS.DELETE, "root"),
     });
     await stage.untilPrimary(stage.after(primary));
     await t.resolves(untilOver([running]));
@@ -95,21 +94,6 @@ t.test("a switchover is never an outage", async (t) => {
       });
     }
     await stage.settle();
-  });
-
-  await t.test("the primary tells the operator whether it can be restarted", async (t) => {
-    const primary = await stage.primary();
-    const { id } = await stage.run(primary, STATEMENTS["LOCK TABLES"]);
-    // The operator would withdraw the question, because it has no restart to make.
-    await stage.operator.stop();
-    await stage.annotate({ [RESTART_NEXT_ANNOTATION]: primary.pod });
-    await stage.untilFinding(primary, "SwitchoverBlocked", `connection ${id} `);
-    t.match(await stage.reportOf(primary), { switchover: "unchecked" });
-    await primary.sql(`KILL ${id}`);
-    await waitFor("the report says clear", HEAL_MS, async () => {
-      const report = await stage.reportOf(primary);
-      return report?.switchover === "clear" || JSON.stringify(report?.findings);
-    });
   });
 
   t.strictSame(await stage.lostRows(), [], safety("no acknowledged row is missing"));

@@ -58,7 +58,6 @@ export class SwitchoverStage {
     );
     await untilHealthy(world, NAMESPACE, FORM_MS);
     await (await stage.primary()).session([
-      "GRANT SERVICE_CONNECTION_ADMIN ON *.* TO mysqlagent",
       "CREATE DATABASE app",
       ...["t", ...TABLES].map((name) => `CREATE TABLE app.${name} (id INT PRIMARY KEY, v INT)`),
       "SET cte_max_recursion_depth = 20000",
@@ -147,10 +146,27 @@ export class SwitchoverStage {
         const rows = await instance.sql(
           `SELECT 1 FROM performance_schema.processlist WHERE ID = ${id} AND INFO IS NOT NULL`,
         );
-        return rows.length > 0 || "not yet";
+        return rows.length > 0 || isOver || "not yet";
       });
+      if (isOver) await result;
     }
     return { id, isOver: () => isOver };
+  }
+
+  /**
+   * The same for an application that retries at once, until the statement is refused. So the statement
+   * is running, and is young, when a switchover begins.
+   */
+  async retry(instance: Instance, sql: string, user: User = "app"): Promise<Running> {
+    let running = await this.run(instance, sql, user);
+    const again = async (): Promise<void> => {
+      while (!this.#isStopped && await this.primary() === instance) {
+        if (running.isOver()) running = await this.run(instance, sql, user);
+        await pause(20);
+      }
+    };
+    again().catch(() => {}); // refused: the switchover has begun
+    return { id: running.id, isOver: () => running.isOver() };
   }
 
   /** A leaking pool: it takes every connection, and each that becomes free. The result ends it. */
