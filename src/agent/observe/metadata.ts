@@ -5,6 +5,7 @@ import type { Finding } from "../../api/findings.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { Rounds } from "../../base/rounds.ts";
+import { readJoinProgress } from "../../mysql/applier.ts";
 import { type DataFacts, type MetadataFacts, readData } from "../../mysql/queries.ts";
 import type { Uses } from "../context.ts";
 import { stateOf } from "../decide/facts.ts";
@@ -40,9 +41,14 @@ export class MetadataObserver implements Task {
 
   async #confirm(view: TaskView): Promise<number> {
     const { identity, local, log } = this.#options;
-    if (local.session === undefined) return RECHECK_MS;
+    const { session } = local;
+    if (session === undefined) return RECHECK_MS;
     try {
-      const message = judgeMetadata(view, await readData(local.session), identity);
+      const damage = judgeMetadata(view, await readData(session), identity);
+      // A clone begins by dropping every database, one after the other.
+      const isCloning = damage !== undefined &&
+        (await readJoinProgress(session))?.startsWith("clone");
+      const message = isCloning ? undefined : damage;
       const isConfirmed = message !== undefined && this.#suspected;
       this.findings = isConfirmed ? [{ reason: "MetadataDamaged", message }] : [];
       this.#suspected = message !== undefined;
