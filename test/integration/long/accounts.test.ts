@@ -1,7 +1,9 @@
-// Real agents whose accounts are gone, as after a dump of all databases and FLUSH PRIVILEGES: the
-// Cluster says so while the servers run, and both remedies of its message work.
+// Real agents whose accounts are gone, as after a dump of all databases and FLUSH PRIVILEGES: they
+// report it while the servers run, and both remedies of the message work.
 
 import t from "tap";
+import { pods } from "../../../src/api/kinds.ts";
+import { INSTANCE_ANNOTATION } from "../../../src/api/labels.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FORM_MS, startInstances, untilHealthy, untilIdle } from "../agent-cluster.ts";
 import { PASSWORDS } from "../agent-instance.ts";
@@ -10,7 +12,7 @@ import { waitFor, World } from "../operator-world.ts";
 t.setTimeout(900_000);
 
 const ADMIN = { user: "admin", password: "admin-pw" };
-const REPAIR_MS = 240_000;
+const REPAIR_MS = 120_000;
 
 t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
   const world = await World.start(t);
@@ -25,12 +27,14 @@ t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
       connection.end();
     }
   };
-  const until = (what: string, isSo: (conditions: string) => boolean) =>
+  // Without a kubelet the operator takes no agent for running, so this reads the reports themselves.
+  const until = (what: string, isSo: (reports: string) => boolean) =>
     waitFor(what, REPAIR_MS, async () => {
-      const conditions = JSON.stringify((await world.cluster(namespace)).status?.conditions);
-      return isSo(conditions) || conditions;
+      const reports = (await world.list(pods, namespace))
+        .map(({ metadata }) => metadata.annotations?.[INSTANCE_ANNOTATION]).join("\n");
+      return isSo(reports) || reports;
     });
-  const isDamaged = (conditions: string) => /AccountsDamaged|A common cause/.test(conditions);
+  const isDamaged = (reports: string) => reports.includes("AccountsDamaged");
   const lockOut = async (pod: string): Promise<void> => {
     await untilIdle(world, namespace);
     const ours = "mysqlagent, mysql_innodb_cluster_1000, mysql_innodb_cluster_1001";
@@ -47,7 +51,7 @@ t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
       const counts = await accounts();
       return counts.every((count) => count === 3) || `${counts}`;
     });
-    await until("no finding", (conditions) => !isDamaged(conditions));
+    await until("no finding", (reports) => !isDamaged(reports));
     return await untilHealthy(world, namespace, REPAIR_MS);
   };
 
