@@ -33,20 +33,18 @@ const BEFORE_8_4: readonly Check[] = [{
     }. ` +
     "Give each an integer type: ALTER TABLE ... MODIFY ... BIGINT AUTO_INCREMENT",
 }, {
-  // PARTITION BY KEY () has no expression and uses the primary key.
+  // PARTITION BY KEY () names no columns, and 8.4 then refuses a prefix index on any.
   sql: `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
           FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
          WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
            AND s.SUB_PART IS NOT NULL
-           AND IF(COALESCE(p.PARTITION_EXPRESSION, '') = '',
-                  EXISTS (SELECT 1 FROM information_schema.COLUMNS c WHERE c.COLUMN_KEY = 'PRI'
-                    AND c.TABLE_SCHEMA = s.TABLE_SCHEMA AND c.TABLE_NAME = s.TABLE_NAME AND c.COLUMN_NAME = s.COLUMN_NAME),
-                  LOCATE(CONCAT('\`', s.COLUMN_NAME, '\`'), p.PARTITION_EXPRESSION) > 0)`,
+           AND (COALESCE(p.PARTITION_EXPRESSION, '') = ''
+                OR LOCATE(CONCAT('\`', s.COLUMN_NAME, '\`'), p.PARTITION_EXPRESSION) > 0)`,
   describe: (tables) =>
-    `tables partitioned by KEY on a column with a prefix index, on which the upgrade to 8.4 fails: ${
+    `tables that combine PARTITION BY KEY with a prefix index, on which the upgrade to 8.4 fails: ${
       listed(tables)
     }. ` +
-    "Partition each by other columns, or run ALTER TABLE ... REMOVE PARTITIONING",
+    "Name only columns without a prefix index in KEY (...), or run ALTER TABLE ... REMOVE PARTITIONING",
 }, {
   sql: accountsSql(
     "plugin = 'authentication_fido' OR User_attributes->'$.multi_factor_authentication' LIKE '%authentication_fido%'",

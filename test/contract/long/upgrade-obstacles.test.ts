@@ -77,18 +77,19 @@ t.test("from 8.0 to 8.4", async (t) => {
   ]);
   t.match(found, [
     /AUTO_INCREMENT.*: app\.floats\.id\. /,
-    /prefix index.*: app\.implied, app\.indexed\. /,
+    /prefix index.*: app\.implied, app\.indexed, app\.other\. /,
   ]);
   await cp(`${folder}/data`, `${folder}/copy`, { recursive: true });
   t.match(
     await obstaclesAfter(next, "copy", []),
-    /\[ERROR\].*(floats|implied|indexed)/,
+    /\[ERROR\].*(floats|implied|indexed|other)/,
     "8.4 refuses them",
   );
 
   const repaired = await obstaclesAfter(old, "data", [
     "ALTER TABLE app.floats MODIFY id BIGINT AUTO_INCREMENT",
     "ALTER TABLE app.indexed REMOVE PARTITIONING",
+    "ALTER TABLE app.other PARTITION BY KEY (id) PARTITIONS 2",
     "ALTER TABLE app.implied REMOVE PARTITIONING",
   ]);
   t.strictSame(repaired, []);
