@@ -23,6 +23,16 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} lacks a member, or a change of it waits."
+        - alert: MySQLClusterWarning
+          # The excluded reasons are the user's choice, harmless, or have an alert of their own.
+          expr: >-
+            max by (namespace, cluster, reason) (mysql_operator_cluster_warning{
+              reason!~"SingleMember|EvenMembers|EphemeralStorage|DrainRefused|ArchiveLate|NoBackup"
+            }) == 1
+          for: 15m
+          labels: { severity: warning }
+          annotations:
+            summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} reports {{ $labels.reason }}."
         - alert: MySQLMemberLags
           expr: max by (namespace, clusterName, podName) (mysql_agent_applier_lag_seconds) > 60
           for: 10m

@@ -11,6 +11,8 @@ tests:
       - { series: 'mysql_operator_cluster_condition{namespace="db", cluster="good", type="Ready", reason="Ready"}', values: "1x31" }
       - { series: 'mysql_operator_cluster_condition{namespace="db", cluster="off", type="Available", reason="Stopped"}', values: "0x31" }
       - { series: 'mysql_operator_cluster_condition{namespace="db", cluster="off", type="Ready", reason="Stopped"}', values: "0x31" }
+      - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="good", reason="SingleMember"}', values: "1x31" }
+      - { series: 'mysql_operator_cluster_warning{namespace="db", cluster="full", reason="ConnectionsExhausted"}', values: "1x31" }
       - { series: 'leader_election_master_status{name="mysql-operator", pod="a"}', values: "1x31" }
       - { series: 'leader_election_master_status{name="mysql-operator", pod="b"}', values: "0x31" }
     alert_rule_test:
@@ -30,6 +32,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: db, cluster: down }
             exp_annotations: { summary: "Cluster db/down lacks a member, or a change of it waits." }
+      - eval_time: 20m
+        alertname: MySQLClusterWarning
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: db, cluster: full, reason: ConnectionsExhausted }
+            exp_annotations: { summary: Cluster db/full reports ConnectionsExhausted. }
       - eval_time: 20m
         alertname: MySQLOperatorMissing
         exp_alerts: []

@@ -18,4 +18,17 @@ export function reportConditions(metrics: MetricRegistry, stores: Pick<Stores, "
       }
     }
   }, gauge);
+  const warnings = metrics.gauge(
+    "mysql_operator_cluster_warning",
+    "1 for each reason in a Cluster's status.warnings.",
+    ["namespace", "cluster", "reason"],
+  );
+  metrics.beforeRender(() => {
+    for (const { metadata, status } of stores.of(clusters).list()) {
+      const { name: cluster, namespace = "" } = metadata;
+      for (const { reason } of status?.warnings ?? []) {
+        warnings.set({ namespace, cluster, reason }, 1);
+      }
+    }
+  }, warnings);
 }

@@ -31,6 +31,12 @@ t.test("alerts fire for their faults", async (t) => {
   await apply(often(database, { storageProvider, suspend: true }));
 
   const primary = await primaryOf(database);
+  await sql(database, primary, "CREATE DATABASE keyless");
+  await sql(database, primary, "CREATE TABLE keyless.t (id INT PRIMARY KEY)");
+  await sql(database, primary, "SET sql_generate_invisible_primary_key = OFF");
+  await sql(database, primary, "ALTER TABLE keyless.t DROP PRIMARY KEY");
+  await prometheus.waitFor(["MySQLClusterWarning"], 3 * MINUTE);
+  await sql(database, primary, "DROP DATABASE keyless");
   const [late = "", stuck = ""] = await secondariesOf(database);
   await server.destroy();
   await sql(database, late, "FLUSH TABLES WITH READ LOCK");

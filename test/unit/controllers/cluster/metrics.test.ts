@@ -26,5 +26,13 @@ t.test("conditions as they are when somebody asks", (t) => {
   t.strictSame(seen(), [line("a", "Available", 1), line("b", "NoPrimary", 0)]);
   stored = [cluster("a", "False", "NoQuorum")];
   t.strictSame(seen(), [line("a", "NoQuorum", 0)], "what was before and what is gone is not shown");
+  const warnings = [{ reason: "OutOfMemory", message: "a-0" }, {
+    reason: "OutOfMemory",
+    message: "a-1",
+  }];
+  stored = [{ metadata: { namespace: "db", name: "a" }, status: { warnings } }];
+  t.strictSame(seen(), [
+    'mysql_operator_cluster_warning{namespace="db",cluster="a",reason="OutOfMemory"} 1',
+  ]);
   t.end();
 });
