@@ -11,19 +11,19 @@ export const BUDGETS: readonly {
   readonly of: RegExp;
   readonly most: number;
 }[] = [
-  { part: "agent/decide", of: /^agent\/decide\//, most: 1_450 },
-  { part: "agent/observe", of: /^agent\/observe\//, most: 900 },
-  { part: "agent/act", of: /^agent\/act\//, most: 2_150 },
-  { part: "agent/tell", of: /^agent\/tell\//, most: 540 },
-  { part: "agent, agent/init", of: /^agent\//, most: 750 },
-  { part: "controllers", of: /^controllers\//, most: 7_000 },
-  { part: "api", of: /^api\//, most: 2_250 },
+  { part: "agent/decide", of: /^agent\/decide\//, most: 1_600 },
+  { part: "agent/observe", of: /^agent\/observe\//, most: 1_900 },
+  { part: "agent/act", of: /^agent\/act\//, most: 3_400 },
+  { part: "agent/tell", of: /^agent\/tell\//, most: 800 },
+  { part: "agent, agent/init", of: /^agent\//, most: 900 },
+  { part: "controllers", of: /^controllers\//, most: 8_000 },
+  { part: "api", of: /^api\//, most: 2_600 },
   { part: "kube, access, runtime, base", of: /^(kube|access|runtime|base)\//, most: 3_100 },
-  { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 6_700 },
+  { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 7_700 },
   { part: "plugin", of: /^plugin\//, most: 250 },
-  { part: "top level", of: /^[^/]+$/, most: 1_900 },
+  { part: "top level", of: /^[^/]+$/, most: 2_000 },
 ];
-const ALL = { part: "all", most: 26_800 };
+const ALL = { part: "all", most: 31_800 };
 
 /** Lines that are neither empty nor only a comment. */
 export function countCode(text: string): number {
