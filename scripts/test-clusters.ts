@@ -58,6 +58,7 @@ export async function longFaults(): Promise<Count> {
       "api-down",
       "changes",
       "long/members",
+      "long/sidecars",
       "long/refusals",
       "long/pairs",
       "long/alerts",
