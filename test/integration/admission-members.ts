@@ -1,7 +1,7 @@
 // Plays the kubelets and agents of the Cluster `main`, and records what they are made to restart.
 
 import { clusters } from "../../src/api/group.ts";
-import { type Container, type Pod, pods } from "../../src/api/kinds.ts";
+import { type Container, type Pod, podDisruptionBudgets, pods } from "../../src/api/kinds.ts";
 import { TAKE_OVER_ANNOTATION } from "../../src/api/labels.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
 
@@ -49,10 +49,26 @@ export class Members {
     const before = this.#primary;
     this.#primary = cluster?.metadata.annotations?.[TAKE_OVER_ANNOTATION] ?? before;
     for (const pod of all) {
-      if (NAMES.includes(pod.metadata.name)) await this.#run(pod, before !== this.#primary);
+      if (pod.metadata.deletionTimestamp !== undefined) await this.#terminate(pod);
+      else if (NAMES.includes(pod.metadata.name)) await this.#run(pod, before !== this.#primary);
       else await this.#setStatus(pod, { phase: "Succeeded" });
     }
     return all.filter(({ metadata }) => NAMES.includes(metadata.name));
+  }
+
+  /**
+   * A Pod without a node would vanish at once. If the disruption controller does not see it
+   * terminating, it counts the successor as disrupted for two minutes.
+   */
+  async #terminate({ metadata }: Pod): Promise<void> {
+    const [budget] = await this.#world.list(podDisruptionBudgets, this.#namespace);
+    if (budget?.status?.disruptedPods?.[metadata.name] !== undefined) return;
+    await this.#setFinalizers(metadata, []);
+  }
+
+  async #setFinalizers(metadata: Pod["metadata"], finalizers: readonly string[]): Promise<void> {
+    const body = { metadata: { uid: metadata.uid, finalizers } };
+    await this.#world.client.of(pods).patch(metadata, { body }, LIMIT);
   }
 
   async #run(pod: Pod, isSwitchover: boolean): Promise<void> {
@@ -63,6 +79,7 @@ export class Members {
       ? "mysqld"
       : known.agent !== agent && "agent";
     if (!restarted && !isSwitchover) return;
+    await this.#setFinalizers(pod.metadata, ["test.example/kubelet"]);
     await this.#world.pretendOnline(this.#namespace, name, {
       role: name === this.#primary ? "primary" : "secondary",
       serverVersion: /:(\d+\.\d+\.\d+)/.exec(server)?.[1] ?? "",

@@ -10,7 +10,6 @@ import {
   whyOverrideEnds,
 } from "../../api/sidecars.ts";
 import type { Action } from "../apply.ts";
-import { podProblem } from "../pod-problem.ts";
 import type { Instance } from "./instances.ts";
 import { idOf } from "./needs.ts";
 import type { Rollout } from "./rollout.ts";
@@ -50,9 +49,10 @@ export function endOverride(
 export function sidecarWaits(instances: readonly Instance[]): Wait[] {
   return instances.flatMap(({ name, pod }): Wait[] => {
     if (pod === undefined || !hasUnready(pod)) return [];
-    const problem = podProblem(pod);
-    const message = `${name} runs, but container ${unreadySidecars(pod).join(", ")} is not ready` +
-      `${problem === undefined ? "" : ` (${problem})`}. Repair or remove that container: ` +
+    // The kubelet's reason alternates with every retry, and each change would be another Event.
+    const describe = `kubectl -n ${pod.metadata.namespace} describe pod ${name}`;
+    const message = `${name} runs, but container ${unreadySidecars(pod).join(", ")} is not ready ` +
+      `(${describe} shows why). Repair or remove that container: ` +
       "until then the member gets clients only as a primary, and other members cannot be evicted";
     return [{ reason: "SidecarNotReady", message }];
   });

@@ -68,7 +68,10 @@ t.test("the Cluster is available, and the sidecar is reported", async (t) => {
   const { available, plan } = reconcile("wrong", [0, 1, 2].map((n) => member(n, "wrong", 4)));
   t.equal(available, "True");
   t.strictSame(plan.actions, []);
-  t.match(plan.waits?.[0], { reason: "SidecarNotReady", message: /^main-0 .*ImagePullBackOff/ });
+  t.match(plan.waits?.[0], {
+    reason: "SidecarNotReady",
+    message: /^main-0 .*exporter is not ready/,
+  });
 });
 
 t.test("without a heartbeat the primary does not count, and leaves its Service", async (t) => {
