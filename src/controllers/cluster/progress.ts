@@ -5,6 +5,8 @@
 
 import type { NewCondition, Reason } from "../../api/conditions.ts";
 import { ASKED_ANNOTATION } from "../../api/labels.ts";
+import type { KubeObject } from "../../kube/object.ts";
+import { APPLIED_ANNOTATION } from "../fingerprint.ts";
 import type { ClusterPlan } from "./plan.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 
@@ -28,7 +30,14 @@ const STALLING: readonly Reason[] = [
 
 /** Then the plan's rollout and trial are still those of the previous spec. */
 export function writesStatefulSet({ actions }: ClusterPlan): boolean {
-  return actions.some(({ object }) => object.kind === "StatefulSet");
+  // Under mutating admission the same apply is repeated now and then, which is no update.
+  return actions.some(({ live, object }) =>
+    object.kind === "StatefulSet" && fingerprintOf(object) !== fingerprintOf(live)
+  );
+}
+
+function fingerprintOf(object: KubeObject | undefined): string | undefined {
+  return object?.metadata.annotations?.[APPLIED_ANNOTATION];
 }
 
 /** What the operator is doing to bring a change to members that are all ONLINE, if anything. */

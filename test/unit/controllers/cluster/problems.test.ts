@@ -171,6 +171,17 @@ t.test("in progress, done and refused can be told apart", async (t) => {
   t.equal(verdict(statusOf(pending, tuned), "Progressing"), "True Updating");
 });
 
+t.test("an apply that only repeats what admission has changed is no update", async (t) => {
+  const live = JSON.parse(JSON.stringify(liveObjects(healthy)).replaceAll('"20m"', '"50m"'));
+  const snapshot = aSnapshot({ cluster: healthy, live, pods: online });
+  const plan = planCluster(snapshot, OPTIONS);
+  t.match(plan.actions, [{ type: "apply", object: { kind: "StatefulSet" } }]);
+  t.equal(
+    verdict(deriveClusterStatus({ snapshot, plan, now: NOW }), "Reconciling"),
+    "False Stable",
+  );
+});
+
 t.test("the operator's own waits show in a condition and an Event", async (t) => {
   const snapshot = aSnapshot({ cluster: healthy, live: liveObjects(healthy), pods: online });
   const steady = planCluster(snapshot, OPTIONS);
