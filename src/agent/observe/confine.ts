@@ -22,7 +22,7 @@ export function confineSessions(open: OpenSession, identity: Identity): OpenSess
       own?.host === host && own.port === port
     );
     if (isLocal || podOfMember(identity, options.server) !== undefined) return await open(options);
-    // Nothing is known of it, so nobody may conclude that it is down.
+    // Nothing is known of it, so it must not count as down.
     throw new SqlError(`${host}:${port} is not a member of this Cluster`, { alive: true });
   };
 }

@@ -114,7 +114,7 @@ export class Observer {
     return uuid;
   }
 
-  // Everybody who may be in the group: by the spec, by the group's view, by the metadata. The last two may
+  // Every possible member: by the spec, by the group's view, by the metadata. The last two may
   // name servers of another Cluster, which are never asked.
   #peerAddresses(local: LocalView, cluster: ClusterFacts | undefined): string[] {
     const addresses = new Set(this.#self.addresses.slice(0, cluster?.members ?? 0));

@@ -25,7 +25,7 @@ import { RepeatedFailure } from "../observe/failures.ts";
 import type { Task, TaskView } from "../observe/task.ts";
 import { POD_NAME_LABEL } from "./roles.ts";
 
-/** For a primary with sidecars, and for everybody while the override is on. */
+/** For a primary with sidecars, and for every agent while the override is on. */
 const ALERT_MS = 1_000;
 const WITH_SIDECARS_MS = 5_000;
 const WITHOUT_SIDECARS_MS = 30_000;
