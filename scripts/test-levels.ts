@@ -27,6 +27,8 @@ const UNIT = "test/unit/**/*.test.ts";
 const ON_ALL_RUNTIMES = "test/contract/{kube,runtime}-*.test.ts";
 /** Those of them that mostly keep the servers busy: only the newest runs them for every commit. */
 const LONGEST = ["test/contract/kube-history-real.test.ts", "test/contract/kube-soak.test.ts"];
+/** It has 2 s to reconnect, so it does not run while other files start their API servers. */
+const SILENCE = "test/contract/kube-silence-real.test.ts";
 const NODE: Runtime = { name: "node", argv: ["node"] };
 const DENO: Runtime = {
   name: "deno",
@@ -72,9 +74,12 @@ export const LEVELS: readonly Level[] = [
   { name: "model", run: () => seeded("model", 2000) },
   {
     name: "runtimes",
-    run: () => {
-      const all = globSync(ON_ALL_RUNTIMES).sort();
-      return onRuntimes(all.filter((file) => !LONGEST.includes(file)), NODE22, DENO);
+    run: async () => {
+      const apart = [...LONGEST, SILENCE];
+      const others = globSync(ON_ALL_RUNTIMES).sort().filter((file) => !apart.includes(file));
+      const total = await onRuntimes(others, NODE22, DENO);
+      add(total, await onRuntimes([SILENCE], NODE22, DENO));
+      return total;
     },
   },
 ];
