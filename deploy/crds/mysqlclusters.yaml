@@ -924,7 +924,10 @@ spec:
                       maximum: 2016
                     transactionSizeLimit:
                       type: integer
-                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); a larger one fails with error 3100. 0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, so raise the memory limit with it. Default: MySQL's, 150000000."
+                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); a larger one fails with error 3100. At least 1000000; 0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, so raise the memory limit with it. Default: MySQL's, 150000000."
+                      x-kubernetes-validations:
+                        - rule: self == 0 || self >= 1000000
+                          message: the limit is in bytes, and ordinary writes would fail below 1000000; write 150000000 for 150 MB, or 0 for no limit
                       format: int64
                       minimum: 0
                       maximum: 2147483647

@@ -106,9 +106,14 @@ const groupReplicationSchema = z.object({
     "How often an expelled member tries to come back by itself, every five minutes after the first try. " +
       "Default: 0, its agent brings it back at once; a try of its own may hold that up for a minute.",
   ).default(0),
-  transactionSizeLimit: z.int().min(0).max(2_147_483_647).describe(
+  transactionSizeLimit: withRules(z.int().min(0).max(2_147_483_647), [{
+    cel: "self == 0 || self >= 1000000",
+    check: (bytes) => bytes === 0 || bytes >= 1_000_000,
+    message: "the limit is in bytes, and ordinary writes would fail below 1000000",
+    remedy: "write 150000000 for 150 MB, or 0 for no limit",
+  }]).describe(
     "Largest transaction in bytes (group_replication_transaction_size_limit); a larger one fails with error 3100. " +
-      "0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, " +
+      "At least 1000000; 0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, " +
       "so raise the memory limit with it. Default: MySQL's, 150000000.",
   ).optional(),
   messageCacheSize: z.int().min(134_217_728).describe(

@@ -66,6 +66,7 @@ const instanceReportSchema = z.object({
   pendingBy: z.string().optional(), // stands for the texts by which that was found, or nothing was (markOfTexts)
   obstacles: z.array(z.string()).optional(), // what would keep the group from being started again, with what to do
   upgradeObstacles: z.array(z.string()).optional(), // what the next series of servers would not do any more, with what to do
+  schemasEqual: z.boolean().optional(), // ends the warning SchemasDiffer: the primary has compared all members
   switchover: z.enum(["unchecked", "clear"]).optional(), // clear: restart-next names this primary and nothing blocks it
   findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived

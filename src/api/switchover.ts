@@ -10,10 +10,14 @@ export type SwitchoverRequests = {
   readonly schemasDiffer?: boolean;
 };
 
+export function hasDifferingSchemas(status: Cluster["status"]): boolean {
+  return status?.warnings?.some(({ reason }) => reason === "SchemasDiffer") === true;
+}
+
 export function switchoverRequests({ metadata, status }: Cluster): SwitchoverRequests {
   return {
     forcedTo: metadata.annotations?.[FORCE_SWITCHOVER_ANNOTATION],
     restartNext: metadata.annotations?.[RESTART_NEXT_ANNOTATION],
-    schemasDiffer: status?.conditions?.some(({ reason }) => reason === "SchemasDiffer") === true,
+    schemasDiffer: hasDifferingSchemas(status),
   };
 }

@@ -60,6 +60,9 @@ export class SchemaObserver implements Task {
   /** By Pod. A member that is away keeps its entry: it returns with the same data, or as another server. */
   #differences = new Map<string, readonly Difference[]>();
   #compared = { of: "", until: -Infinity };
+  /** The view in which the last comparison reached every member. */
+  #comparedView: string | undefined;
+  #isAskedAndComplete = false;
 
   constructor(options: SchemaOptions) {
     this.#options = options;
@@ -72,12 +75,19 @@ export class SchemaObserver implements Task {
     return message === undefined ? failures : [{ reason: "SchemasDiffer", message }, ...failures];
   }
 
+  /** The operator keeps SchemasDiffer through failovers and restarts, until a primary says this. */
+  get schemasEqual(): boolean {
+    return this.#isAskedAndComplete && this.findings.length === 0;
+  }
+
   look({ cluster, local }: TaskView): void {
+    this.#isAskedAndComplete = false;
     if (local.server !== "up" || !isOnline(local.member)) return;
     const { member } = local;
     if (!speaksForAll(member)) {
       this.#differences = new Map();
       this.#compared.of = "";
+      this.#comparedView = undefined;
       this.#failure.succeeded();
       return;
     }
@@ -87,6 +97,9 @@ export class SchemaObserver implements Task {
         this.#differences.delete(pod);
       }
     }
+    const peers = this.#peersOf(member).length;
+    this.#isAskedAndComplete = cluster?.switchover?.schemasDiffer === true &&
+      peers + 1 >= cluster.members && (peers === 0 || this.#comparedView === member.viewId);
     this.#rounds.begin(() => this.#round(member));
   }
 
@@ -116,6 +129,8 @@ export class SchemaObserver implements Task {
         return await this.#compareAll({ session, version: member.version, digests }, peers);
       });
       if (errors.length > 0) throw errors[0];
+      const isEveryMember = peers.length + 1 === member.members.length;
+      this.#comparedView = isEveryMember ? member.viewId : undefined;
       this.#failure.succeeded();
       const writers = member.members.filter(({ role }) => role === "PRIMARY").length;
       const isQuiet = writers === 1 && this.findings.length === 0;

@@ -19,7 +19,8 @@ export type TaskView = {
 
 export type Task = {
   readonly findings: readonly Finding[];
-  /** Published in the report; one task has it. */
+  /** These two are published in the report; one task has each. */
+  readonly schemasEqual?: boolean;
   readonly switchover?: InstanceReport["switchover"];
   /** Starts the next round if one is due. It neither waits nor throws. */
   look(view: TaskView): void;

@@ -34,6 +34,7 @@ export type ReportInput = {
   readonly pendingBy?: string;
   /** What would keep the group from being started again, or from the next series of servers. */
   readonly obstacles?: Obstacles;
+  readonly schemasEqual?: boolean;
   readonly switchover?: InstanceReport["switchover"];
   readonly findings?: readonly Finding[];
   /** Why the binary logs are not archived; "" if they are, or need not be. */
@@ -70,6 +71,7 @@ export function renderReport(input: ReportInput): InstanceReport {
     ...(input.pendingBy ? { pendingBy: input.pendingBy } : {}),
     ...(obstacles?.restart.length ? { obstacles: [...obstacles.restart] } : {}),
     ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
+    ...(input.schemasEqual && { schemasEqual: true }),
     ...(input.switchover && { switchover: input.switchover }),
     ...(input.findings?.length ? { findings: [...input.findings] } : {}),
     ...(input.archive ? { archive: input.archive } : {}),

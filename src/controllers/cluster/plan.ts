@@ -83,8 +83,8 @@ export function isSameToPlan(one: Cluster, other: Cluster): boolean {
   const [first, second] = [one, other].map(({ metadata, spec, status }) => {
     const { labels, annotations, deletionTimestamp, finalizers } = metadata;
     const about = { labels, annotations, deletionTimestamp, finalizers };
-    const { bootstrap, recovery, restoredTo, members, stopped, trial } = status ?? {};
-    return { about, spec, bootstrap, recovery, restoredTo, members, stopped, trial };
+    const { bootstrap, recovery, restoredTo, members, stopped, trial, warnings } = status ?? {};
+    return { about, spec, bootstrap, recovery, restoredTo, members, stopped, trial, warnings };
   });
   return sameJson(first, second);
 }

@@ -1,6 +1,7 @@
 // Every problem of a running Cluster that is not a missing member, the most serious first: the
 // agents' findings and what the operator sees itself. They become `status.warnings`. Pure.
 
+import type { ClusterStatus } from "../../api/cluster.ts";
 import type { Reason } from "../../api/conditions.ts";
 import { FINDING_EFFECTS, type FindingEffect, isKnownFinding } from "../../api/findings.ts";
 import { parseTime } from "../../base/clock.ts";
@@ -15,6 +16,7 @@ export type Problem = {
 };
 
 type Observed = {
+  readonly stored: ClusterStatus | undefined;
   readonly plan: ClusterPlan;
   readonly instances: readonly Instance[];
   readonly members: number;
@@ -29,13 +31,16 @@ const OOM_REPORTED_MS = 3_600_000;
 
 export function findProblems(observed: Observed): Problem[] {
   const { archiving, instances, now, plan } = observed;
-  if (plan.settled?.stopping !== undefined) return [];
+  if (plan.settled?.stopping !== undefined) return unrefutedDifference(observed);
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
+  const findings = findingsOf(instances);
+  const hasDifference = findings.some(({ reason }) => reason === "SchemasDiffer");
   const problems = [
     ...restartObstacles(instances),
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
     ...instances.flatMap((instance) => killedContainers(instance, now)),
-    ...findingsOf(instances),
+    ...(hasDifference ? [] : unrefutedDifference(observed)),
+    ...findings,
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
     ...layoutWarnings(observed),
@@ -43,6 +48,16 @@ export function findProblems(observed: Observed): Problem[] {
   return problems.toSorted((a, b) =>
     EFFECT_ORDER.indexOf(a.effect) - EFFECT_ORDER.indexOf(b.effect)
   );
+}
+
+/**
+ * Only the primary's agent knows that schemas differ, and it forgets that when it stops or hands
+ * over. Meanwhile one volume may hold the only copy, so the warning stays until it is refuted.
+ */
+function unrefutedDifference({ instances, stored }: Observed): Problem[] {
+  if (instances.some(({ report, state }) => state === "Online" && report?.schemasEqual)) return [];
+  return (stored?.warnings ?? []).filter(({ reason }) => reason === "SchemasDiffer")
+    .map(({ message }) => ({ reason: "SchemasDiffer", message, effect: "unready" }));
 }
 
 /** A finding that several members report alike is listed once. */

@@ -11,6 +11,7 @@ import { type Pod, pods, type StatefulSet } from "../../api/kinds.ts";
 import type { InstanceReport } from "../../api/instance-report.ts";
 import { ASKED_ANNOTATION, BESIDES_RESOURCES_ANNOTATION } from "../../api/labels.ts";
 import { quantityValue } from "../../api/quantity.ts";
+import { hasDifferingSchemas } from "../../api/switchover.ts";
 import type { Action } from "../apply.ts";
 import { type Instance, primaryLast } from "./instances.ts";
 import { podProblem, sidecarsOf } from "../pod-problem.ts";
@@ -76,7 +77,7 @@ export function findRollout(
   if (refusal !== undefined) return { members, hold: refusal, isRefused: true };
   const staying = instances.filter(({ ordinal }) => ordinal < replicas);
   const first = late[0]?.instance;
-  const hold = whyNotNow(statefulSet, staying, first) ?? whyUnsafe(instances, first);
+  const hold = whyNotNow(statefulSet, staying, first) ?? whyUnsafe(snapshot, instances, first);
   if (hold !== undefined) return { members, hold };
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
@@ -93,6 +94,7 @@ export function findRollout(
 
 /** A member that is already outside the group loses nothing by its restart. */
 function whyUnsafe(
+  { cluster }: ClusterSnapshot,
   instances: readonly Instance[],
   first: Instance | undefined,
 ): string | undefined {
@@ -100,7 +102,7 @@ function whyUnsafe(
   const reasons = instances.flatMap(({ report }) => report?.findings ?? []).map(({ reason }) =>
     reason
   );
-  if (reasons.includes("SchemasDiffer")) {
+  if (reasons.includes("SchemasDiffer") || hasDifferingSchemas(cluster.status)) {
     return "once the members' schemas are equal, because another primary might lack tables";
   }
   return reasons.includes("MetadataDamaged")

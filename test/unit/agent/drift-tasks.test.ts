@@ -87,9 +87,14 @@ function world(...servers: Server[]) {
     },
   };
   /** The reasons of the task's findings after this many seconds. */
-  const after = async (seconds: number, task: Task, local = up(member(0, { members: TWO }))) => {
+  const after = async (
+    seconds: number,
+    task: Task,
+    local = up(member(0, { members: TWO })),
+    facts = cluster(),
+  ) => {
     for (let second = 0; second < seconds; second++) {
-      task.look({ local, cluster: cluster() } as TaskView);
+      task.look({ local, cluster: facts } as TaskView);
       await clock.advance(1_000);
     }
     return task.findings.map(({ reason }) => reason);
@@ -109,6 +114,20 @@ t.test("when schemas are compared, and what keeps a finding", async (t) => {
   t.strictSame(await after(120, task), ["SchemasDiffer"], "lag neither ends it nor is a failure");
   peer.columns = 2;
   t.strictSame(await after(40, task), [], "repaired on the peer alone");
+});
+
+t.test("a primary refutes SchemasDiffer only after comparing every member", async (t) => {
+  const isEqual = async (peer: Server, members: number, schemasDiffer = true) => {
+    const { after, parts } = world({}, peer);
+    const task = new SchemaObserver(parts);
+    await after(20, task, undefined, cluster({ members, switchover: { schemasDiffer } }));
+    return task.schemasEqual;
+  };
+  t.equal(await isEqual({}, 2), true);
+  t.equal(await isEqual({}, 2, false), false, "without that warning the report says nothing");
+  t.equal(await isEqual({}, 3), false, "a member is away");
+  t.equal(await isEqual({ columns: 2 }, 2), false, "they differ");
+  t.equal(await isEqual({ columns: 2, lags: true }, 2), false, "the comparison has not ended");
 });
 
 t.test("members of different versions are compared by names only", async (t) => {

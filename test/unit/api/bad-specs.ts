@@ -134,6 +134,7 @@ const combinations: BadSpec[] = [
   row("a version of another database", ["version"], "10.11.2"),
   row("a tag that is no version", ["version"], "latest"),
   row("no member at all", ["members"], 0),
+  row("a transaction size in MB", ["groupReplication", "transactionSizeLimit"], 150),
   row("a repository with a tag", ["repository"], "mysql/mysql-server:8.0"),
   row("both names of the pull secrets", ["imagePullSecret"], [{ name: "registry" }]),
   row("both names of multi-primary, contradicting", ["multiMaster"], false),

@@ -103,6 +103,17 @@ t.test("findings and missing members", async (t) => {
   t.equal(statusOf(online.with(1, dead)).warnings, undefined, "a dead agent's findings are stale");
 });
 
+t.test("SchemasDiffer stays until a primary has found all members equal", async (t) => {
+  const { warnings } = statusOf(reporting("SchemasDiffer"));
+  const known = (spec = {}) => aCluster({ ...DATA_VOLUME, ...spec }, bootstrapped({ warnings }));
+  t.strictSame(statusOf(online.slice(0, 1), known()).warnings, warnings, "its reporter is away");
+  t.equal(verdict(statusOf(online, known()), "Ready"), "False SchemasDiffer", "not compared yet");
+  t.strictSame(statusOf([], known({ stopped: true })).warnings, warnings, "stopped");
+  t.strictSame(statusOf(reporting("SchemasDiffer"), known()).warnings, warnings, "listed once");
+  const equal = online.with(0, anOnlinePod(0, 3, { schemasEqual: true }));
+  t.equal(statusOf(equal, known()).warnings, undefined);
+});
+
 t.test("a container that ran out of memory is named for an hour", async (t) => {
   const killed = (minutesAgo: number, reason = "OOMKilled") => {
     const finishedAt = new Date(NOW - minutesAgo * 60_000).toISOString();
