@@ -37,6 +37,7 @@ const SWITCHED = new Set([
  * last set a variable for a session.
  */
 const TUNED = new Set([
+  "event_scheduler",
   "max_binlog_size",
   "max_connections",
   "max_user_connections",

@@ -3,8 +3,10 @@ import t from "tap";
 import { EventKeeper } from "../../src/agent/act/events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
+import { Secret } from "../../src/base/secret.ts";
+import { resumeEventScheduler, suspendEventScheduler } from "../../src/mysql/event-scheduler.ts";
 import { waitFor } from "../e2e/wait.ts";
-import { login, openTestSession } from "./mysql-session.ts";
+import { login, openTestSession, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
@@ -60,4 +62,32 @@ t.test("events follow the primary", async (t) => {
     return /SIDE_DISABLED/.test(events.at(-1) ?? "") || events.join();
   });
   t.match((await eventsAt(stage, 4102))[0], /^off \w+DISABLED/, "what was off stays off");
+
+  // The former primary leaves with its event enabled. The real Shell makes it writable in the join.
+  await stage.shell(4102, "cluster", "set-primary-instance", "127.0.0.1:4101");
+  await stage.shell(4101, "cluster", "remove-instance", "127.0.0.1:4102");
+  const own = async () =>
+    (await second.query("SELECT GTID_SUBSET(CONCAT(@@server_uuid, ':1'), @@gtid_executed) has"))[0];
+  const scheduler = async () => (await second.query("SELECT @@event_scheduler state"))[0]?.state;
+  await withSession(second, suspendEventScheduler);
+  t.equal(await scheduler(), "OFF");
+  await stage.shell(
+    4101,
+    "cluster",
+    "add-instance",
+    "127.0.0.1:4102",
+    "--recoveryMethod=incremental",
+  );
+  t.equal(Number((await own())?.has), 0, "it has no errant transaction");
+  await withSession(second, resumeEventScheduler);
+  t.equal(await scheduler(), "ON", "also on a read-only secondary");
+
+  await first.query("CREATE USER dba IDENTIFIED BY 'dba'");
+  await first.query("GRANT ALL ON *.* TO dba");
+  await stage.eventuallySome(4102, "mysql.user WHERE user = 'dba' AND Super_priv = 'Y'");
+  const dba = await openTestSession(second, clock, { user: "dba", password: new Secret("dba") });
+  await dba.query("SET GLOBAL event_scheduler = OFF").finally(() => dba.close());
+  await withSession(second, suspendEventScheduler);
+  await withSession(second, resumeEventScheduler);
+  t.equal(await scheduler(), "OFF", "an administrator's choice stays");
 });

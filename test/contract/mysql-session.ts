@@ -15,8 +15,12 @@ export async function dataOf(server: Mysqld): Promise<DataFacts> {
 }
 
 /** A session as its agent has them; the caller closes it. */
-export function openTestSession({ host, port }: Mysqld, clock: Clock): Promise<Session> {
-  return openSession({ server: { host, port }, login, ...limits, clock });
+export function openTestSession(
+  { host, port }: Mysqld,
+  clock: Clock,
+  as = login,
+): Promise<Session> {
+  return openSession({ server: { host, port }, login: as, ...limits, clock });
 }
 
 /** Does something as its agent would. */

@@ -162,6 +162,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
   [/^SELECT CONCAT\(t.TABLE_SCHEMA/, (_, answer) => answer([])],
   [/^SELECT CHANNEL_NAME name/, (_, answer) => answer([])],
   [/^SELECT CONCAT\(EVENT_SCHEMA/, (_, answer) => answer([])],
+  [/^SELECT .*@@event_scheduler/s, (_, answer) => answer([])],
   [/^SELECT CONCAT\(QUOTE\(User\)/, (_, answer) => answer([])],
   [/^SELECT Host host, password_last_changed .* FROM mysql\.user/, (_, answer) => answer([])],
   [/^SELECT 1 FROM mysql\.user/, (_, answer) => answer([])],

@@ -1,5 +1,6 @@
 // What every action is made of: the Lease that permits it, a call of MySQL Shell, the error that says what went wrong.
 
+import { suspendEventScheduler } from "../../mysql/event-scheduler.ts";
 import type { ShellCall } from "../../mysql/shell-request.ts";
 import type { ShellFailureKind } from "../../mysql/shell-failure.ts";
 import type { Session } from "../../mysql/session.ts";
@@ -60,10 +61,11 @@ export async function call(
   via: string,
   { options, permit }: How,
 ): Promise<void> {
+  const joins = JOINS.has(shellCall.type);
+  if (joins) await options.local.withSession(suspendEventScheduler);
   assertMine(permit);
   const server = parseAddress(via);
   const run = () => options.shell.run(shellCall, server, permit.signal);
-  const joins = JOINS.has(shellCall.type);
   const outcome = await (joins ? whilePulsing(options.pulse, server, run) : run());
   if (outcome.ok || outcome.failure.kind === "alreadyMember") return;
   const { code, kind, message } = outcome.failure;

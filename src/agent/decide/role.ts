@@ -4,7 +4,9 @@
 import { podName } from "../../api/names.ts";
 import type { Role } from "../../api/labels.ts";
 import type { MemberFacts } from "../../mysql/queries.ts";
+import type { AgentAction } from "./actions.ts";
 import {
+  type Facts,
   isOnline,
   isPrimary,
   type LocalView,
@@ -70,4 +72,18 @@ function rolesOfView(
     servers.set(pod, row.uuid);
   }
   return { labels, servers };
+}
+
+/** What the member is to the archive. A primary keeps taking writes when its metadata is damaged. */
+export function decideArchiveRole(
+  { cluster, local }: Pick<Facts, "cluster" | "local">,
+  decision: AgentAction,
+): "primary" | "secondary" | undefined {
+  if (local.server !== "up" || !isOnline(local.member)) return undefined;
+  if (!isPrimary(local.member)) return "secondary";
+  const recorded = cluster?.bootstrap.groupName;
+  const lacksOnlyMetadata = decision.type === "wait" && decision.reason === "ForeignData" &&
+    recorded !== undefined && local.data?.groupName === recorded;
+  const archives = speaksForAll(local.member) && (decision.type === "steady" || lacksOnlyMetadata);
+  return archives ? "primary" : undefined;
 }

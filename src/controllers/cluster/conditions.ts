@@ -96,6 +96,11 @@ export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
     primaries: census.primaries.filter((one) => !isStuck(one) && !one.report?.readOnly),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
+  // A plan that leaves an absent member behind may become unnecessary when that member returns.
+  const awaitsApproval = facts.stopping === undefined &&
+    census.instances.some(({ report }) =>
+      report?.plan?.members.every(({ fate }) => fate !== "Absent")
+    );
   const verdicts = {
     Ready: main.ready,
     Available: available(facts),
@@ -104,7 +109,7 @@ export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
     Upgradeable: upgradeable(facts),
     Applied: main.applied,
     Archiving: census.archiving,
-    ...judgeProgress(main),
+    ...judgeProgress(main, awaitsApproval),
   } as const;
   return Object.entries(verdicts).map(([type, verdict]) => ({
     type: type as keyof typeof verdicts,
@@ -132,11 +137,12 @@ function ready(facts: Facts): Verdict {
   }
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   const count = `${online.length} of ${members} members are ONLINE`;
+  const damage = withEffect(facts.problems, "unready");
   if (online.length < members || instances.some(isStuck)) {
-    return no(shortfall(facts), `${count}. ${explain(facts)}`);
+    const missing = { message: `${count}. ${explain(facts)}` };
+    return no(shortfall(facts), describeProblems([missing, ...damage]));
   }
   if (primaries.length === 0) return no("NoPrimary", `${count}. ${NO_PRIMARY}. ${explain(facts)}`);
-  const damage = withEffect(facts.problems, "unready");
   if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
   if (settled?.leaving !== undefined) return no("Leaving", `${count}. ${settled.leaving}`);
@@ -292,9 +298,12 @@ function isStuck({ report }: Instance): boolean {
   return report?.waiting !== undefined && DISK.includes(report.waiting.reason);
 }
 
-function gravest({ instances }: Facts, among = GRAVE): WaitReason | undefined {
+function gravest({ instances, problems }: Facts, among = GRAVE): Reason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
-  return among.find((reason) => waits.has(reason));
+  const grave = among.find((reason) => waits.has(reason));
+  // The agents call a group without its metadata foreign. The finding has the cause and the remedy.
+  const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
+  return grave === "ForeignData" && isMetadata ? "MetadataDamaged" : grave;
 }
 
 /** One clause for each instance that is not ONLINE, waits for something or takes no writes though it is a primary, then what becomes of outdated Pods. */

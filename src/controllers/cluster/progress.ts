@@ -61,9 +61,11 @@ export function describeUpdate(snapshot: ClusterSnapshot, plan: ClusterPlan): st
 
 export function judgeProgress(
   { applied, progressing, ready }: Readonly<Record<"applied" | "progressing" | "ready", Verdict>>,
+  awaitsApproval: boolean,
 ): { readonly Reconciling: Verdict; readonly Stalled: Verdict } {
   const isOverridden = applied.reason === "SettingOverridden" && progressing.status === "False";
-  const stall = STALLING.includes(ready.reason) ? ready : isOverridden ? applied : undefined;
+  const needsPerson = STALLING.includes(ready.reason) || awaitsApproval && ready.status === "False";
+  const stall = needsPerson ? ready : isOverridden ? applied : undefined;
   if (stall !== undefined) {
     return {
       Reconciling: { status: "False", reason: stall.reason, message: "See the condition Stalled" },

@@ -114,6 +114,14 @@ t.test("SchemasDiffer stays until a primary has found all members equal", async 
   t.equal(statusOf(equal, known()).warnings, undefined);
 });
 
+t.test("damaged metadata keeps its reason and remedy while a member is down", async (t) => {
+  const waiting = { reason: "ForeignData", message: "not this Cluster's", since: "" } as const;
+  const findings = [{ reason: "MetadataDamaged", message: "rebuild it" }];
+  const status = statusOf([0, 1].map((ordinal) => anOnlinePod(ordinal, 2, { waiting, findings })));
+  t.equal(verdict(status, "Stalled"), "True MetadataDamaged");
+  t.match(findCondition(status.conditions, "Ready")?.message, /main-2 is Down.*: rebuild it$/);
+});
+
 t.test("a container that ran out of memory is named for an hour", async (t) => {
   const killed = (minutesAgo: number, reason = "OOMKilled") => {
     const finishedAt = new Date(NOW - minutesAgo * 60_000).toISOString();
@@ -150,6 +158,12 @@ t.test("in progress, done and refused can be told apart", async (t) => {
     const annotations = { ...pod.metadata.annotations, [ASKED_ANNOTATION]: "earlier" };
     return { ...pod, metadata: { ...pod.metadata, annotations } };
   });
+  const outage = {
+    state: "Offline" as const,
+    waiting: { reason: "CompleteOutage" as const, message: "approve it", since: "" },
+    plan: { action: "RestartGroup" as const, hash: "h", seed: "main-0", members: [] },
+  };
+  const absent = { ...outage.plan, members: [{ name: "main-1", fate: "Absent" as const }] };
   const rows: [string, OwnStatus, string, string][] = [
     ["done", statusOf(online), "False Stable", "False AsExpected"],
     ["new", statusOf([], aCluster(DATA_VOLUME)), "True Creating", "False AsExpected"],
@@ -160,6 +174,18 @@ t.test("in progress, done and refused can be told apart", async (t) => {
       statusOf(reporting("SettingOverridden")),
       "False SettingOverridden",
       "True SettingOverridden",
+    ],
+    [
+      "a plan waits",
+      statusOf([aPod(0, { report: outage })]),
+      "False CompleteOutage",
+      "True CompleteOutage",
+    ],
+    [
+      "a member may return",
+      statusOf([aPod(0, { report: { ...outage, plan: absent } })]),
+      "False CompleteOutage",
+      "False AsExpected",
     ],
     ["stopped", statusOf([], changed({ stopped: true })), "False Stopped", "False AsExpected"],
     [

@@ -1,0 +1,32 @@
+import t from "tap";
+import type { AgentAction } from "../../../src/agent/decide/actions.ts";
+import { decideArchiveRole } from "../../../src/agent/decide/role.ts";
+import { cluster, data, member, outside, up } from "./builders.ts";
+
+const steady: AgentAction = { type: "steady" };
+const foreign: AgentAction = { type: "wait", reason: "ForeignData", message: "" };
+const replaced: AgentAction = { type: "wait", reason: "Replaced", message: "" };
+
+t.test("who archives", async (t) => {
+  const rows = [
+    ["a steady primary", up(member(0)), steady, "primary"],
+    ["a secondary", up(member(1)), steady, "secondary"],
+    [
+      "a primary without metadata",
+      up(member(0), data({ metadata: undefined })),
+      foreign,
+      "primary",
+    ],
+    [
+      "the primary of another group",
+      up(member(0), data({ groupName: "other" })),
+      foreign,
+      undefined,
+    ],
+    ["a replaced Pod", up(member(0)), replaced, undefined],
+    ["a server outside the group", up(outside(0)), foreign, undefined],
+  ] as const;
+  for (const [name, local, decision, role] of rows) {
+    t.equal(decideArchiveRole({ cluster: cluster(), local }, decision), role, name);
+  }
+});
