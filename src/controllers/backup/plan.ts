@@ -13,6 +13,7 @@ import { type BackupResult, type BackupStatus, parseBackupResult } from "../../a
 import type { BackupReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
+import { hasDifferingSchemas } from "../../api/switchover.ts";
 import { type OncePlan, readyCluster } from "../once.ts";
 import { describeDelay, jobOutcome } from "../storage-job.ts";
 import { findMismatches } from "./archive-match.ts";
@@ -57,6 +58,12 @@ function follow(snapshot: BackupSnapshot, job: Job): BackupPlan {
         : `, without the views ${leftOut.join(", ")}, whose tables or columns are gone`;
       const warnings = findMismatches(snapshot.backup.spec, snapshot.cluster)
         .map(({ message }) => message);
+      if (hasDifferingSchemas(snapshot.cluster?.status)) {
+        warnings.push(
+          `The Cluster reports SchemasDiffer, so this copy of ${result.instance} lacks what only ` +
+            "another member has. Make another Backup after the repair",
+        );
+      }
       const message = [`It is stored at ${location}${views}`, ...warnings].join(". ");
       return { reason: "Stored", message, result };
     }

@@ -44,13 +44,14 @@ t.test("a stored Backup names each mismatch in its condition", async (t) => {
     completedAt: "",
   };
   const plan = planBackup({
-    ...{ backup, cluster, parsed: parseBackupSpec(backup.spec), missing: [] },
+    ...{ backup, parsed: parseBackupSpec(backup.spec), missing: [] },
+    cluster: { ...cluster, status: { warnings: [{ reason: "SchemasDiffer", message: "" }] } },
     jobs: [aJob("nightly-backup", "complete")],
     pods: [aTry("backup", 1, [0, renderBackupResult(result)])],
   });
   t.match(plan, {
     reason: "Stored",
-    message: /archives to bucket logs\..* The backup is encrypted, but/,
+    message: /archives to bucket logs\..* The backup is encrypted, but.* reports SchemasDiffer/,
   });
 });
 
