@@ -9,6 +9,7 @@ import {
   type Facts,
   isOnline,
   isPrimary,
+  isRegistered,
   type LocalView,
   MAX_AGE_MS,
   primariesOf,
@@ -74,6 +75,9 @@ function rolesOfView(
   return { labels, servers };
 }
 
+/** The waits of a primary that the metadata lacks, with peers and without. */
+const UNREGISTERED = ["ForeignData", "WaitingForPrimary"];
+
 /** What the member is to the archive. A primary keeps taking writes when its metadata is damaged. */
 export function decideArchiveRole(
   { cluster, local }: Pick<Facts, "cluster" | "local">,
@@ -82,7 +86,8 @@ export function decideArchiveRole(
   if (local.server !== "up" || !isOnline(local.member)) return undefined;
   if (!isPrimary(local.member)) return "secondary";
   const recorded = cluster?.bootstrap.groupName;
-  const lacksOnlyMetadata = decision.type === "wait" && decision.reason === "ForeignData" &&
+  const lacksOnlyMetadata = decision.type === "wait" && UNREGISTERED.includes(decision.reason) &&
+    !isRegistered(local.data?.metadata, local.member.uuid) &&
     recorded !== undefined && local.data?.groupName === recorded;
   const archives = speaksForAll(local.member) && (decision.type === "steady" || lacksOnlyMetadata);
   return archives ? "primary" : undefined;

@@ -5,6 +5,7 @@ import { cluster, data, member, outside, up } from "./builders.ts";
 
 const steady: AgentAction = { type: "steady" };
 const foreign: AgentAction = { type: "wait", reason: "ForeignData", message: "" };
+const alone: AgentAction = { type: "wait", reason: "WaitingForPrimary", message: "" };
 const replaced: AgentAction = { type: "wait", reason: "Replaced", message: "" };
 
 t.test("who archives", async (t) => {
@@ -19,9 +20,15 @@ t.test("who archives", async (t) => {
     ],
     [
       "the primary of another group",
-      up(member(0), data({ groupName: "other" })),
+      up(member(0), data({ groupName: "other", metadata: undefined })),
       foreign,
       undefined,
+    ],
+    [
+      "a single member without metadata",
+      up(member(0), data({ metadata: undefined })),
+      alone,
+      "primary",
     ],
     ["a replaced Pod", up(member(0)), replaced, undefined],
     ["a server outside the group", up(outside(0)), foreign, undefined],
