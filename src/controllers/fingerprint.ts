@@ -29,3 +29,8 @@ function ordered(value: unknown): unknown {
   for (const key of Object.keys(fields).sort()) inOrder[key] = ordered(fields[key]);
   return inOrder;
 }
+
+/** The fingerprint that withFingerprint() has put on an object. */
+export function fingerprintOf(object: KubeObject | undefined): string | undefined {
+  return object?.metadata.annotations?.[APPLIED_ANNOTATION];
+}

@@ -33,7 +33,7 @@ const SWITCHED = new Set([
   "clone_valid_donor_list",
 ]);
 /**
- * The agent adjusts these at run time. Its account proves nothing for other variables: the server also records whoever
+ * The agent adjusts these at run time. Its account proves nothing for other variables: the server also records who
  * last set a variable for a session.
  */
 const TUNED = new Set([

@@ -1,5 +1,5 @@
 // Accounts as the grant tables store them, and their repair. The tables are what a server will load
-// at its next start: after a dump has overwritten them, it goes on with the accounts in its memory.
+// at its next start: after a dump has overwritten them, it keeps the accounts in its memory.
 //
 // A repair uses only account statements that succeed from any state, because every member runs them
 // and their tables may differ. A replicated row change could stop a member's applier.

@@ -64,7 +64,7 @@ export class ConfinedShell extends Shell {
     if (call.type === "create-cluster") return undefined;
     const { primary = address(session), refusal } = await this.#inspect(address(session));
     if (refusal !== undefined || primary === address(session)) return refusal;
-    // The Shell goes on with the primary's copy.
+    // The Shell continues with the primary's copy.
     return (await this.#inspect(primary)).refusal;
   }
 

@@ -39,7 +39,7 @@ export class LocalObserver {
   #ping: { at: number; result: Ping } | undefined;
   #everUp = false;
   #connectMs = CONNECT_MS;
-  /** Every open session of the agent's own account, whoever uses it. */
+  /** Every open session of the agent's own account, MySQL Shell's included. */
   #opened: Session[] = [];
   #turn: Promise<unknown> = Promise.resolve();
 

@@ -21,7 +21,7 @@ export type Positions = ReadonlyMap<string, GtidSet | undefined>;
 type Ask = () => Promise<string | undefined>;
 
 export const ARCHIVE = "the archive";
-/** The volume goes on filling meanwhile. A later answer is used in the next round. */
+/** The volume keeps filling meanwhile. A later answer is used in the next round. */
 const WAIT_MS = 2_000;
 
 export class LogReaders {

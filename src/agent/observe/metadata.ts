@@ -1,4 +1,4 @@
-// Reports that this server's copy of MySQL Shell's metadata was dropped, or replaced by another Cluster's. The group goes on
+// Reports that this server's copy of MySQL Shell's metadata was dropped, or replaced by another Cluster's. The group runs
 // without it, but no member can join or return, and the primary cannot be switched.
 
 import type { Finding } from "../../api/findings.ts";

@@ -14,7 +14,7 @@ import type { Secret } from "../../base/secret.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import type { Action } from "../apply.ts";
 import { firstDifference } from "../difference.ts";
-import { APPLIED_ANNOTATION, withFingerprint } from "../fingerprint.ts";
+import { fingerprintOf, withFingerprint } from "../fingerprint.ts";
 import { classifyCluster, type ClusterVerdict } from "./classify.ts";
 import { guardVolumes } from "./deletion.ts";
 import { deriveInstances, type Instance } from "./instances.ts";
@@ -223,10 +223,7 @@ function restart(rollout: Rollout | undefined): Action[] {
 
 /** Of an object that has everything that we want: we once applied more than that. */
 function stale(object: KubeObject, live: KubeObject): string | undefined {
-  const [now, then] = [object, live].map(({ metadata }) =>
-    metadata.annotations?.[APPLIED_ANNOTATION]
-  );
-  return now === then ? undefined : "a field is no longer wanted";
+  return fingerprintOf(object) === fingerprintOf(live) ? undefined : "a field is no longer wanted";
 }
 
 /** Everything that the StatefulSet's Pods need. */
@@ -274,7 +271,7 @@ function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): Actio
     : isControlledBy(live, snapshot.cluster)
     ? firstDifference(desired, live) ?? stale(object, live)
     : "has lost its owner";
-  const intent = object.metadata.annotations?.[APPLIED_ANNOTATION];
+  const intent = fingerprintOf(object);
   // What admission has made of this very apply counts as applied.
   if (reason === undefined || snapshot.overruled?.get(objectId(desired)) === intent) return [];
   const resource = typeOf(object);

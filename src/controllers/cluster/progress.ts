@@ -5,8 +5,7 @@
 
 import type { NewCondition, Reason } from "../../api/conditions.ts";
 import { ASKED_ANNOTATION } from "../../api/labels.ts";
-import type { KubeObject } from "../../kube/object.ts";
-import { APPLIED_ANNOTATION } from "../fingerprint.ts";
+import { fingerprintOf } from "../fingerprint.ts";
 import type { ClusterPlan } from "./plan.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 
@@ -34,10 +33,6 @@ export function writesStatefulSet({ actions }: ClusterPlan): boolean {
   return actions.some(({ live, object }) =>
     object.kind === "StatefulSet" && fingerprintOf(object) !== fingerprintOf(live)
   );
-}
-
-function fingerprintOf(object: KubeObject | undefined): string | undefined {
-  return object?.metadata.annotations?.[APPLIED_ANNOTATION];
 }
 
 /** What the operator is doing to bring a change to members that are all ONLINE, if anything. */
