@@ -3,9 +3,9 @@
 // markers of that file, so that the documentation of the API cannot say something else than the API.
 
 import type { z } from "zod";
-import { clusterSpecSchema, clusterStatusSchema } from "../src/api/cluster.ts";
-import { backupSpecSchema, backupStatusSchema } from "../src/api/backup.ts";
-import { scheduleSpecSchema, scheduleStatusSchema } from "../src/api/backup-schedule.ts";
+import { clusterSpecSchema, clusterStatusSchema } from "../src/api/cluster/cluster.ts";
+import { backupSpecSchema, backupStatusSchema } from "../src/api/backup/backup.ts";
+import { scheduleSpecSchema, scheduleStatusSchema } from "../src/api/backup/backup-schedule.ts";
 import {
   BACKUP_CONDITION_TYPES,
   BACKUP_REASONS,
@@ -18,10 +18,10 @@ import {
   WAIT_REASONS,
 } from "../src/api/conditions.ts";
 import { clusterDefinition, type Definition } from "../src/api/definition.ts";
-import { refusedVariables } from "../src/api/mysqld-field.ts";
-import { restoreSpecSchema, restoreStatusSchema } from "../src/api/restore.ts";
-import { storageProviderSchema } from "../src/api/storage-provider.ts";
-import { refusalReason } from "../src/mysql/my-cnf.ts";
+import { refusedVariables } from "../src/api/cluster/mysqld-field.ts";
+import { restoreSpecSchema, restoreStatusSchema } from "../src/api/backup/restore.ts";
+import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
+import { refusalReason } from "../src/mysql/config/my-cnf.ts";
 import { type Schema, structuralSchema } from "./structural-schema.ts";
 
 /** Fields whose parts are documented elsewhere: Kubernetes' own types, and what has a table of its own. */

@@ -13,15 +13,15 @@ export const BUDGETS: readonly {
 }[] = [
   { part: "agent/decide", of: /^agent\/decide\//, most: 1_600 },
   { part: "agent/observe", of: /^agent\/observe\//, most: 1_900 },
-  { part: "agent/act", of: /^agent\/act\//, most: 3_400 },
-  { part: "agent/tell", of: /^agent\/tell\//, most: 800 },
+  { part: "agent/act, agent/tasks", of: /^agent\/(act|tasks)\//, most: 4_400 },
+  { part: "agent/publish", of: /^agent\/publish\//, most: 800 },
   { part: "agent, agent/init", of: /^agent\//, most: 900 },
   { part: "controllers", of: /^controllers\//, most: 8_000 },
   { part: "api", of: /^api\//, most: 2_600 },
   { part: "kube, access, runtime, base", of: /^(kube|access|runtime|base)\//, most: 3_100 },
   { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 7_700 },
   { part: "plugin", of: /^plugin\//, most: 250 },
-  { part: "top level", of: /^[^/]+$/, most: 2_000 },
+  { part: "top level", of: /^(cli\/)?[^/]+$/, most: 2_000 },
 ];
 const ALL = { part: "all", most: 31_800 };
 

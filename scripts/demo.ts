@@ -5,7 +5,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
 import { createInterface } from "node:readline";
-import type { Cluster } from "../src/api/cluster.ts";
+import type { Cluster } from "../src/api/cluster/cluster.ts";
 
 const KUBECTL = process.argv.slice(2);
 const OURS = KUBECTL[0] !== "kubectl";

@@ -15,7 +15,7 @@ const USED = [
   "fixtures/{mysqld,mysqlsh,transcripts}/**/*.{ts,txt}",
   "fixtures/kubernetes/root.sh",
   "package-lock.json",
-  "src/mysql/accounts.ts",
+  "src/mysql/accounts/accounts.ts",
   "test/contract/mysqlsh-*.ts",
 ];
 

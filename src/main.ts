@@ -8,11 +8,11 @@ import { readFileSync } from "node:fs";
 import module from "node:module";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
-import { PERMANENT_FAILURE } from "./api/places.ts";
+import { PERMANENT_FAILURE } from "./api/agent/pod-paths.ts";
 import { setBackgroundTimer, systemClock } from "./base/clock.ts";
 import { abortReason, describeError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
-import { type Command, type OfflineCommand, parseCommandLine, UsageError } from "./config.ts";
+import { type Command, type OfflineCommand, parseCommandLine, UsageError } from "./cli/config.ts";
 
 const FAILED = 1;
 const USAGE = 2;

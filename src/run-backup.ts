@@ -5,21 +5,21 @@ import { readFile, writeFile } from "node:fs/promises";
 import { readPassword } from "./agent/init/init.ts";
 import { parseAgentSettings } from "./agent/settings.ts";
 import { instanceHost, MAX_MEMBERS } from "./api/names.ts";
-import { renderBackupResult } from "./api/backup.ts";
+import { renderBackupResult } from "./api/backup/backup.ts";
 import {
   dataDirectoryOn,
   replayingDirectory,
   RESTORED,
   SCRATCH_ENDED,
   SCRATCH_ERRORS,
-} from "./api/places.ts";
-import { parseRecoveryPoint, renderRecoveryPoint } from "./api/recovery-point.ts";
-import { PREVIOUS_DATA_DELETED } from "./api/restore.ts";
-import { checkStorage, createBackup } from "./backup/create.ts";
+} from "./api/agent/pod-paths.ts";
+import { parseRecoveryPoint, renderRecoveryPoint } from "./api/backup/recovery-point.ts";
+import { PREVIOUS_DATA_DELETED } from "./api/backup/restore.ts";
+import { checkStorage, createBackup } from "./backup/create/create.ts";
 import { dumpDatabases, loadDump } from "./backup/dump.ts";
 import type { Group } from "./backup/group.ts";
 import type { TargetServer } from "./backup/preflight.ts";
-import { replayLogs } from "./backup/replay.ts";
+import { replayLogs } from "./backup/point-in-time/replay.ts";
 import { removeBackup } from "./backup/remove.ts";
 import { restoreBackup, type RestoreOptions } from "./backup/restore.ts";
 import type { ScratchServer } from "./backup/scratch-server.ts";
@@ -27,9 +27,9 @@ import type { Clock } from "./base/clock.ts";
 import { describeError, TerminalError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
-import { type BackupConfig, VERSION } from "./config.ts";
+import { type BackupConfig, VERSION } from "./cli/config.ts";
 import { causeOf } from "./controllers/pod-problem.ts";
-import { renderOptionFile } from "./mysql/accounts.ts";
+import { renderOptionFile } from "./mysql/accounts/accounts.ts";
 import type { Login } from "./mysql/session.ts";
 
 export type BackupOptions = BackupConfig & {

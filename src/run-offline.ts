@@ -9,8 +9,8 @@ import { renderInventory } from "./backup/offline/inventory-table.ts";
 import type { Clock } from "./base/clock.ts";
 import { describeError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
-import type { OfflineCommand } from "./config.ts";
-import { REPLAY_SETTINGS } from "./controllers/restore-job.ts";
+import type { OfflineCommand } from "./cli/config.ts";
+import { REPLAY_SETTINGS } from "./controllers/jobs/restore-job.ts";
 
 type Deps = { readonly log: Logger; readonly clock: Clock };
 

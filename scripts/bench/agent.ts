@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
-import { AGENT_PORT } from "../../src/api/places.ts";
+import { AGENT_PORT } from "../../src/api/agent/pod-paths.ts";
 import { type Database, getPods, manifest, waitUntilRight } from "../../test/e2e/database.ts";
 import { wholeAt } from "../../test/e2e/healing.ts";
 import { apply, kubectl, kubectlJson } from "../../test/e2e/kubectl.ts";

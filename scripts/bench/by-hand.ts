@@ -2,9 +2,9 @@
 // against. Agents do nothing while the Cluster is paused.
 
 import { clientFile } from "../../src/agent/init/init.ts";
-import { MYSQL_PORT, PLACES } from "../../src/api/places.ts";
-import { countTransactions } from "../../src/mysql/gtid.ts";
-import { type ShellCall, shellRequest } from "../../src/mysql/shell-request.ts";
+import { MYSQL_PORT, PLACES } from "../../src/api/agent/pod-paths.ts";
+import { countTransactions } from "../../src/mysql/replication/gtid.ts";
+import { type ShellCall, shellRequest } from "../../src/mysql/shell/request.ts";
 import { type Database, everyoneIsOnline, getPods, MEMBERS, sql } from "../../test/e2e/database.ts";
 import { kubectl, patchSpec } from "../../test/e2e/kubectl.ts";
 import { waitFor } from "../../test/e2e/wait.ts";

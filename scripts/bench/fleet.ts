@@ -2,9 +2,9 @@
 // have made them, and agents that report changes.
 
 import { randomUUID } from "node:crypto";
-import type { Cluster } from "../../src/api/cluster.ts";
+import type { Cluster } from "../../src/api/cluster/cluster.ts";
 import { clusters } from "../../src/api/group.ts";
-import { type InstanceReport, renderInstanceReport } from "../../src/api/instance-report.ts";
+import { type InstanceReport, renderInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { type Pod, pods, type StatefulSet, statefulSets } from "../../src/api/kinds.ts";
 import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";

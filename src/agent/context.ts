@@ -5,7 +5,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Login, Session, SessionOptions } from "../mysql/session.ts";
-import type { Shell } from "../mysql/shell.ts";
+import type { Shell } from "../mysql/shell/shell.ts";
 import type { LeaseLock } from "../runtime/lease.ts";
 import type { AgentSettings, Identity } from "./settings.ts";
 

@@ -4,8 +4,8 @@
 
 import { z } from "zod";
 import { instanceHost, MAX_MEMBERS, ordinalOf, podName } from "../api/names.ts";
-import { storageProviderSchema } from "../api/storage-provider.ts";
-import { address, type Endpoint } from "../mysql/shell-request.ts";
+import { storageProviderSchema } from "../api/backup/storage-provider.ts";
+import { address, type Endpoint } from "../mysql/shell/request.ts";
 
 const settingsSchema = z.object({
   clusterUid: z.string().default(""),

@@ -6,10 +6,10 @@
 
 import { z } from "zod";
 import { formatTime } from "../base/clock.ts";
-import { FINDING_REASONS } from "./findings.ts";
-import { WAIT_REASONS } from "./wait-reasons.ts";
+import { FINDING_REASONS } from "./agent/findings.ts";
+import { WAIT_REASONS } from "./agent/wait-reasons.ts";
 
-export { WAIT_REASONS, type WaitReason } from "./wait-reasons.ts";
+export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 
 /** Each condition type with what its status True means. */
 export const CONDITION_TYPES = {

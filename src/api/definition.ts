@@ -5,11 +5,16 @@
 import type { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
 import type { ResourceType } from "../kube/resource.ts";
-import { clusterSpecSchema, clusterStatusSchema, INIT_FROM_RULE, NAME_RULES } from "./cluster.ts";
-import { backupSpecSchema, backupStatusSchema } from "./backup.ts";
-import { scheduleSpecSchema, scheduleStatusSchema } from "./backup-schedule.ts";
+import {
+  clusterSpecSchema,
+  clusterStatusSchema,
+  INIT_FROM_RULE,
+  NAME_RULES,
+} from "./cluster/cluster.ts";
+import { backupSpecSchema, backupStatusSchema } from "./backup/backup.ts";
+import { scheduleSpecSchema, scheduleStatusSchema } from "./backup/backup-schedule.ts";
 import { backups, backupSchedules, clusters, restores } from "./group.ts";
-import { restoreSpecSchema, restoreStatusSchema } from "./restore.ts";
+import { restoreSpecSchema, restoreStatusSchema } from "./backup/restore.ts";
 
 /** A column of `kubectl get`; those with priority 1 appear with `-o wide` only. */
 export type Column = {

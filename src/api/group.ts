@@ -1,13 +1,13 @@
 // The API group and its resource types: what the Kubernetes client needs to address our objects.
 //
 // Knows group, version, kinds and plurals (the ones of the original operator, so that its manifests
-// apply unchanged). Does not know fields: those are in cluster.ts.
+// apply unchanged). Does not know fields: those are in cluster/cluster.ts.
 
 import type { ResourceType } from "../kube/resource.ts";
-import type { Backup } from "./backup.ts";
-import type { BackupSchedule } from "./backup-schedule.ts";
-import type { Cluster } from "./cluster.ts";
-import type { Restore } from "./restore.ts";
+import type { Backup } from "./backup/backup.ts";
+import type { BackupSchedule } from "./backup/backup-schedule.ts";
+import type { Cluster } from "./cluster/cluster.ts";
+import type { Restore } from "./backup/restore.ts";
 
 export const GROUP = "mysql.oracle.com";
 export const VERSION = "v1alpha1";

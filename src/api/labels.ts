@@ -17,9 +17,9 @@ export const CLIENT_LABEL = "mysql.oracle.com/client-of";
 /** On a Backup: the BackupSchedule that made it. The original operator's key. */
 export const SCHEDULE_LABEL = "backup-schedule";
 
-/** On a Pod: the agent's InstanceReport as JSON (instance-report.ts). */
+/** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
 export const INSTANCE_ANNOTATION = "mysql.oracle.com/instance";
-/** On a Pod with an unready sidecar: the time at which its agent was last alive (sidecars.ts). */
+/** On a Pod with an unready sidecar: the time at which its agent was last alive (cluster/sidecars.ts). */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: stands for the parts of the spec from which it was made. */
 export const ASKED_ANNOTATION = "mysql.oracle.com/asked";

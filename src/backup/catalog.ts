@@ -9,7 +9,7 @@ import {
   type Marker,
   parseCatalogEntry,
   rootOf,
-} from "../api/log-archive.ts";
+} from "../api/backup/log-archive.ts";
 import { listKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getText, putRecord } from "../objectstore/records.ts";
 import type { SealKey } from "../objectstore/seal.ts";

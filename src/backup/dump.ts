@@ -5,18 +5,18 @@ import { createHash } from "node:crypto";
 import { pipeline as connect, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
-import type { BackupResult } from "../api/backup.ts";
+import type { BackupResult } from "../api/backup/backup.ts";
 import { formatTime } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { startProgress } from "../base/progress.ts";
-import { enablingStatements } from "../mysql/events.ts";
+import { enablingStatements } from "../mysql/scheduled-events.ts";
 import { type PipedProgram, startPiped } from "../mysql/pipe.ts";
-import type { Endpoint } from "../mysql/shell-request.ts";
+import type { Endpoint } from "../mysql/shell/request.ts";
 import { type ObjectStore, PART_BYTES, StoreError } from "../objectstore/object-store.ts";
-import { chooseDonor, choosePrimary } from "./donor.ts";
+import { chooseDonor, choosePrimary } from "./create/donor.ts";
 import { assertWhole, CLOSING_LINE, DUMP_FLAGS, DumpTail, GtidFilter } from "./dump-text.ts";
 import { findMember, type Group, withMember } from "./group.ts";
-import { sizeProblem } from "./read-back.ts";
+import { sizeProblem } from "./create/read-back.ts";
 import { openStore, type StorageOptions } from "./storage.ts";
 
 export type DumpOptions = StorageOptions & Group & {

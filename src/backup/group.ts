@@ -4,8 +4,8 @@ import type { Clock } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { type Login, openSession, type Session } from "../mysql/session.ts";
-import type { Endpoint } from "../mysql/shell-request.ts";
-import type { GroupRow } from "./donor.ts";
+import type { Endpoint } from "../mysql/shell/request.ts";
+import type { GroupRow } from "./create/donor.ts";
 import { LIMITS } from "./scratch-server.ts";
 
 export type Group = {

@@ -3,11 +3,16 @@
 
 import { lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { compareVersions, parseVersion, seriesOf, SUPPORTED_SERIES } from "../api/version.ts";
+import {
+  compareVersions,
+  parseVersion,
+  seriesOf,
+  SUPPORTED_SERIES,
+} from "../api/cluster/version.ts";
 import { TerminalError } from "../base/errors.ts";
 import { sha256 } from "../base/hash.ts";
-import { variableOf } from "../mysql/enforced-settings.ts";
-import { parseOptionFile, plainValue } from "../mysql/option-file.ts";
+import { variableOf } from "../mysql/config/enforced-settings.ts";
+import { parseOptionFile, plainValue } from "../mysql/config/option-file.ts";
 import { chunkName, layOut, type Manifest } from "./manifest.ts";
 import type { Place } from "./pack.ts";
 

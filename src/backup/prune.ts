@@ -1,12 +1,12 @@
 // Removes archived binary logs that no stored backup needs. The backups in the storage decide, whichever schedule made them.
 
-import { type ArchivedLog, logsFolder } from "../api/log-archive.ts";
+import { type ArchivedLog, logsFolder } from "../api/backup/log-archive.ts";
 import { type Clock, formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
-import { GtidSet } from "../mysql/gtid-set.ts";
+import { GtidSet } from "../mysql/replication/gtid-set.ts";
 import { deleteKeys } from "../objectstore/object-store.ts";
 import { putRecord } from "../objectstore/records.ts";
-import { listEpochs, readLogRecords } from "./archive-index.ts";
+import { listEpochs, readLogRecords } from "./point-in-time/archive-index.ts";
 import { type CatalogPlace, syncCatalog } from "./catalog.ts";
 
 type Judged = Pick<ArchivedLog, "isClosed"> & {

@@ -1,7 +1,7 @@
 // `backup remove`: everything that the tries of one Backup have stored, and the archived logs that only it needed. The
 // manifests go first, so that a partly removed backup is never taken for a complete one.
 
-import { rootOf } from "../api/log-archive.ts";
+import { rootOf } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteKeys, listKeys } from "../objectstore/object-store.ts";
 import { pruneLogs } from "./prune.ts";

@@ -13,8 +13,8 @@ import {
   RESTORED,
   restoredDirectory,
   unpackingDirectory,
-} from "../api/places.ts";
-import type { PreviousData } from "../api/restore.ts";
+} from "../api/agent/pod-paths.ts";
+import type { PreviousData } from "../api/backup/restore.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
@@ -31,13 +31,13 @@ import {
 } from "./manifest.ts";
 import { type Place, roomOn, unpack } from "./pack.ts";
 import { describeMismatch, diskUsage, type TargetServer, verifyChunks } from "./preflight.ts";
-import { checkRecoveryTarget } from "./recovery-target.ts";
+import { checkRecoveryTarget } from "./point-in-time/open-recovery.ts";
 import { openStore, readKeys, readSealKey, type StorageOptions } from "./storage.ts";
 
 export type RestoreOptions = StorageOptions & {
   /** Of the backup: the location in its Backup's status. */
   readonly path: string;
-  /** "", or the recovery target of the replay that follows (replay.ts). */
+  /** "", or the recovery target of the replay that follows (point-in-time/replay.ts). */
   readonly until: string;
   readonly volumeDirectory: string;
   readonly archiveKeyDirectory?: string;

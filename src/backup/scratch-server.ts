@@ -1,7 +1,7 @@
 // The throw-away server of a Pod that makes or restores a backup. It runs beside the program and is of no group.
 
 import type { Clock } from "../base/clock.ts";
-import { isRecoveryAccount } from "../mysql/logged-statements.ts";
+import { isRecoveryAccount } from "../mysql/binlog/logged-statements.ts";
 import {
   ACCESS_DENIED,
   type Login,
@@ -9,7 +9,7 @@ import {
   type Session,
   sqlErrno,
 } from "../mysql/session.ts";
-import type { Endpoint } from "../mysql/shell-request.ts";
+import type { Endpoint } from "../mysql/shell/request.ts";
 
 export type ScratchServer = {
   readonly login: Login;

@@ -1,7 +1,7 @@
 // From what a manifest says of a storage to something that objects can be put into.
 
 import { readdir, readFile } from "node:fs/promises";
-import type { StorageProvider } from "../api/storage-provider.ts";
+import type { StorageProvider } from "../api/backup/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { exists, FolderStore, unlessGone } from "../objectstore/folder.ts";

@@ -6,7 +6,7 @@ import type { MetricRegistry } from "../base/metrics.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Stores } from "../runtime/stores.ts";
 import type { BackupAvailability } from "./backup/availability.ts";
-import type { EventRecorder } from "./recorder.ts";
+import type { EventRecorder } from "./write/recorder.ts";
 
 export type ControllerOptions = {
   readonly client: KubeClient;

@@ -8,10 +8,10 @@ import {
   type Secret,
   secrets,
 } from "../api/kinds.ts";
-import type { UntilSpec } from "../api/until.ts";
+import type { UntilSpec } from "../api/backup/recovery-target.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { ResourceType } from "../kube/resource.ts";
-import type { Storage } from "./storage-volumes.ts";
+import type { Storage } from "./jobs/storage-volumes.ts";
 
 export type Reference = {
   /** Path in the spec. */

@@ -3,7 +3,7 @@
 // during crash recovery and while a clone restarts the server.
 
 import type { Exec, ExecRequest, ExecResult } from "./exec.ts";
-import type { Endpoint } from "./shell-request.ts";
+import type { Endpoint } from "./shell/request.ts";
 
 export type Ping =
   | { readonly state: "alive" } // answers, possibly with an error such as "access denied"

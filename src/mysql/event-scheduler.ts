@@ -2,7 +2,7 @@
 // enabled there, on a former primary, would then commit an errant transaction.
 
 import type { Session } from "./session.ts";
-import { IS_SET_BY_SELF } from "./variables.ts";
+import { IS_SET_BY_SELF } from "./config/variables.ts";
 
 /** Until resumeEventScheduler or the next start of mysqld. @throws SqlError */
 export async function suspendEventScheduler(session: Session): Promise<void> {

@@ -5,9 +5,9 @@
 // same from 8.0 to 9.7.
 
 import { Secret } from "../base/secret.ts";
-import { CONFLICT_SQL } from "./applier.ts";
-import { REFUSES_SQL } from "./entrance.ts";
-import { normaliseGtidSet } from "./gtid.ts";
+import { CONFLICT_SQL } from "./replication/applier.ts";
+import { REFUSES_SQL } from "./client-fencing.ts";
+import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
 
 /** One row of the group's membership as one server sees it. */
@@ -30,7 +30,7 @@ export type MemberFacts = {
   readonly serverId: number;
   readonly superReadOnly: boolean;
   readonly offlineMode: boolean;
-  /** Turns clients away whatever its offline_mode is (entrance.ts). */
+  /** Turns clients away whatever its offline_mode is (client-fencing.ts). */
   readonly refusing: boolean;
   /** Changes whenever a member joins or leaves; empty outside a group. */
   readonly viewId: string;

@@ -1,7 +1,7 @@
 // Reads checksums of the application's databases, tables, views and routines from the data dictionary. No table is opened
 // and no row is read. Triggers and events are missing: the agent's account cannot see them.
 
-import { normaliseGtidSet } from "./gtid.ts";
+import { normaliseGtidSet } from "./replication/gtid.ts";
 import type { Session, SqlValue } from "./session.ts";
 
 export type SchemaObject = {

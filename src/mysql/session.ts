@@ -8,7 +8,7 @@ import mysql from "mysql2";
 import type { Connection, ConnectionOptions, QueryError } from "mysql2";
 import type { Clock } from "../base/clock.ts";
 import type { Secret } from "../base/secret.ts";
-import type { Endpoint } from "./shell-request.ts";
+import type { Endpoint } from "./shell/request.ts";
 
 export type SqlValue = string | number | bigint | null;
 export type Row = Readonly<Record<string, unknown>>;

@@ -3,7 +3,7 @@
 // group that was never recorded. Nothing here touches another member.
 
 import { randomInt } from "node:crypto";
-import { ADMIT, REFUSE } from "./entrance.ts";
+import { ADMIT, REFUSE } from "./client-fencing.ts";
 import { CREATING_CHANNEL } from "./queries.ts";
 import { type Session, sqlErrno } from "./session.ts";
 

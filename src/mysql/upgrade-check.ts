@@ -1,7 +1,7 @@
 // What the next series of servers would refuse, asked while this one runs. Reads only.
 
 import { readMember } from "./queries.ts";
-import { listed, MOST } from "./restart-check.ts";
+import { listed, MOST } from "./shell/reboot-check.ts";
 import type { Session } from "./session.ts";
 
 /** A statement that selects names, and the sentence for them. */
@@ -13,7 +13,7 @@ const LIMIT_MS = 60_000;
 const accountsSql = (condition: string): string =>
   `SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) name FROM mysql.user WHERE ${condition}`;
 
-// controllers/cluster/upgrade.ts recognises this sentence by its beginning.
+// controllers/cluster/operations/upgrade-mysql.ts recognises this sentence by its beginning.
 const NATIVE_PASSWORDS: Check = {
   sql: accountsSql("plugin = 'mysql_native_password'"),
   describe: (accounts) =>

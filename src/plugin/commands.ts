@@ -1,15 +1,15 @@
 // What `kubectl mysql` does, each with the user's own rights.
 
 import process from "node:process";
-import type { Backup } from "../api/backup.ts";
-import type { BackupSchedule } from "../api/backup-schedule.ts";
-import type { Cluster } from "../api/cluster.ts";
+import type { Backup } from "../api/backup/backup.ts";
+import type { BackupSchedule } from "../api/backup/backup-schedule.ts";
+import type { Cluster } from "../api/cluster/cluster.ts";
 import type { Event } from "../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION, CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "../api/labels.ts";
 import { rootPasswordSecretName } from "../api/names.ts";
-import { AGENT_PORT } from "../api/places.ts";
+import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import type { KubeObject } from "../kube/object.ts";
-import { passwordIn, renderOptionFile } from "../mysql/accounts.ts";
+import { passwordIn, renderOptionFile } from "../mysql/accounts/accounts.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { type EventLine, renderPlan, renderStatus } from "./status-text.ts";
 

@@ -1,10 +1,10 @@
 // Pure: what `kubectl mysql status` prints of a Cluster.
 
-import type { Cluster } from "../api/cluster.ts";
+import type { Cluster } from "../api/cluster/cluster.ts";
 import type { ConditionType } from "../api/conditions.ts";
 import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
-import type { RecoveryPlan } from "../api/recovery-plan.ts";
-import type { RecoveryWindow } from "../api/recovery-point.ts";
+import type { RecoveryPlan } from "../api/agent/recovery-plan.ts";
+import type { RecoveryWindow } from "../api/backup/recovery-point.ts";
 
 export type EventLine = {
   readonly at: string;

@@ -3,7 +3,7 @@
 
 import { readFile } from "node:fs/promises";
 import process from "node:process";
-import { createBackup } from "../../src/backup/create.ts";
+import { createBackup } from "../../src/backup/create/create.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";

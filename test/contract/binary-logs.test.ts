@@ -4,13 +4,22 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { LogArchive } from "../../src/agent/act/archive.ts";
-import { parseCheckpoint, parseEnd, parseMarker, readListing } from "../../src/api/log-archive.ts";
+import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
+import {
+  parseCheckpoint,
+  parseEnd,
+  parseMarker,
+  readListing,
+} from "../../src/api/backup/log-archive.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { BinlogScanner, type Transaction } from "../../src/mysql/binlog-file.ts";
-import { formatGtid } from "../../src/mysql/gtid-set.ts";
-import { executedGtids, previousGtids, readLogPosition } from "../../src/mysql/binary-logs.ts";
+import { BinlogScanner, type Transaction } from "../../src/mysql/binlog/file.ts";
+import { formatGtid } from "../../src/mysql/replication/gtid-set.ts";
+import {
+  executedGtids,
+  previousGtids,
+  readLogPosition,
+} from "../../src/mysql/binlog/binary-logs.ts";
 import { bodyOf } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { sealKey, unseal } from "../../src/objectstore/seal.ts";

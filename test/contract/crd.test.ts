@@ -6,7 +6,11 @@ import { readFile } from "node:fs/promises";
 import t from "tap";
 import { parse } from "yaml";
 import { startApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
-import { type Cluster, clusterSpecSchema, parseClusterSpec } from "../../src/api/cluster.ts";
+import {
+  type Cluster,
+  clusterSpecSchema,
+  parseClusterSpec,
+} from "../../src/api/cluster/cluster.ts";
 import { backups, clusters } from "../../src/api/group.ts";
 import { ApiError } from "../../src/kube/api-error.ts";
 import type { KubeClient } from "../../src/kube/client.ts";

@@ -17,8 +17,8 @@ import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstor
 import { dumpDatabases, loadDump } from "../../src/backup/dump.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { keepEvents } from "../../src/mysql/events.ts";
-import { renderOptionFile } from "../../src/mysql/accounts.ts";
+import { keepEvents } from "../../src/mysql/scheduled-events.ts";
+import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { storage } from "../e2e/backups.ts";
 import { safety } from "../safety.ts";
 import { login, withSession } from "./mysql-session.ts";

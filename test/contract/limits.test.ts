@@ -3,20 +3,20 @@
 
 import t, { type Test } from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { LogArchive } from "../../src/agent/act/archive.ts";
-import { LogPurger } from "../../src/agent/act/log-purger.ts";
-import { ServerSizes } from "../../src/agent/act/server-sizes.ts";
+import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
+import { LogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
+import { ServerSizes } from "../../src/agent/tasks/limits/server-sizes.ts";
 import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
 import { LocalObserver } from "../../src/agent/observe/local.ts";
-import { LogReaders } from "../../src/agent/observe/log-readers.ts";
+import { LogReaders } from "../../src/agent/tasks/limits/log-readers.ts";
 import { Volume } from "../../src/agent/observe/volume.ts";
 import type { Identity } from "../../src/agent/settings.ts";
-import { clusterSpecSchema } from "../../src/api/cluster-spec.ts";
+import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { executedGtids } from "../../src/mysql/binary-logs.ts";
-import { setGroupSettings } from "../../src/mysql/group-settings.ts";
+import { executedGtids } from "../../src/mysql/binlog/binary-logs.ts";
+import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { waitFor } from "../e2e/wait.ts";

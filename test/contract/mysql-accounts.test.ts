@@ -13,18 +13,18 @@ import {
   ROOT_PASSWORD,
 } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { AccountKeeper } from "../../src/agent/act/account-keeper.ts";
+import { AccountKeeper } from "../../src/agent/tasks/accounts/account-keeper.ts";
 import type { TaskView } from "../../src/agent/observe/task.ts";
 import type { Identity } from "../../src/agent/settings.ts";
 import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { renderAgentSql } from "../../src/mysql/accounts.ts";
-import { makeExporter } from "../../src/mysql/exporter-account.ts";
+import { renderAgentSql } from "../../src/mysql/accounts/accounts.ts";
+import { makeExporter } from "../../src/mysql/accounts/exporter-account.ts";
 import { readRecoveryLogin } from "../../src/mysql/queries.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
-import { readAccounts } from "../../src/mysql/stored-accounts.ts";
+import { readAccounts } from "../../src/mysql/accounts/stored-accounts.ts";
 import { waitFor } from "../e2e/wait.ts";
 import * as a from "../unit/agent/builders.ts";
 import { openStage } from "./mysqlsh-stage.ts";

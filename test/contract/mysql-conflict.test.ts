@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { applyReceived } from "../../src/agent/act/apply-received.ts";
-import { CONFLICT_SQL, readJoinProgress } from "../../src/mysql/applier.ts";
+import { CONFLICT_SQL, readJoinProgress } from "../../src/mysql/replication/applier.ts";
 import { forgetReceived } from "../../src/mysql/statements.ts";
 import { dataOf, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";

@@ -1,6 +1,6 @@
 // The users' events after a change of primary: they run at the new one, as their definers, and nowhere else.
 import t from "tap";
-import { EventKeeper } from "../../src/agent/act/events.ts";
+import { EventKeeper } from "../../src/agent/tasks/scheduled-events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";

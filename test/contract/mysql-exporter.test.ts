@@ -5,12 +5,12 @@ import { isDeepStrictEqual } from "node:util";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { eventually } from "../../fixtures/mysqld/server.ts";
-import { ExporterAccount } from "../../src/agent/act/exporter-account.ts";
+import { ExporterAccount } from "../../src/agent/tasks/accounts/exporter-account.ts";
 import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { makeExporter } from "../../src/mysql/exporter-account.ts";
+import { makeExporter } from "../../src/mysql/accounts/exporter-account.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
 
 t.setTimeout(120_000);

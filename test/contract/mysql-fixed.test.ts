@@ -1,11 +1,11 @@
 // Settings in which a server must be equal to others before it can join them, or be cloned from them: what
-// src/controllers/cluster/server-settings.ts says of each must be so.
+// src/controllers/cluster/model/server-settings.ts says of each must be so.
 
 import t from "tap";
 import {
   EQUAL_FOR_CLONES,
   FIXED_FOR_GROUP,
-} from "../../src/controllers/cluster/server-settings.ts";
+} from "../../src/controllers/cluster/model/server-settings.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(400_000);

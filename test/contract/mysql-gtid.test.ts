@@ -1,8 +1,8 @@
 // A union of GTID sets is the text that the server itself has for it: plans are told apart by these texts.
 
 import t from "tap";
-import { unionGtidSets } from "../../src/mysql/gtid.ts";
-import { GtidSet } from "../../src/mysql/gtid-set.ts";
+import { unionGtidSets } from "../../src/mysql/replication/gtid.ts";
+import { GtidSet } from "../../src/mysql/replication/gtid-set.ts";
 import { Chance } from "../model/chance.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 

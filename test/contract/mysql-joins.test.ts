@@ -1,8 +1,8 @@
 // A member that joins while somebody writes. The server applies a transaction twice, and the member goes to ERROR, when
-// what it lacked ended with a tagged transaction, as MySQL Shell writes them right before every join: src/agent/act/pulse.ts.
+// what it lacked ended with a tagged transaction, as MySQL Shell writes them right before every join: src/agent/act/join-heartbeat.ts.
 
 import t from "tap";
-import { whilePulsing } from "../../src/agent/act/pulse.ts";
+import { whilePulsing } from "../../src/agent/act/join-heartbeat.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { openSession } from "../../src/mysql/session.ts";

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { type InstancePlace, renderMyCnf } from "../../src/mysql/my-cnf.ts";
-import { parseOptionFile, plainValue } from "../../src/mysql/option-file.ts";
+import { type InstancePlace, renderMyCnf } from "../../src/mysql/config/my-cnf.ts";
+import { parseOptionFile, plainValue } from "../../src/mysql/config/option-file.ts";
 import { Chance } from "../model/chance.ts";
 
 const FILES = 80;

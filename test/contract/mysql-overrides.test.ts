@@ -4,9 +4,9 @@ import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { describeOverrides } from "../../src/mysql/overrides.ts";
+import { describeOverrides } from "../../src/mysql/config/overrides.ts";
 import { openSession } from "../../src/mysql/session.ts";
-import { readVariables } from "../../src/mysql/variable-origins.ts";
+import { readVariables } from "../../src/mysql/config/variable-origins.ts";
 
 t.setTimeout(300_000);
 

@@ -2,7 +2,7 @@
 // still say so: who starts the group again is chosen by that.
 
 import t from "tap";
-import { enforcedSettings } from "../../src/mysql/enforced-settings.ts";
+import { enforcedSettings } from "../../src/mysql/config/enforced-settings.ts";
 import { dataOf } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
 

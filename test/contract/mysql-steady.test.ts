@@ -3,7 +3,7 @@ import t, { type Test } from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { readData } from "../../src/mysql/queries.ts";
-import { readRestartObstacles } from "../../src/mysql/restart-check.ts";
+import { readRestartObstacles } from "../../src/mysql/shell/reboot-check.ts";
 import { expireNever } from "../../src/mysql/statements.ts";
 import { readUpgradeObstacles } from "../../src/mysql/upgrade-check.ts";
 import { openTestSession } from "./mysql-session.ts";

@@ -1,8 +1,8 @@
-// Who is elected when the primary is lost: nobody whose agent has taken its weight away (src/agent/act/weight.ts). And the
-// settings that an agent changes at a member that runs (src/agent/act/group-settings.ts).
+// Who is elected when the primary is lost: nobody whose agent has taken its weight away (src/agent/tasks/election-weight.ts). And the
+// settings that an agent changes at a member that runs (src/agent/tasks/group-settings.ts).
 
 import t from "tap";
-import { setGroupSettings } from "../../src/mysql/group-settings.ts";
+import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
 import { weighAgain, weighLeast } from "../../src/mysql/statements.ts";
 import { withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";

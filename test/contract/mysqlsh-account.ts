@@ -1,5 +1,5 @@
 import { AGENT_PASSWORD, AGENT_USER } from "../../fixtures/mysqld/mod.ts";
-import { renderOptionFile } from "../../src/mysql/accounts.ts";
+import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import type { Stage } from "./mysqlsh-stage.ts";
 
 /** The agent's own option file. */

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import t, { type Test } from "tap";
 import { startMinio } from "../../fixtures/objectstore/minio-server.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { checkStorage } from "../../src/backup/create.ts";
+import { checkStorage } from "../../src/backup/create/create.ts";
 import { openStore, type StorageOptions } from "../../src/backup/storage.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { bodyOf, listKeys } from "../../src/objectstore/object-store.ts";

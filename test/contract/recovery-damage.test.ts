@@ -3,7 +3,7 @@
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import t from "tap";
-import { prepareRecovery } from "../../src/backup/recovery-target.ts";
+import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { describeError } from "../../src/base/errors.ts";
 import { sha256 } from "../../src/base/hash.ts";

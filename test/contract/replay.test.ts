@@ -4,7 +4,7 @@
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { pruneLogs } from "../../src/backup/prune.ts";
-import { prepareRecovery } from "../../src/backup/recovery-target.ts";
+import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { safety } from "../safety.ts";
 import { openStage } from "./mysqlsh-stage.ts";

@@ -1,7 +1,7 @@
 // Plans that wait for a person, as that person sees them: the condition's message, the command in it, the status.
 
 import type { Test } from "tap";
-import type { RecoveryPlan } from "../../src/api/recovery-plan.ts";
+import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { condition, type Database, getCluster, getPods, sql } from "./database.ts";
 import { kubectl } from "./kubectl.ts";
 import { waitFor } from "./wait.ts";

@@ -4,7 +4,7 @@
 import t, { type Test } from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { ACCESS_KEY, type S3Server } from "../../fixtures/objectstore/s3-server.ts";
-import type { Backup } from "../../src/api/backup.ts";
+import type { Backup } from "../../src/api/backup/backup.ts";
 import { findCondition, isTrue } from "../../src/api/conditions.ts";
 import { safety } from "../safety.ts";
 import { read } from "./api.ts";

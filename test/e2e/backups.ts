@@ -15,10 +15,10 @@ import {
   SECRET_KEY,
   startS3Server,
 } from "../../fixtures/objectstore/s3-server.ts";
-import type { Backup } from "../../src/api/backup.ts";
-import type { Cluster, ClusterStatus } from "../../src/api/cluster.ts";
+import type { Backup } from "../../src/api/backup/backup.ts";
+import type { Cluster, ClusterStatus } from "../../src/api/cluster/cluster.ts";
 import { type Condition, findCondition, isTrue } from "../../src/api/conditions.ts";
-import type { Restore } from "../../src/api/restore.ts";
+import type { Restore } from "../../src/api/backup/restore.ts";
 import { read } from "./api.ts";
 import type { Database } from "./database.ts";
 import type { Place } from "./secrets.ts";

@@ -2,7 +2,7 @@
 // its own servers, and compared as a whole (members, roles, Services, status) with what it should be.
 
 import { CLUSTER_LABEL, ROLE_LABEL } from "../../src/api/labels.ts";
-import type { RecoveryPlan } from "../../src/api/recovery-plan.ts";
+import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { read } from "./api.ts";
 import { ask } from "./mysql.ts";
 import { type Seen, waitFor } from "./wait.ts";

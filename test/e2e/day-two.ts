@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { quantityValue } from "../../src/api/quantity.ts";
-import { DEFAULT_VERSION } from "../../src/api/version.ts";
+import { DEFAULT_VERSION } from "../../src/api/cluster/version.ts";
 import { read } from "./api.ts";
 import { condition, type Database, getCluster, getPods, isRight, sql, uids } from "./database.ts";
 import { apply, cluster, kubectl, patchSpec } from "./kubectl.ts";

@@ -1,7 +1,7 @@
 // /drain on a real cluster: only the kubelet's call for a terminating Pod has an effect.
 
 import type { Test } from "tap";
-import { AGENT_PORT } from "../../src/api/places.ts";
+import { AGENT_PORT } from "../../src/api/agent/pod-paths.ts";
 import { read } from "./api.ts";
 import { hasShortPause } from "./checked.ts";
 import { type Database, getPods, primaryOf, sql } from "./database.ts";

@@ -33,7 +33,7 @@ t.test("the operator's image", async (t) => {
   // Node.js keeps each file there with blanks in place of its types.
   const cached = layers[listings.findLastIndex((listing) => listing.includes("var/cache/node/"))];
   const cache = await run('tar -xOf "$1" "$2" | gzip -dcf', archive, blob(cached!));
-  for (const file of globSync("src/{main,config,run-*}.ts")) {
+  for (const file of globSync("src/{main,cli/config,run-*}.ts")) {
     const [firstLine = ""] = readFileSync(file, "utf8").split("\n");
     t.ok(cache.includes(firstLine), `no start has to strip the types from ${file}`);
   }

@@ -2,7 +2,7 @@
 
 import type { Test } from "tap";
 import type { S3Server } from "../../fixtures/objectstore/s3-server.ts";
-import type { Backup } from "../../src/api/backup.ts";
+import type { Backup } from "../../src/api/backup/backup.ts";
 import { findCondition } from "../../src/api/conditions.ts";
 import { safety } from "../safety.ts";
 import {

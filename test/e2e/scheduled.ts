@@ -3,8 +3,8 @@
 
 import type { Test } from "tap";
 import type { S3Server } from "../../fixtures/objectstore/s3-server.ts";
-import type { Backup } from "../../src/api/backup.ts";
-import type { BackupSchedule } from "../../src/api/backup-schedule.ts";
+import type { Backup } from "../../src/api/backup/backup.ts";
+import type { BackupSchedule } from "../../src/api/backup/backup-schedule.ts";
 import { findCondition, isTrue } from "../../src/api/conditions.ts";
 import { read } from "./api.ts";
 import { getClusterStatus, often, storage } from "./backups.ts";

@@ -5,7 +5,7 @@ import t, { type Test } from "tap";
 import { safety } from "../safety.ts";
 import type { Event } from "../../src/api/kinds.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
-import { EXPORTER_PORT } from "../../src/api/places.ts";
+import { EXPORTER_PORT } from "../../src/api/agent/pod-paths.ts";
 import { read } from "./api.ts";
 import {
   condition,

@@ -1,7 +1,7 @@
 // A Cluster of instances without Pods: made by the operator, run by agent-instance.ts, and what may be
 // expected of it.
 
-import { parseInstanceReport } from "../../src/api/instance-report.ts";
+import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { pods, services } from "../../src/api/kinds.ts";

@@ -9,7 +9,7 @@ import t from "tap";
 import { EVERY_KIND } from "../../fixtures/mysqld/every-kind.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { clusters } from "../../src/api/group.ts";
-import { parseInstanceReport } from "../../src/api/instance-report.ts";
+import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { pods } from "../../src/api/kinds.ts";
 import { INSTANCE_ANNOTATION } from "../../src/api/labels.ts";
 import { safety } from "../safety.ts";

@@ -20,7 +20,7 @@ import { systemClock } from "../../src/base/clock.ts";
 import { abortReason } from "../../src/base/errors.ts";
 import { createLogger, type Logger } from "../../src/base/log.ts";
 import { configMaps, pods } from "../../src/api/kinds.ts";
-import { parseCommandLine } from "../../src/config.ts";
+import { parseCommandLine } from "../../src/cli/config.ts";
 import { connect } from "../../src/kube/client.ts";
 import { loadConnection } from "../../src/access/connection.ts";
 import { type AgentOptions, REQUEST_MS, startAgent } from "../../src/run-agent.ts";

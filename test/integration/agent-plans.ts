@@ -1,10 +1,10 @@
 // Plans that agents publish, and their approval, as a person would see and do it.
 
 import { clusters } from "../../src/api/group.ts";
-import { parseInstanceReport } from "../../src/api/instance-report.ts";
+import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { pods } from "../../src/api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION, INSTANCE_ANNOTATION } from "../../src/api/labels.ts";
-import type { RecoveryPlan } from "../../src/api/recovery-plan.ts";
+import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { HEAL_MS, membersOf } from "./agent-cluster.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
 

@@ -8,7 +8,7 @@ import { PassThrough } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { type Connection, createConnection } from "mysql2/promise";
 import { clusters } from "../../src/api/group.ts";
-import { parseInstanceReport } from "../../src/api/instance-report.ts";
+import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { pods, services } from "../../src/api/kinds.ts";
 import { INSTANCE_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
 import { FORM_MS, HEAL_MS, startInstances, untilHealthy, untilIdle } from "./agent-cluster.ts";

@@ -12,7 +12,7 @@ import {
   PRIMARY_VIEW_ANNOTATION,
   ROLE_LABEL,
 } from "../../src/api/labels.ts";
-import { overridePatch } from "../../src/api/sidecars.ts";
+import { overridePatch } from "../../src/api/cluster/sidecars.ts";
 import { mutate } from "./admission.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 

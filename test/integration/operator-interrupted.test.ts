@@ -4,8 +4,8 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import { parse } from "yaml";
-import { parseClusterSpec } from "../../src/api/cluster.ts";
-import { neededObjects } from "../../src/controllers/cluster/needs.ts";
+import { parseClusterSpec } from "../../src/api/cluster/cluster.ts";
+import { neededObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
 import { secrets, statefulSets } from "../../src/api/kinds.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import { apply, LIMIT, waitFor, World } from "./operator-world.ts";

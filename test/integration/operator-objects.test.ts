@@ -6,9 +6,9 @@ import {
   type ClusterSpec,
   type ClusterSpecInput,
   parseClusterSpec,
-} from "../../src/api/cluster.ts";
+} from "../../src/api/cluster/cluster.ts";
 import { clusters } from "../../src/api/group.ts";
-import { neededObjects } from "../../src/controllers/cluster/needs.ts";
+import { neededObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
 import { isControlledBy } from "../../src/api/owner.ts";
 import {
   configMaps,

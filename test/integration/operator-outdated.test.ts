@@ -7,9 +7,9 @@ import { configMaps, events } from "../../src/api/kinds.ts";
 import { clusters } from "../../src/api/group.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { perform } from "../../src/controllers/apply.ts";
-import { Overruled } from "../../src/controllers/overruled.ts";
-import { RecentWrites } from "../../src/controllers/recent-writes.ts";
+import { perform } from "../../src/controllers/write/apply.ts";
+import { Overruled } from "../../src/controllers/write/overruled.ts";
+import { RecentWrites } from "../../src/controllers/write/recent-writes.ts";
 import { isConflict } from "../../src/kube/api-error.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 

@@ -3,7 +3,7 @@
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
 import { type StatefulSet, statefulSets } from "../../src/api/kinds.ts";
-import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../src/api/repositories.ts";
+import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../src/api/cluster/repositories.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(300_000);

@@ -6,9 +6,9 @@ import { clusters } from "../../src/api/group.ts";
 import { events, pods, secrets, statefulSets } from "../../src/api/kinds.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { perform } from "../../src/controllers/apply.ts";
-import { Overruled } from "../../src/controllers/overruled.ts";
-import { RecentWrites } from "../../src/controllers/recent-writes.ts";
+import { perform } from "../../src/controllers/write/apply.ts";
+import { Overruled } from "../../src/controllers/write/overruled.ts";
+import { RecentWrites } from "../../src/controllers/write/recent-writes.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;

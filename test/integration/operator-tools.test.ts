@@ -5,10 +5,10 @@ import { execFile, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import t from "tap";
-import { parseClusterSpec } from "../../src/api/cluster.ts";
+import { parseClusterSpec } from "../../src/api/cluster/cluster.ts";
 import { backups, backupSchedules, clusters, restores } from "../../src/api/group.ts";
 import { pods } from "../../src/api/kinds.ts";
-import { askedOf } from "../../src/controllers/cluster/render/asked.ts";
+import { askedOf } from "../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const WAIT_MS = 60_000;

@@ -2,13 +2,13 @@
 // test writes what agents and finished Backups would report; no Job runs.
 
 import t from "tap";
-import type { Backup } from "../../src/api/backup.ts";
-import type { BackupSchedule } from "../../src/api/backup-schedule.ts";
+import type { Backup } from "../../src/api/backup/backup.ts";
+import type { BackupSchedule } from "../../src/api/backup/backup-schedule.ts";
 import { findCondition } from "../../src/api/conditions.ts";
 import { backups, backupSchedules, clusters } from "../../src/api/group.ts";
 import { jobs, pods } from "../../src/api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../src/api/labels.ts";
-import { archiveRoot } from "../../src/api/log-archive.ts";
+import { archiveRoot } from "../../src/api/backup/log-archive.ts";
 import { formatTime } from "../../src/base/clock.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 

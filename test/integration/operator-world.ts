@@ -11,15 +11,15 @@ import {
   startApiServer,
 } from "../../fixtures/apiserver/real-apiserver.ts";
 import { requestToken } from "../../fixtures/apiserver/tokens.ts";
-import type { Cluster } from "../../src/api/cluster.ts";
+import type { Cluster } from "../../src/api/cluster/cluster.ts";
 import type { Condition } from "../../src/api/conditions.ts";
 import { clusters } from "../../src/api/group.ts";
-import { type InstanceReport, renderInstanceReport } from "../../src/api/instance-report.ts";
+import { type InstanceReport, renderInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { INSTANCE_ANNOTATION } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { abortReason } from "../../src/base/errors.ts";
 import { createLogger } from "../../src/base/log.ts";
-import { type OperatorConfig, parseCommandLine } from "../../src/config.ts";
+import { type OperatorConfig, parseCommandLine } from "../../src/cli/config.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { pods } from "../../src/api/kinds.ts";
 import type { ResourceType } from "../../src/kube/resource.ts";

@@ -1,13 +1,13 @@
 // One run of the real agent: everything from its composition root down, over a simulated machine.
 
-import { probe } from "../../src/agent/tell/probe.ts";
+import { probe } from "../../src/agent/publish/probe.ts";
 import { parseAgentSettings } from "../../src/agent/settings.ts";
 import { AGENT_USER, leaseName, podName, primaryServiceName } from "../../src/api/names.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { KubeClient } from "../../src/kube/client.ts";
 import type { ExecRequest, ExecResult } from "../../src/mysql/exec.ts";
-import type { AgentPorts } from "../../src/agent-ports.ts";
+import type { AgentPorts } from "../../src/agent-io.ts";
 import { type AgentOptions, assemble, REQUEST_MS } from "../../src/run-agent.ts";
 import { simulatedTransport } from "./api-server.ts";
 import { Process, ProcessClock } from "./clock.ts";

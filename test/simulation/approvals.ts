@@ -1,6 +1,6 @@
 // What a person has approved, and whether what is given up afterwards is what that plan said.
 
-import type { RecoveryPlan } from "../../src/api/recovery-plan.ts";
+import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { subtractSets, type Transaction } from "./transactions.ts";
 
 /** What is on the disk of the Pod of that name; undefined: nobody can see it. */

@@ -1,7 +1,7 @@
 // What an agent, or MySQL Shell for it, is about to do, judged by everything that there is.
 
 import { APPROVE_PLAN_ANNOTATION } from "../../src/api/labels.ts";
-import type { RecoveryPlan } from "../../src/api/recovery-plan.ts";
+import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { Approvals, givesUp } from "./approvals.ts";
 import type { Incarnation } from "./instance.ts";
 import { PATHS } from "./objects.ts";

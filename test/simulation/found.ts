@@ -62,7 +62,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
     },
   },
   {
-    // It waited for a primary that answers, and was that itself: decide/member.ts asks another member.
+    // It waited for a primary that answers, and was that itself: decide/join.ts asks another member.
     name: "a member that is elected before it is written down is taken in all the same",
     plan: {
       seed: 186,
@@ -90,7 +90,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
     },
   },
   {
-    // Only the members know that group, and they did not answer: decide/restart.ts waits for them.
+    // Only the members know that group, and they did not answer: decide/recovery/reboot.ts waits for them.
     name:
       "a member that was not written down when it lost the others does not call its data foreign",
     plan: {
@@ -218,7 +218,7 @@ export const FOUND: readonly { readonly name: string; readonly plan: Plan }[] = 
     },
   },
   {
-    // The seed waited for it, and it for the seed: decide/restart.ts lets a member leave that has no data yet.
+    // The seed waited for it, and it for the seed: decide/recovery/reboot.ts lets a member leave that has no data yet.
     name: "a member that lost the group while it joined does not keep it from starting again",
     plan: {
       seed: 3_486,

@@ -1,8 +1,8 @@
 // A simulated mysqld on its volume: what survives a kill, what survives the loss of power, what does not.
 // Group Replication itself is in group.ts.
 
-import { enforcedSettings } from "../../src/mysql/enforced-settings.ts";
-import { closedFromTheStart, REFUSAL } from "../../src/mysql/entrance.ts";
+import { enforcedSettings } from "../../src/mysql/config/enforced-settings.ts";
+import { closedFromTheStart, REFUSAL } from "../../src/mysql/client-fencing.ts";
 import { Process } from "./clock.ts";
 import { Metadata } from "./metadata.ts";
 import { type Transaction, TransactionLog } from "./transactions.ts";

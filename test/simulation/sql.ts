@@ -2,8 +2,8 @@
 // not know is a fault of the run, not of the server.
 
 import { type Groups, WRONG_PASSWORDS } from "./group.ts";
-import { clusterSpecSchema } from "../../src/api/cluster-spec.ts";
-import { REFUSE } from "../../src/mysql/entrance.ts";
+import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
+import { REFUSE } from "../../src/mysql/client-fencing.ts";
 import type { Mysqld } from "./server.ts";
 import { subtractSets } from "./transactions.ts";
 

@@ -3,7 +3,7 @@
 
 import type { Logger } from "../../src/base/log.ts";
 import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
-import { type InstanceReport, parseInstanceReport } from "../../src/api/instance-report.ts";
+import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { formatTime } from "../../src/base/clock.ts";
 import { Chance } from "../model/chance.ts";
 import { ApiServer } from "./api-server.ts";

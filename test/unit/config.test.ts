@@ -11,7 +11,7 @@ import {
   RESOLVER_FILE,
   UsageError,
   VERSION,
-} from "../../src/config.ts";
+} from "../../src/cli/config.ts";
 import { parseDurationMs } from "../../src/base/duration.ts";
 
 type Line = {

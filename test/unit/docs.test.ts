@@ -7,8 +7,8 @@ import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
 import { identityOf } from "../../src/agent/settings.ts";
-import { AgentMetrics } from "../../src/agent/tell/metrics.ts";
-import { agentFlags, operatorFlags } from "../../src/config.ts";
+import { AgentMetrics } from "../../src/agent/publish/metrics.ts";
+import { agentFlags, operatorFlags } from "../../src/cli/config.ts";
 
 const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 const read = (path: string) => readFileSync(join(ROOT, path), "utf8");

@@ -2,8 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import t from "tap";
-import { type Command, parseCommandLine, UsageError } from "../../src/config.ts";
-import { extractTable } from "../../src/offline-flags.ts";
+import { type Command, parseCommandLine, UsageError } from "../../src/cli/config.ts";
+import { extractTable } from "../../src/cli/offline-flags.ts";
 
 function parse(line: string, env: Record<string, string> = {}): Command {
   return parseCommandLine({ args: ["backup", ...line.split(" ")], env, readFile: () => undefined });

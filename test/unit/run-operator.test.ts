@@ -7,7 +7,7 @@ import { join } from "node:path";
 import t from "tap";
 import { systemClock, untilAborted } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
-import { parseCommandLine } from "../../src/config.ts";
+import { parseCommandLine } from "../../src/cli/config.ts";
 import { answerHealth, runOperator, work } from "../../src/run-operator.ts";
 import { FakeClock, settle } from "./base/fake-clock.ts";
 

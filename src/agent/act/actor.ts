@@ -5,7 +5,7 @@
 //
 // Remembers what failed and when to try again; knows nothing of what an action does.
 
-import type { Finding } from "../../api/findings.ts";
+import type { Finding } from "../../api/agent/findings.ts";
 import { backoffDelay } from "../../base/backoff.ts";
 import { type Clock, formatTime } from "../../base/clock.ts";
 import { describeError, isAbort } from "../../base/errors.ts";
@@ -15,7 +15,7 @@ import { type AgentAction, isChore, isEffect } from "../decide/actions.ts";
 import { type Facts, type History, NO_HISTORY } from "../decide/facts.ts";
 import { remedyOf } from "../decide/remedy.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
-import type { AgentMetrics } from "../tell/metrics.ts";
+import type { AgentMetrics } from "../publish/metrics.ts";
 import { ActionError, type Permit, SwitchoverHeld } from "./call.ts";
 
 export type ActorOptions = {

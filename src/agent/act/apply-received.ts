@@ -4,8 +4,8 @@
 // A failure leaves the applier running, as does the death of the agent: stopping it would roll a
 // long transaction back. The next attempt finds it at work, and START GROUP_REPLICATION stops it.
 
-import { readApplierError, readBacklog, waitForExecuted } from "../../mysql/applier.ts";
-import { describeGtidSet } from "../../mysql/gtid.ts";
+import { readApplierError, readBacklog, waitForExecuted } from "../../mysql/replication/applier.ts";
+import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import { startApplier, stopApplier } from "../../mysql/statements.ts";
 import { ActionError, assertMine, type Permit } from "./call.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../mysql/clients.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
 import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
-import { address } from "../../mysql/shell-request.ts";
+import { address } from "../../mysql/shell/request.ts";
 import type { Uses } from "../context.ts";
 import { type Blocker, describeBlockers, findBlockers } from "../decide/blockers.ts";
 import { addressOf } from "../decide/facts.ts";

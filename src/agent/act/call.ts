@@ -1,15 +1,15 @@
 // What every action is made of: the Lease that permits it, a call of MySQL Shell, the error that says what went wrong.
 
 import { suspendEventScheduler } from "../../mysql/event-scheduler.ts";
-import type { ShellCall } from "../../mysql/shell-request.ts";
-import type { ShellFailureKind } from "../../mysql/shell-failure.ts";
+import type { ShellCall } from "../../mysql/shell/request.ts";
+import type { ShellFailureKind } from "../../mysql/shell/failure.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { Uses } from "../context.ts";
 import type { Facts, UpView } from "../decide/facts.ts";
 import type { ClusterReader } from "../observe/cluster.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
-import { whilePulsing } from "./pulse.ts";
+import { whilePulsing } from "./join-heartbeat.ts";
 import type { Discarded } from "./save-errant.ts";
 
 export type PerformOptions = Uses<"identity" | "shell" | "log"> & {

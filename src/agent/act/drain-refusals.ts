@@ -1,6 +1,6 @@
 // Reports requests for /drain that were refused and that no stop of the Pod explains.
 
-import type { Finding } from "../../api/findings.ts";
+import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 
 /** The kubelet's own request can be refused too. SIGTERM, and with it a drain, follows at once. */

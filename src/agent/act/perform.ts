@@ -3,10 +3,10 @@
 // decided again, so the facts given here are fresh; `stillMine` is asked right before every effect.
 
 import { assertNever, describeError } from "../../base/errors.ts";
-import { parseGroupView } from "../../mysql/group-view.ts";
-import { readApplierError } from "../../mysql/applier.ts";
+import { parseGroupView } from "../../mysql/shell/group-view.ts";
+import { readApplierError } from "../../mysql/replication/applier.ts";
 import { readData } from "../../mysql/queries.ts";
-import { address, type Endpoint } from "../../mysql/shell-request.ts";
+import { address, type Endpoint } from "../../mysql/shell/request.ts";
 import { sqlErrno } from "../../mysql/session.ts";
 import {
   enterOfflineMode,
@@ -18,7 +18,7 @@ import {
   undoCreate,
 } from "../../mysql/statements.ts";
 import type { AgentAction } from "../decide/actions.ts";
-import { mustStopFirst } from "../decide/member.ts";
+import { mustStopFirst } from "../decide/join.ts";
 import type { Facts } from "../decide/facts.ts";
 import { evaluateGroup } from "../decide/group.ts";
 import type { LocalObserver } from "../observe/local.ts";
@@ -33,8 +33,8 @@ import {
   type Permit,
   upView,
 } from "./call.ts";
-import { byPlan, rebootCluster, recloneInstance } from "./give-up.ts";
-import { whilePulsing } from "./pulse.ts";
+import { byPlan, rebootCluster, recloneInstance } from "./forced-recovery.ts";
+import { whilePulsing } from "./join-heartbeat.ts";
 import { ownEndpoint } from "../settings.ts";
 
 /** Does it. @throws ActionError, SqlError, ApiError */

@@ -18,7 +18,7 @@ import {
   stat,
 } from "node:fs/promises";
 import { shortHash } from "../../base/hash.ts";
-import { parseGtidSet } from "../../mysql/gtid.ts";
+import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { binaryLogEvents, binaryLogs, readData, subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 

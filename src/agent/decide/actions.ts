@@ -1,9 +1,9 @@
 // What an agent can decide to do: a closed union, with what each needs. The README's table names each of
 // them, and a test holds it to this list.
 
-import type { WaitReason } from "../../api/instance-report.ts";
-import type { RecoveryPlan } from "../../api/recovery-plan.ts";
-import type { RecoveryMethod } from "../../mysql/shell-request.ts";
+import type { WaitReason } from "../../api/agent/instance-report.ts";
+import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
+import type { RecoveryMethod } from "../../mysql/shell/request.ts";
 
 export type AgentAction =
   /** ONLINE in the majority and known to the metadata; nothing to do, or what there is (steady.ts) failed and waits. */

@@ -1,14 +1,14 @@
 // Pure: what a server does while no group with a majority is to be seen and there never was one: ordinal 0
-// creates it. If there was one, decide/restart.ts decides.
+// creates it. If there was one, decide/recovery/reboot.ts decides.
 //
 // Invariants: `status.bootstrap.at` set means the group exists, so nobody creates another. An intent
 // without a result may be started over by the same ordinal, because no client was ever sent to that group
 // and nobody joins it before its result is recorded. The data of a backup outlives that.
 
-import { describeGtidSet } from "../../mysql/gtid.ts";
+import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { type AgentAction, wait } from "./actions.ts";
-import { decideOutage } from "./restart.ts";
+import { decideOutage } from "./recovery/reboot.ts";
 import {
   type ClusterFacts,
   type Facts,

@@ -1,5 +1,5 @@
 // Pure: from what is known to exactly one action. The ladder (`decideAlone`) names each situation; a member that is
-// well goes on in decide/steady.ts, a server outside in decide/member.ts (there is a group) or decide/bootstrap.ts
+// well goes on in decide/steady.ts, a server outside in decide/join.ts (there is a group) or decide/bootstrap.ts
 // (there is none).
 //
 // Rules for every step: what is not known is waited for; nothing is done on an observation older than
@@ -8,7 +8,7 @@
 import { type AgentAction, isChore, isEffect, wait } from "./actions.ts";
 import { decideWithoutGroup } from "./bootstrap.ts";
 import { besideDisk } from "./disk.ts";
-import { decideMember, decideUnregistered } from "./member.ts";
+import { decideMember, decideUnregistered } from "./join.ts";
 import { describeFailure } from "./remedy.ts";
 import { decideSteady } from "./steady.ts";
 import {

@@ -2,9 +2,9 @@
 // Pure. Everything observed has the time of its observation; `undefined` always means "not known", never
 // "none". Times are monotonic milliseconds.
 
-import type { ClusterSpec, RestartRecord } from "../../api/cluster.ts";
-import type { SwitchoverRequests } from "../../api/switchover.ts";
-import { isOlderView } from "../../mysql/view-id.ts";
+import type { ClusterSpec, RestartRecord } from "../../api/cluster/cluster.ts";
+import type { SwitchoverRequests } from "../../api/agent/switchover.ts";
+import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { DataFacts, MemberFacts, MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 
 /** The agent's own server. */

@@ -2,7 +2,7 @@
 // reachable member is ONLINE in it and sees its majority; two of them that cannot be one are a split brain.
 
 import type { MetadataFacts, ViewMember } from "../../mysql/queries.ts";
-import { isOlderView } from "../../mysql/view-id.ts";
+import { isOlderView } from "../../mysql/replication/view-id.ts";
 import { addressOf, type Facts, hasQuorum, type ReachablePeer, stateOf } from "./facts.ts";
 
 export type Group =

@@ -1,6 +1,6 @@
-// Pure: when the connection reserve (mysql/connection-limits.ts) is opened and closed.
+// Pure: when the connection reserve (mysql/config/connection-limits.ts) is opened and closed.
 
-import { RESERVE_PER_ACCOUNT } from "../../mysql/connection-limits.ts";
+import { RESERVE_PER_ACCOUNT } from "../../mysql/config/connection-limits.ts";
 
 export type ReserveInput = {
   readonly isOpen: boolean;

@@ -12,7 +12,7 @@ import {
   speaksForAll,
   type UpView,
 } from "./facts.ts";
-import { nameOf } from "./outage.ts";
+import { nameOf } from "./recovery/outage.ts";
 
 /** The next thing to do for a healthy member. */
 export function decideSteady(facts: Facts, local: UpView): AgentAction {
@@ -37,7 +37,7 @@ export function isForced(facts: Facts, to: string): boolean {
   return wantedPrimary === nameOf(facts, to) && switchover?.forcedTo === wantedPrimary;
 }
 
-// The finding SwitchoverBlocked says why (act/switchover-check.ts).
+// The finding SwitchoverBlocked says why (tasks/switchover-check.ts).
 function unlessHeld(action: AgentAction | undefined, facts: Facts): AgentAction | undefined {
   if (action?.type !== "set-primary") return action;
   if (isForced(facts, action.to)) return { ...action, force: true };

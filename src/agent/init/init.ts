@@ -5,8 +5,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { AGENT_USER } from "../../api/names.ts";
-import type { PreviousData } from "../../api/restore.ts";
-import { parseVersion, seriesOf } from "../../api/version.ts";
+import type { PreviousData } from "../../api/backup/restore.ts";
+import { parseVersion, seriesOf } from "../../api/cluster/version.ts";
 import type { Logger } from "../../base/log.ts";
 import { decodeText } from "../../base/text.ts";
 import {
@@ -15,8 +15,13 @@ import {
   renderInitSql,
   renderOptionFile,
   renderTakeOverSql,
-} from "../../mysql/accounts.ts";
-import { type InstancePlace, type MyCnf, ownSettings, renderMyCnf } from "../../mysql/my-cnf.ts";
+} from "../../mysql/accounts/accounts.ts";
+import {
+  type InstancePlace,
+  type MyCnf,
+  ownSettings,
+  renderMyCnf,
+} from "../../mysql/config/my-cnf.ts";
 import {
   dataDirectory,
   FIRST_START,
@@ -138,7 +143,7 @@ function trustedFile(place: ClientPlace): string | undefined {
   return place.settings.tls ? authoritiesFile(agentDirectoryOf(place)) : undefined;
 }
 
-/** The authorities that the agent and MySQL Shell trust; act/certificates.ts keeps them. */
+/** The authorities that the agent and MySQL Shell trust; tasks/certificates.ts keeps them. */
 export function authoritiesFile(agentDirectory: string): string {
   return `${agentDirectory}/authorities.crt`;
 }

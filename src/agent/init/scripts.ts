@@ -18,8 +18,8 @@ import {
   RESTORED,
   restoredDirectory,
   unpackingDirectory,
-} from "../../api/places.ts";
-import type { PreviousData } from "../../api/restore.ts";
+} from "../../api/agent/pod-paths.ts";
+import type { PreviousData } from "../../api/backup/restore.ts";
 import { renderAwaitDrain } from "./stop-signal.ts";
 
 export type ScriptPlaces = {

@@ -4,10 +4,10 @@
 
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError, isAbort } from "../../base/errors.ts";
-import type { Cluster } from "../../api/cluster.ts";
-import { parseClusterSpec } from "../../api/cluster.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
-import { parseInstanceReport } from "../../api/instance-report.ts";
+import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
   APPROVE_PLAN_ANNOTATION,
   INSTANCE_ANNOTATION,
@@ -15,7 +15,7 @@ import {
   TAKE_OVER_ANNOTATION,
 } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
-import { switchoverRequests } from "../../api/switchover.ts";
+import { switchoverRequests } from "../../api/agent/switchover.ts";
 import { isConflict } from "../../kube/api-error.ts";
 import { persistentVolumeClaims, pods } from "../../api/kinds.ts";
 import type { Claim, ClusterFacts } from "../decide/facts.ts";

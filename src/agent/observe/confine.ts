@@ -4,9 +4,9 @@
 import { describeError } from "../../base/errors.ts";
 import { readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
-import { Shell, type ShellOptions, type ShellOutcome } from "../../mysql/shell.ts";
-import { parseShellOutput } from "../../mysql/shell-output.ts";
-import { address, type Endpoint, type ShellCall } from "../../mysql/shell-request.ts";
+import { Shell, type ShellOptions, type ShellOutcome } from "../../mysql/shell/shell.ts";
+import { parseShellOutput } from "../../mysql/shell/output.ts";
+import { address, type Endpoint, type ShellCall } from "../../mysql/shell/request.ts";
 import type { OpenSession, Uses } from "../context.ts";
 import { addressOf, primariesOf, stateOf } from "../decide/facts.ts";
 import { type Identity, ownEndpoint, podOfMember } from "../settings.ts";

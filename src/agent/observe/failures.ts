@@ -1,6 +1,6 @@
 // Turns the repeated failure of a periodic task into a finding.
 
-import type { Finding } from "../../api/findings.ts";
+import type { Finding } from "../../api/agent/findings.ts";
 import { describeError } from "../../base/errors.ts";
 
 /** One or two failures are normal during a restart or an election. */

@@ -5,7 +5,7 @@ import { describeError } from "../../base/errors.ts";
 import type { Ping } from "../../mysql/admin.ts";
 import { type DataFacts, type MemberFacts, readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
-import type { Endpoint } from "../../mysql/shell-request.ts";
+import type { Endpoint } from "../../mysql/shell/request.ts";
 import { type LocalView, ownRow, type UpView } from "../decide/facts.ts";
 import type { Uses } from "../context.ts";
 

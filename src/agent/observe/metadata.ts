@@ -1,11 +1,11 @@
 // Reports that this server's copy of MySQL Shell's metadata was dropped, or replaced by another Cluster's. The group runs
 // without it, but no member can join or return, and the primary cannot be switched.
 
-import type { Finding } from "../../api/findings.ts";
+import type { Finding } from "../../api/agent/findings.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { Rounds } from "../../base/rounds.ts";
-import { readJoinProgress } from "../../mysql/applier.ts";
+import { readJoinProgress } from "../../mysql/replication/applier.ts";
 import { type DataFacts, type MetadataFacts, readData } from "../../mysql/queries.ts";
 import type { Uses } from "../context.ts";
 import { stateOf } from "../decide/facts.ts";

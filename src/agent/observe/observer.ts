@@ -1,10 +1,10 @@
 // Puts the observations together to the facts of one decision. The own server is read before the peers:
 // a transaction that both have can then never look like one that only the own server has.
 
-import type { RestartRecord } from "../../api/cluster.ts";
+import type { RestartRecord } from "../../api/cluster/cluster.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
-import { unionGtidSets } from "../../mysql/gtid.ts";
+import { unionGtidSets } from "../../mysql/replication/gtid.ts";
 import {
   compareGtids,
   type DataFacts,
@@ -12,7 +12,7 @@ import {
   subtractGtids,
 } from "../../mysql/queries.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../mysql/session.ts";
-import type { Endpoint } from "../../mysql/shell-request.ts";
+import type { Endpoint } from "../../mysql/shell/request.ts";
 import {
   addressOf,
   type ClusterFacts,

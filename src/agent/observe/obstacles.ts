@@ -5,7 +5,7 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
-import { readRestartObstacles } from "../../mysql/restart-check.ts";
+import { readRestartObstacles } from "../../mysql/shell/reboot-check.ts";
 import { readUpgradeObstacles } from "../../mysql/upgrade-check.ts";
 import type { LocalObserver } from "./local.ts";
 

@@ -4,7 +4,7 @@
 import { describeError } from "../../base/errors.ts";
 import { readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
-import type { Endpoint } from "../../mysql/shell-request.ts";
+import type { Endpoint } from "../../mysql/shell/request.ts";
 import type { Uses } from "../context.ts";
 import type { PeerView } from "../decide/facts.ts";
 

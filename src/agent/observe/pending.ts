@@ -5,9 +5,9 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
-import { withoutRefusal } from "../../mysql/entrance.ts";
-import type { UserSettings } from "../../mysql/my-cnf.ts";
-import { parseOptionFile } from "../../mysql/option-file.ts";
+import { withoutRefusal } from "../../mysql/client-fencing.ts";
+import type { UserSettings } from "../../mysql/config/my-cnf.ts";
+import { parseOptionFile } from "../../mysql/config/option-file.ts";
 
 export type ServerFile = {
   /** As the server has it, and as it would be written now. */

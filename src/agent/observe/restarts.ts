@@ -5,8 +5,8 @@
 // Before MySQL Shell starts the group again it makes an account on the seed, with the binary log on: transactions of
 // the seed's own server_uuid. Of the members that were left out, whoever lacks these is from before.
 
-import type { RestartRecord } from "../../api/cluster.ts";
-import { countTransactions, ofSource, unionGtidSets } from "../../mysql/gtid.ts";
+import type { RestartRecord } from "../../api/cluster/cluster.ts";
+import { countTransactions, ofSource, unionGtidSets } from "../../mysql/replication/gtid.ts";
 import { subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 

@@ -1,8 +1,8 @@
 // A task is periodic work beside the agent's loop. The loop gives every task the current view once
 // a tick and publishes the findings of all tasks in the report.
 
-import type { Finding } from "../../api/findings.ts";
-import type { InstanceReport } from "../../api/instance-report.ts";
+import type { Finding } from "../../api/agent/findings.ts";
+import type { InstanceReport } from "../../api/agent/instance-report.ts";
 import type { ClusterFacts, LocalView } from "../decide/facts.ts";
 
 export type TaskView = {

@@ -3,9 +3,9 @@
 
 import { readdir, readFile, rm, stat, statfs } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { dataDirectoryOn, PLACES } from "../../api/places.ts";
-import { fileOf } from "../../mysql/binary-logs.ts";
-import type { LogFile } from "../../mysql/log-retention.ts";
+import { dataDirectoryOn, PLACES } from "../../api/agent/pod-paths.ts";
+import { fileOf } from "../../mysql/binlog/binary-logs.ts";
+import type { LogFile } from "../../mysql/binlog/retention.ts";
 import { unlessGone } from "../../objectstore/folder.ts";
 
 /** Of the file system, in bytes. */

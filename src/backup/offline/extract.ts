@@ -8,18 +8,18 @@ import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { rootOf } from "../../api/log-archive.ts";
+import { rootOf } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { startProgress } from "../../base/progress.ts";
 import { syncFolder } from "../../objectstore/folder.ts";
 import { PART_BYTES } from "../../objectstore/object-store.ts";
-import { relayLogName } from "../apply-logs.ts";
+import { relayLogName } from "../point-in-time/apply-logs.ts";
 import { DumpTail } from "../dump-text.ts";
-import { type FetchedLogs, fetchLogs } from "../logs.ts";
+import { type FetchedLogs, fetchLogs } from "../point-in-time/download-logs.ts";
 import { type Manifest, manifestKey, timeOfBackup } from "../manifest.ts";
 import { unpack } from "../pack.ts";
-import { formatExactTime, parseUntil } from "../until.ts";
+import { formatExactTime, parseUntil } from "../point-in-time/target.ts";
 import { type Access, localPath } from "./access.ts";
 import {
   DATA,

@@ -1,17 +1,22 @@
 // `backup list`: what a storage holds. It reads listings, manifests and the archive's records, but
 // no chunk of a backup, a log or a dump.
 
-import { catalogKey, parseCatalogEntry, rootOf } from "../../api/log-archive.ts";
+import { catalogKey, parseCatalogEntry, rootOf } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { startProgress } from "../../base/progress.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
-import { type ArchiveIndex, readArchiveIndex } from "../archive-index.ts";
+import { type ArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
 import { chunkName, layOut, type Manifest, manifestKey } from "../manifest.ts";
-import { namePrefixOf, type Namesake, readNamesakes, withSuccessors } from "../namesakes.ts";
-import type { ChainStart } from "../recovery-chain.ts";
+import {
+  namePrefixOf,
+  type Namesake,
+  readNamesakes,
+  withSuccessors,
+} from "../point-in-time/recreated-clusters.ts";
+import type { ChainStart } from "../point-in-time/recovery-chain.ts";
 import type { Access } from "./access.ts";
 import { openManifest } from "./open-manifest.ts";
 import { type BackupWindow, deriveWindow } from "./recovery-window.ts";

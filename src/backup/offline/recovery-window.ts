@@ -2,12 +2,12 @@
 // its chunks. It follows the rules of recovery-chain.ts without the logs' content, so it may
 // promise less than a restore reaches, but never more.
 
-import { type Checkpoint, logId } from "../../api/log-archive.ts";
-import { parseGtidSet } from "../../mysql/gtid.ts";
-import { GtidSet } from "../../mysql/gtid-set.ts";
-import type { ArchiveIndex, IndexedLog } from "../archive-index.ts";
-import type { ChainStart } from "../recovery-chain.ts";
-import { formatExactTime } from "../until.ts";
+import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
+import { parseGtidSet } from "../../mysql/replication/gtid.ts";
+import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import type { ArchiveIndex, IndexedLog } from "../point-in-time/archive-index.ts";
+import type { ChainStart } from "../point-in-time/recovery-chain.ts";
+import { formatExactTime } from "../point-in-time/target.ts";
 
 export type BackupWindow = {
   /** The backup's own time. */

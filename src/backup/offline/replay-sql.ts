@@ -1,10 +1,10 @@
 // Pure: a point-in-time recovery as SQL for the mysql client. It takes the steps of apply-logs.ts
-// and of restoreEventStates() in mysql/events.ts on a server that this program never sees.
+// and of restoreEventStates() in mysql/scheduled-events.ts on a server that this program never sees.
 
-import { formatGtid } from "../../mysql/gtid-set.ts";
-import type { EventChange, EventName } from "../../mysql/logged-statements.ts";
-import { relayLogName } from "../apply-logs.ts";
-import type { RecoveryPlan } from "../recovery-chain.ts";
+import { formatGtid } from "../../mysql/replication/gtid-set.ts";
+import type { EventChange, EventName } from "../../mysql/binlog/logged-statements.ts";
+import { relayLogName } from "../point-in-time/apply-logs.ts";
+import type { RecoveryPlan } from "../point-in-time/recovery-chain.ts";
 
 export const REPLAY_FILE = "replay.sql";
 export const EVENTS_FILE = "events.sql";

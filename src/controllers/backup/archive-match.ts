@@ -2,9 +2,9 @@
 //
 // A restore reads the archive beside its backup, so point-in-time recovery needs both in one storage.
 
-import { type Backup, isDump } from "../../api/backup.ts";
-import type { Cluster } from "../../api/cluster.ts";
-import { archiveRoot, rootOf } from "../../api/log-archive.ts";
+import { type Backup, isDump } from "../../api/backup/backup.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { archiveRoot, rootOf } from "../../api/backup/log-archive.ts";
 
 type Template = NonNullable<Backup["spec"]>;
 type Provider = Template["storageProvider"];

@@ -1,7 +1,7 @@
 // Whether the API server serves our Backup kind. Oracle's current operator has a CRD of the same name with another kind and
 // version, so an installation beside it leaves ours out. Only our own version is ever requested: their objects stay unseen.
 
-import type { Backup } from "../../api/backup.ts";
+import type { Backup } from "../../api/backup/backup.ts";
 import { backups } from "../../api/group.ts";
 import { type Clock, untilAborted } from "../../base/clock.ts";
 import { errorFields } from "../../base/errors.ts";

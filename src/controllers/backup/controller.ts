@@ -1,6 +1,6 @@
 // What is watched for Backups, and what one pass over one of them looks at and tells.
 
-import { type Backup, parseBackupSpec } from "../../api/backup.ts";
+import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { backups, clusters } from "../../api/group.ts";
 import { type Job, jobs } from "../../api/kinds.ts";
 import { CLUSTER_LABEL, SCHEDULE_LABEL } from "../../api/labels.ts";
@@ -8,10 +8,15 @@ import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
-import { clusterFacts, createOnceController, JOBS_BY_OWNER, ownersOf } from "../once.ts";
+import {
+  clusterFacts,
+  createOnceController,
+  JOBS_BY_OWNER,
+  ownersOf,
+} from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { missingReferences, storageReferences } from "../references.ts";
-import { podsOf } from "../storage-job.ts";
+import { podsOf } from "../jobs/storage-job.ts";
 import { findMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 

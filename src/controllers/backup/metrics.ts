@@ -1,7 +1,7 @@
 // For alerts: when each Cluster was last backed up, and when a drill last passed. Computed when somebody asks.
 
-import type { Backup } from "../../api/backup.ts";
-import type { BackupSchedule } from "../../api/backup-schedule.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
 import { backups, backupSchedules } from "../../api/group.ts";
 import { parseTime } from "../../base/clock.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";

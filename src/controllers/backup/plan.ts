@@ -9,13 +9,17 @@
 // Why this matters: nothing is remembered but what is in Kubernetes and in the storage, so a Backup that was interrupted
 // anywhere goes on, and none holds up another.
 
-import { type BackupResult, type BackupStatus, parseBackupResult } from "../../api/backup.ts";
+import {
+  type BackupResult,
+  type BackupStatus,
+  parseBackupResult,
+} from "../../api/backup/backup.ts";
 import type { BackupReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
-import { hasDifferingSchemas } from "../../api/switchover.ts";
-import { type OncePlan, readyCluster } from "../once.ts";
-import { describeDelay, jobOutcome } from "../storage-job.ts";
+import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
+import { type OncePlan, readyCluster } from "../jobs/job-controller.ts";
+import { describeDelay, jobOutcome } from "../jobs/storage-job.ts";
 import { findMismatches } from "./archive-match.ts";
 import { BACKUP_CONTAINER, pathOf, renderBackupJob } from "./render-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";

@@ -1,9 +1,9 @@
 // For alerts: how far each Cluster can be restored. Computed from the stored status at each scrape,
 // so the values survive a restart of the agent or the operator.
 
-import type { Backup } from "../../api/backup.ts";
-import type { BackupSchedule } from "../../api/backup-schedule.ts";
-import type { Cluster } from "../../api/cluster.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import { backups, backupSchedules, clusters } from "../../api/group.ts";
 import { parseTime } from "../../base/clock.ts";

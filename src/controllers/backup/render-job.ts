@@ -2,15 +2,20 @@
 // the members' version (a sidecar, so that it ends with the Pod), and the program that has it copy a member, stops it and
 // stores its files (src/backup).
 
-import { type BackupSpec, isDump } from "../../api/backup.ts";
-import type { Cluster } from "../../api/cluster.ts";
+import { type BackupSpec, isDump } from "../../api/backup/backup.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
-import { archiveRoot, epochOf } from "../../api/log-archive.ts";
+import { archiveRoot, epochOf } from "../../api/backup/log-archive.ts";
 import { backupJobName } from "../../api/names.ts";
-import { prefixOf } from "../../api/storage-provider.ts";
-import { containerOf, filesContainer, scratchServer, scratchVolume } from "../beside-members.ts";
-import { renderPlainJob } from "../plain-job.ts";
-import { jobMetadata, PROGRAM_RESOURCES, renderJob, storageContainer } from "../storage-job.ts";
+import { prefixOf } from "../../api/backup/storage-provider.ts";
+import { containerOf, filesContainer, scratchServer, scratchVolume } from "../jobs/job-pod.ts";
+import { renderPlainJob } from "../jobs/plain-job.ts";
+import {
+  jobMetadata,
+  PROGRAM_RESOURCES,
+  renderJob,
+  storageContainer,
+} from "../jobs/storage-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";
 
 export const BACKUP_CONTAINER = "backup";

@@ -1,8 +1,8 @@
 // Everything that one pass knows about a Backup, gathered once and never changed afterwards.
 
-import type { Backup, BackupSpec } from "../../api/backup.ts";
+import type { Backup, BackupSpec } from "../../api/backup/backup.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
-import type { OnceFacts } from "../once.ts";
+import type { OnceFacts } from "../jobs/job-controller.ts";
 
 export type BackupSnapshot = OnceFacts & {
   readonly backup: Backup;

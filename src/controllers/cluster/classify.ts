@@ -1,6 +1,6 @@
 // What may be done with a Cluster in this pass: a ladder, the first rung that fits decides. Pure.
 //
-//   deleting   nothing but what deletion.ts says of the volumes: garbage collection removes what we made
+//   deleting   nothing but what operations/delete-volumes.ts says of the volumes: garbage collection removes what we made
 //   invalid    nothing: the spec (an older, looser schema may have let it in) or the name is refused
 //   paused     nothing is changed
 //   blocked    nothing: a name that we need is taken by an object that is not ours
@@ -9,16 +9,16 @@
 // Why this matters: a Service or Secret of somebody else under our name would make the members talk to
 // strangers or lock us out, so a collision stops every write, also those that would not collide.
 
-import { clusterNameIssues } from "../../api/cluster.ts";
+import { clusterNameIssues } from "../../api/cluster/cluster.ts";
 import type { Reason } from "../../api/conditions.ts";
 import { CLUSTER_LABEL } from "../../api/labels.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
-import { ignoredSettings } from "./server-settings.ts";
-import { generatedSecrets, idOf } from "./needs.ts";
-import { isOwn } from "./ownership.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
+import { ignoredSettings } from "./model/server-settings.ts";
+import { generatedSecrets, idOf } from "./model/owned-objects.ts";
+import { isOwn } from "./model/ownership.ts";
+import { type ClusterSnapshot, ownStatefulSet } from "./model/snapshot.ts";
 
 export type ClusterVerdict =
   | { readonly state: "free" }

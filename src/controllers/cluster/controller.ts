@@ -4,7 +4,7 @@
 // object is mapped to its Cluster by that label and by its controller, so that the loss of either is seen.
 // Secrets are not watched. Also counts Clusters, under the original operator's metric names.
 
-import type { Cluster } from "../../api/cluster.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
 import { CLUSTER_LABEL } from "../../api/labels.ts";
 import { TerminalError } from "../../base/errors.ts";
@@ -16,11 +16,11 @@ import { keyOf } from "../../kube/store.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { Controller, type Source } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
-import { Overruled } from "../overruled.ts";
-import { RecentWrites } from "../recent-writes.ts";
+import { Overruled } from "../write/overruled.ts";
+import { RecentWrites } from "../write/recent-writes.ts";
 import { SeenSecrets } from "../seen-secrets.ts";
-import { WATCHED_KINDS } from "./needs.ts";
-import { labelledCluster, PODS_BY_CLUSTER } from "./observe.ts";
+import { WATCHED_KINDS } from "./model/owned-objects.ts";
+import { labelledCluster, PODS_BY_CLUSTER } from "./observe/observe.ts";
 import type { PlanOptions } from "./plan.ts";
 import { type ClusterReconciler, reconcileCluster } from "./reconcile.ts";
 

@@ -4,20 +4,20 @@
 // A steady Cluster gives an empty plan. Passwords are handed in, because drawing them is not pure; they are
 // used only for Secrets that do not exist yet. The StatefulSet is last and depends on everything before it.
 
-import type { Cluster, ClusterSpec } from "../../api/cluster.ts";
-import type { Trial } from "../../api/cluster-status.ts";
+import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
+import type { Trial } from "../../api/cluster/status.ts";
 import { pods } from "../../api/kinds.ts";
 import { agentSecretName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { sameJson } from "../../base/json.ts";
 import type { Secret } from "../../base/secret.ts";
 import type { KubeObject } from "../../kube/object.ts";
-import type { Action } from "../apply.ts";
-import { firstDifference } from "../difference.ts";
-import { fingerprintOf, withFingerprint } from "../fingerprint.ts";
+import type { Action } from "../write/apply.ts";
+import { firstDifference } from "../write/difference.ts";
+import { fingerprintOf, withFingerprint } from "../write/fingerprint.ts";
 import { classifyCluster, type ClusterVerdict } from "./classify.ts";
-import { guardVolumes } from "./deletion.ts";
-import { deriveInstances, type Instance } from "./instances.ts";
+import { guardVolumes } from "./operations/delete-volumes.ts";
+import { deriveInstances, type Instance } from "./model/instances.ts";
 import {
   exporterSecrets,
   formerObjects,
@@ -25,25 +25,25 @@ import {
   idOf,
   objectId,
   typeOf,
-} from "./needs.ts";
+} from "./model/owned-objects.ts";
 import type { RenderContext, RenderSettings } from "./render/context.ts";
 import { renderExporterSecret, renderServiceMonitor } from "./render/exporter.ts";
 import { renderObjects, renderPasswordSecret } from "./render/objects.ts";
-import { findOutdated, type OutdatedPod } from "./outdated.ts";
-import { expansionWaits, growClaims, grownClaims } from "./growth.ts";
-import { exchangeAgents } from "./exchange.ts";
-import { findRollout, markPods, type Rollout } from "./rollout.ts";
-import { releaseClaim } from "./release-claim.ts";
-import { resizeNext, resizeWaits } from "./resize.ts";
-import { planRestore } from "./restore.ts";
-import { endRestore } from "./restoring.ts";
-import { type Settled, settleSpec } from "./settle.ts";
-import { endOverride, holdForSidecars, sidecarWaits } from "./sidecars.ts";
-import { type ClusterSnapshot, ownStatefulSet, type Wait } from "./snapshot.ts";
-import { leftBehind } from "./stopped.ts";
-import { planTrial } from "./trial.ts";
-import { askBeforeRestart, endWish } from "./wanted-primary.ts";
-import { isAwaited } from "./warnings.ts";
+import { findOutdated, type OutdatedPod } from "./operations/replace-stuck-pods.ts";
+import { expansionWaits, growClaims, grownClaims } from "./operations/expand-volumes.ts";
+import { exchangeAgents } from "./operations/upgrade-agents.ts";
+import { findRollout, markPods, type Rollout } from "./operations/rolling-restart.ts";
+import { releaseClaim } from "./operations/restore/release-claim.ts";
+import { resizeNext, resizeWaits } from "./operations/resize-resources.ts";
+import { planRestore } from "./operations/restore/init-from-backup.ts";
+import { endRestore } from "./operations/restore/in-place.ts";
+import { type Settled, settleSpec } from "./operations/effective-spec.ts";
+import { endOverride, holdForSidecars, sidecarWaits } from "./operations/unready-sidecars.ts";
+import { type ClusterSnapshot, ownStatefulSet, type Wait } from "./model/snapshot.ts";
+import { leftBehind } from "./model/stop-proof.ts";
+import { planTrial } from "./operations/preflight.ts";
+import { askBeforeRestart, endWish } from "./operations/switchover.ts";
+import { isAwaited } from "./model/pod-warnings.ts";
 
 export type ClusterPlan = {
   readonly verdict: ClusterVerdict;

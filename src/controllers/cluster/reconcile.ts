@@ -1,26 +1,26 @@
 // One pass over one Cluster, as a story: observe → plan → act → status.
 //
 // Level-triggered and stateless: everything is looked at anew, and a pass that was cut off anywhere is
-// completed by the next one. What may be done is decided in plan.ts, how it looks in status.ts; this file
+// completed by the next one. What may be done is decided in plan.ts, how it looks in status/status.ts; this file
 // only puts the steps in their order and is the only one that writes the status.
 
-import type { Cluster } from "../../api/cluster.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { isAlreadyExists, isConflict } from "../../kube/api-error.ts";
-import type { EventRecorder } from "../recorder.ts";
+import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
-import { perform, type Performed } from "../apply.ts";
-import { writeStatus } from "../status.ts";
-import { eventsOf } from "./events.ts";
-import { observeCluster, type Observer } from "./observe.ts";
-import { observeAdmittedAgentImage } from "./observe-admission.ts";
+import { perform, type Performed } from "../write/apply.ts";
+import { writeStatus } from "../write/status.ts";
+import { eventsOf } from "./status/events.ts";
+import { observeCluster, type Observer } from "./observe/observe.ts";
+import { observeAdmittedAgentImage } from "./observe/admission.ts";
 import { drawPassword } from "./passwords.ts";
 import { isSameToPlan, planCluster, type PlanOptions } from "./plan.ts";
-import { ownStatefulSet } from "./snapshot.ts";
-import { deriveClusterStatus, type OwnStatus, statusDiffers } from "./status.ts";
+import { ownStatefulSet } from "./model/snapshot.ts";
+import { deriveClusterStatus, type OwnStatus, statusDiffers } from "./status/status.ts";
 
 export type ClusterReconciler = Observer & {
   readonly clock: Clock;

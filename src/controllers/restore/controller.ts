@@ -1,20 +1,20 @@
 // What is watched for Restores, and what one pass over one of them looks at and tells.
 
 import { clusters, restores } from "../../api/group.ts";
-import { parseBackupSpec } from "../../api/backup.ts";
+import { parseBackupSpec } from "../../api/backup/backup.ts";
 import { jobs, type Pod, pods } from "../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../api/labels.ts";
 import { loadJobName, ordinalOf, podName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
-import { parseRestoreSpec } from "../../api/restore.ts";
+import { parseRestoreSpec } from "../../api/backup/restore.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
-import { clusterFacts, createOnceController } from "../once.ts";
+import { clusterFacts, createOnceController } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
-import { podsOf } from "../storage-job.ts";
+import { podsOf } from "../jobs/storage-job.ts";
 import { effectiveUntil } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
 

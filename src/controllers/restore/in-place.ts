@@ -8,21 +8,21 @@
 // Why this matters: the previous data stays until a server has run on the restored data, so after a failure the Cluster
 // starts again with what it had. The one exception is `previousData: Delete` on a volume without room for both.
 
-import { type Cluster, parseClusterSpec } from "../../api/cluster.ts";
+import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName, loadJobName, podName } from "../../api/names.ts";
-import { PLACES, previousDirectory } from "../../api/places.ts";
-import { parseRecoveryPoint } from "../../api/recovery-point.ts";
-import type { RestoreSpec } from "../../api/restore.ts";
-import type { UntilSpec } from "../../api/until.ts";
-import type { Action } from "../apply.ts";
+import { PLACES, previousDirectory } from "../../api/agent/pod-paths.ts";
+import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
+import type { RestoreSpec } from "../../api/backup/restore.ts";
+import type { UntilSpec } from "../../api/backup/recovery-target.ts";
+import type { Action } from "../write/apply.ts";
 import { podProblem } from "../pod-problem.ts";
-import { renderRestoreJob, RESTORE_CONTAINER, type Source } from "../restore-job.ts";
-import { describePoint, renderPointPatch } from "../restored-point.ts";
-import { describeDelay, jobMetadata, jobOutcome } from "../storage-job.ts";
+import { renderRestoreJob, RESTORE_CONTAINER, type Source } from "../jobs/restore-job.ts";
+import { describePoint, renderPointPatch } from "../jobs/restored-point.ts";
+import { describeDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import { describePreviousData } from "./previous-data.ts";
 import { AGAIN, RECHECK_MS, type RestorePlan, type RestoreSnapshot } from "./snapshot.ts";
 

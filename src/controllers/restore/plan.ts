@@ -10,19 +10,19 @@
 // Why this matters: a dump takes the place of what applications write. So a Restore is tried once, and never begins at a
 // time when nobody expects it any more.
 
-import { isDump, parseBackupSpec } from "../../api/backup.ts";
+import { isDump, parseBackupSpec } from "../../api/backup/backup.ts";
 import { findCondition, isTrue, type RestoreReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { loadJobName } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
-import type { RestoreSpec, RestoreStatus } from "../../api/restore.ts";
-import { describeUntilProblem } from "../../api/until.ts";
+import type { RestoreSpec, RestoreStatus } from "../../api/backup/restore.ts";
+import { describeUntilProblem } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { describeMovedArchive } from "../backup/archive-match.ts";
 import { BACKUPS_DISABLED } from "../backup/availability.ts";
-import { renderPlainJob } from "../plain-job.ts";
-import { readyCluster } from "../once.ts";
-import { describeDelay, jobMetadata, jobOutcome } from "../storage-job.ts";
+import { renderPlainJob } from "../jobs/plain-job.ts";
+import { readyCluster } from "../jobs/job-controller.ts";
+import { describeDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import { beginCopy, followCopy, hasBegun, isCopy, whenBack } from "./in-place.ts";
 import { AGAIN, RECHECK_MS, type RestorePlan, type RestoreSnapshot } from "./snapshot.ts";
 

@@ -1,8 +1,8 @@
 // Pure: what a failed restore Job has left of the Cluster's previous data.
 
 import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
-import { PREVIOUS_DATA_DELETED, type PreviousData } from "../../api/restore.ts";
-import { UNPACK_CONTAINER } from "../restore-job.ts";
+import { PREVIOUS_DATA_DELETED, type PreviousData } from "../../api/backup/restore.ts";
+import { UNPACK_CONTAINER } from "../jobs/restore-job.ts";
 
 const OTHER_MEMBERS = "Other members, if there are any, still have their copies; " +
   "the Cluster's conditions say whether it can start from them";

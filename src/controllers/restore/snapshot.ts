@@ -1,13 +1,13 @@
 // What a pass over a Restore knows, and what comes of it.
 
-import type { Backup } from "../../api/backup.ts";
-import type { Cluster } from "../../api/cluster.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { RestoreReason } from "../../api/conditions.ts";
 import type { Pod } from "../../api/kinds.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
-import type { RecoveryPoint } from "../../api/recovery-point.ts";
-import type { Restore, RestoreSpec } from "../../api/restore.ts";
-import type { OnceFacts, OncePlan } from "../once.ts";
+import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
+import type { Restore, RestoreSpec } from "../../api/backup/restore.ts";
+import type { OnceFacts, OncePlan } from "../jobs/job-controller.ts";
 
 export type RestoreSnapshot = OnceFacts & {
   readonly restore: Restore;

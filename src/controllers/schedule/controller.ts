@@ -1,30 +1,30 @@
 // What is watched for BackupSchedules, and one pass over one of them: observe → plan → act → status.
 
-import type { Backup } from "../../api/backup.ts";
+import type { Backup } from "../../api/backup/backup.ts";
 import {
   type BackupSchedule,
   parseScheduleSpec,
   type ScheduleStatus,
-} from "../../api/backup-schedule.ts";
+} from "../../api/backup/backup-schedule.ts";
 import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isDrill, statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
-import type { Restore } from "../../api/restore.ts";
+import type { Restore } from "../../api/backup/restore.ts";
 import { describeError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
-import { perform, type Performer } from "../apply.ts";
-import { JOBS_BY_OWNER } from "../once.ts";
+import { perform, type Performer } from "../write/apply.ts";
+import { JOBS_BY_OWNER } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
-import { Overruled } from "../overruled.ts";
-import { RecentWrites } from "../recent-writes.ts";
-import { writeStatus } from "../status.ts";
-import { isOpen, podsOf } from "../storage-job.ts";
+import { Overruled } from "../write/overruled.ts";
+import { RecentWrites } from "../write/recent-writes.ts";
+import { writeStatus } from "../write/status.ts";
+import { isOpen, podsOf } from "../jobs/storage-job.ts";
 import { deriveDisabledStatus } from "./disabled.ts";
 import { isRecorded, lastDrills } from "./drills.ts";
 import { eventsOf } from "./events.ts";

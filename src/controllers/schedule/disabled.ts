@@ -1,6 +1,6 @@
 // The status of a BackupSchedule where backups are off. Pure.
 
-import type { BackupSchedule, ScheduleStatus } from "../../api/backup-schedule.ts";
+import type { BackupSchedule, ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import {
   type NewCondition,
   type ScheduleConditionType,

@@ -4,16 +4,16 @@
 // drills alternate between it and the oldest backup of the window, whose replay reads every log.
 // After a failure the same end is tried again, so that the other one cannot hide it.
 
-import type { Backup } from "../../api/backup.ts";
-import type { ScheduleStatus } from "../../api/backup-schedule.ts";
-import type { Cluster } from "../../api/cluster.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { isDrill } from "../../api/names.ts";
-import { parseRecoveryPoint } from "../../api/recovery-point.ts";
+import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { parseTime } from "../../base/clock.ts";
 import { isBackupOf, isSameStorage } from "../backup/archive-match.ts";
-import { describeDelay, jobOutcome } from "../storage-job.ts";
+import { describeDelay, jobOutcome } from "../jobs/storage-job.ts";
 import { isOfCurrentHistory } from "./history.ts";
 import { type Drill, DRILL_ANNOTATIONS, drillContainer } from "./render-jobs.ts";
 import { completedAt } from "./retention.ts";

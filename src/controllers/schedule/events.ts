@@ -1,12 +1,12 @@
 // The Events of a BackupSchedule: one whenever a condition gets a new reason or message. Pure.
 
-import type { ScheduleStatus } from "../../api/backup-schedule.ts";
+import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import {
   findCondition,
   type ScheduleConditionType,
   type ScheduleReason,
 } from "../../api/conditions.ts";
-import type { EventContent } from "../recorder.ts";
+import type { EventContent } from "../write/recorder.ts";
 
 type EventTypes = Partial<Record<ScheduleReason, EventContent["type"]>>;
 

@@ -3,8 +3,8 @@
 // A history starts when a group is created (a new Cluster, a Restore) or restarted by an approved
 // recovery plan. Backups are assigned by time, which also works for dumps and older Backups.
 
-import type { Backup } from "../../api/backup.ts";
-import type { Cluster } from "../../api/cluster.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { parseTime } from "../../base/clock.ts";
 
 /** On a scheduled Backup: when the history that was current at its creation started. */

@@ -1,19 +1,23 @@
 // What a pass over a BackupSchedule does. Pure. Each thing that is due has a name that follows from its time, so that a pass
 // which is repeated makes nothing twice: a Backup, a drill, the removal of what is too old.
 
-import { type Backup, isDump } from "../../api/backup.ts";
-import type { BackupSchedule, ScheduleSpec, ScheduleStatus } from "../../api/backup-schedule.ts";
-import type { Cluster } from "../../api/cluster.ts";
+import { type Backup, isDump } from "../../api/backup/backup.ts";
+import type {
+  BackupSchedule,
+  ScheduleSpec,
+  ScheduleStatus,
+} from "../../api/backup/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import { backups as backupType } from "../../api/group.ts";
 import { jobs as jobType } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
-import { epochOf } from "../../api/log-archive.ts";
+import { epochOf } from "../../api/backup/log-archive.ts";
 import { scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
-import type { Action } from "../apply.ts";
+import type { Action } from "../write/apply.ts";
 import { mayBeSameStorage } from "../backup/archive-match.ts";
-import { isOver } from "../once.ts";
+import { isOver } from "../jobs/job-controller.ts";
 import { chooseDrill } from "./drills.ts";
 import {
   HISTORY_ANNOTATION,

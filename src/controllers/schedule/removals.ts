@@ -3,15 +3,15 @@
 // A Job removes what an expired Backup has stored; the Backup goes when that Job has succeeded. The
 // operator may not delete Jobs, so a retry is a further Job, and Kubernetes removes each after a day.
 
-import type { Backup } from "../../api/backup.ts";
-import type { ScheduleSpec } from "../../api/backup-schedule.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import { backups as backupType } from "../../api/group.ts";
 import { type Job, jobs as jobType } from "../../api/kinds.ts";
 import { removalJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
-import type { Action } from "../apply.ts";
-import { isOver } from "../once.ts";
-import { jobOutcome } from "../storage-job.ts";
+import type { Action } from "../write/apply.ts";
+import { isOver } from "../jobs/job-controller.ts";
+import { jobOutcome } from "../jobs/storage-job.ts";
 import { historyStart, historyStarts } from "./history.ts";
 import { isDrillOf, REMOVAL_CONTAINER, renderRemoval } from "./render-jobs.ts";
 import { findExpired, keptUntil } from "./retention.ts";

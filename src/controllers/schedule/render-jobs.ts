@@ -1,15 +1,20 @@
 // The Jobs of a BackupSchedule. Pure. A drill does what a new Cluster does with a backup, with the
 // same programs, on a volume that is deleted with the Pod.
 
-import type { Backup } from "../../api/backup.ts";
+import type { Backup } from "../../api/backup/backup.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { drillJobName } from "../../api/names.ts";
-import { PLACES } from "../../api/places.ts";
+import { PLACES } from "../../api/agent/pod-paths.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { containerOf, filesContainer, scratchVolume } from "../beside-members.ts";
-import { renderPlainJob } from "../plain-job.ts";
-import { renderRestoreJob, RESTORE_CONTAINER } from "../restore-job.ts";
-import { jobMetadata, PROGRAM_RESOURCES, renderJob, storageContainer } from "../storage-job.ts";
+import { containerOf, filesContainer, scratchVolume } from "../jobs/job-pod.ts";
+import { renderPlainJob } from "../jobs/plain-job.ts";
+import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
+import {
+  jobMetadata,
+  PROGRAM_RESOURCES,
+  renderJob,
+  storageContainer,
+} from "../jobs/storage-job.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 
 const SERVER_RESOURCES = { requests: { cpu: "100m", memory: "640Mi" } };

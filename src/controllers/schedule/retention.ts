@@ -3,8 +3,8 @@
 // A backup expires when it is older than keepDays and keepLast newer regular backups are complete.
 // When a new history starts, every backup from before it stays for another 30 days.
 
-import type { Backup } from "../../api/backup.ts";
-import type { ScheduleSpec } from "../../api/backup-schedule.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import { isTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
 import { isOutOfTurn, startedAt } from "./history.ts";

@@ -1,11 +1,11 @@
 // Everything that one pass knows about a BackupSchedule, gathered once and never changed afterwards.
 
-import type { Backup } from "../../api/backup.ts";
-import type { BackupSchedule, ScheduleSpec } from "../../api/backup-schedule.ts";
-import type { Cluster } from "../../api/cluster.ts";
+import type { Backup } from "../../api/backup/backup.ts";
+import type { BackupSchedule, ScheduleSpec } from "../../api/backup/backup-schedule.ts";
+import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
-import type { Restore } from "../../api/restore.ts";
+import type { Restore } from "../../api/backup/restore.ts";
 
 export type ScheduleSnapshot = {
   readonly schedule: BackupSchedule;

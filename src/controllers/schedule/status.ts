@@ -1,7 +1,7 @@
 // The status of a BackupSchedule: when was the last good backup, does it restore, what is in the way. Pure.
 
-import { type Backup, isDump } from "../../api/backup.ts";
-import type { ScheduleStatus } from "../../api/backup-schedule.ts";
+import { type Backup, isDump } from "../../api/backup/backup.ts";
+import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import {
   type BackupConditionType,
   findCondition,

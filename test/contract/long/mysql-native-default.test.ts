@@ -8,7 +8,11 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import t from "tap";
 import { findServerRoot, programCommand } from "../../../fixtures/mysqld/server-root.ts";
-import { renderAgentSql, renderInitSql, renderOptionFile } from "../../../src/mysql/accounts.ts";
+import {
+  renderAgentSql,
+  renderInitSql,
+  renderOptionFile,
+} from "../../../src/mysql/accounts/accounts.ts";
 import { waitFor } from "../../e2e/wait.ts";
 
 t.setTimeout(600_000);

@@ -1,11 +1,11 @@
 // Backups, retention and restores on Kubernetes, made with the objects that users apply.
 
-import type { Backup } from "../../../src/api/backup.ts";
-import type { BackupSchedule } from "../../../src/api/backup-schedule.ts";
-import type { ClusterStatus } from "../../../src/api/cluster-status.ts";
+import type { Backup } from "../../../src/api/backup/backup.ts";
+import type { BackupSchedule } from "../../../src/api/backup/backup-schedule.ts";
+import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
 import { findCondition, isTrue } from "../../../src/api/conditions.ts";
 import { SCHEDULE_LABEL } from "../../../src/api/labels.ts";
-import type { Restore } from "../../../src/api/restore.ts";
+import type { Restore } from "../../../src/api/backup/restore.ts";
 import type { Chance } from "../../model/chance.ts";
 import { read } from "../api.ts";
 import { backup, getBackup, waitUntilComplete } from "../backups.ts";

@@ -2,7 +2,7 @@
 // generator's model as it is, so plan.ts can put them between any steps while the storage works.
 
 import type { Connection } from "mysql2/promise";
-import type { ClusterStatus } from "../../../src/api/cluster-status.ts";
+import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
 import type { Chance } from "../../model/chance.ts";
 import { getCluster, primaryOf, sql, uids } from "../database.ts";
 import { deletePod } from "../faults.ts";

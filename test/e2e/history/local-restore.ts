@@ -11,18 +11,22 @@ import {
   ROOT_USER,
 } from "../../../fixtures/mysqld/mod.ts";
 import { ACCESS_KEY, SECRET_KEY } from "../../../fixtures/objectstore/s3-server.ts";
-import { replayingDirectory, RESTORED, restoredDirectory } from "../../../src/api/places.ts";
-import { parseRecoveryPoint } from "../../../src/api/recovery-point.ts";
-import type { StorageProvider } from "../../../src/api/storage-provider.ts";
-import { renderUntil } from "../../../src/api/until.ts";
-import { replayLogs } from "../../../src/backup/replay.ts";
+import {
+  replayingDirectory,
+  RESTORED,
+  restoredDirectory,
+} from "../../../src/api/agent/pod-paths.ts";
+import { parseRecoveryPoint } from "../../../src/api/backup/recovery-point.ts";
+import type { StorageProvider } from "../../../src/api/backup/storage-provider.ts";
+import { renderUntil } from "../../../src/api/backup/recovery-target.ts";
+import { replayLogs } from "../../../src/backup/point-in-time/replay.ts";
 import { restoreBackup } from "../../../src/backup/restore.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { describeError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
-import { REPLAY_SETTINGS } from "../../../src/controllers/restore-job.ts";
-import { renderInitSql } from "../../../src/mysql/accounts.ts";
+import { REPLAY_SETTINGS } from "../../../src/controllers/jobs/restore-job.ts";
+import { renderInitSql } from "../../../src/mysql/accounts/accounts.ts";
 import { readContents } from "./contents.ts";
 import type { Target } from "./targets.ts";
 import type { Outcome } from "./verdict.ts";

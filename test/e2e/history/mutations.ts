@@ -21,13 +21,13 @@ export const MUTATIONS: Readonly<Record<string, readonly Change[]>> = {
   }],
   /** The logs of a cloned server appear to continue any archive. */
   "clone-hides-gap": [{
-    file: "src/mysql/binary-logs.ts",
+    file: "src/mysql/binlog/binary-logs.ts",
     from: "unionGtidSets(String(event.Info), String(purged))",
     to: 'unionGtidSets(String(event.Info), "")',
   }],
   /** A replay applies statements about recovery accounts that the backup has dropped. */
   "recovery-accounts-replayed": [{
-    file: "src/backup/log-content.ts",
+    file: "src/backup/point-in-time/log-content.ts",
     from: "this.skipped.push(gtid)",
     to: "void gtid",
   }],

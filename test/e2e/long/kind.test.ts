@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import t, { type Test } from "tap";
-import { DEFAULT_REPOSITORY } from "../../../src/api/repositories.ts";
+import { DEFAULT_REPOSITORY } from "../../../src/api/cluster/repositories.ts";
 import { apply, cluster, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
 
 process.env["PREFIX"] = "kind";

@@ -5,7 +5,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import t from "tap";
 import { findServerRoot } from "../../../fixtures/mysqld/server-root.ts";
-import { parseVersion, seriesOf } from "../../../src/api/version.ts";
+import { parseVersion, seriesOf } from "../../../src/api/cluster/version.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { clusters } from "../../../src/api/group.ts";
 import { configMaps, pods } from "../../../src/api/kinds.ts";

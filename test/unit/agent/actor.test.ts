@@ -3,7 +3,7 @@
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
 import { Actor, type ActorOptions } from "../../../src/agent/act/actor.ts";
-import { AgentMetrics } from "../../../src/agent/tell/metrics.ts";
+import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
 import { ActionError, type Permit, SwitchoverHeld } from "../../../src/agent/act/call.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";

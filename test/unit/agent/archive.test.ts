@@ -1,8 +1,8 @@
 // What the archiving agent stores and reports, with a scripted server and a storage that can stop answering.
 
 import t, { type Test } from "tap";
-import { LogArchive } from "../../../src/agent/act/archive.ts";
-import { parseCheckpoint } from "../../../src/api/log-archive.ts";
+import { LogArchive } from "../../../src/agent/tasks/archive/archive.ts";
+import { parseCheckpoint } from "../../../src/api/backup/log-archive.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { type Body, type ObjectStore, StoreError } from "../../../src/objectstore/object-store.ts";

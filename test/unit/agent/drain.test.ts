@@ -3,7 +3,7 @@ import { Drainer, type DrainOptions } from "../../../src/agent/act/drain.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import * as a from "./builders.ts";
 import type { ViewMember } from "../../../src/mysql/queries.ts";
-import type { ShellCall } from "../../../src/mysql/shell-request.ts";
+import type { ShellCall } from "../../../src/mysql/shell/request.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 
 const NEVER = new AbortController().signal;

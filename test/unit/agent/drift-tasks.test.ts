@@ -3,9 +3,9 @@
 import t from "tap";
 import { ConfinedShell } from "../../../src/agent/observe/confine.ts";
 import { MetadataObserver } from "../../../src/agent/observe/metadata.ts";
-import { SchemaObserver } from "../../../src/agent/observe/schemas.ts";
+import { SchemaObserver } from "../../../src/agent/tasks/drift/schemas.ts";
 import type { Task, TaskView } from "../../../src/agent/observe/task.ts";
-import { AgentMetrics } from "../../../src/agent/tell/metrics.ts";
+import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import type { ViewMember } from "../../../src/mysql/queries.ts";

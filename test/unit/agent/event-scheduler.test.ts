@@ -1,5 +1,5 @@
 import t from "tap";
-import { EventSchedulerSwitch } from "../../../src/agent/act/event-scheduler.ts";
+import { EventSchedulerSwitch } from "../../../src/agent/tasks/event-scheduler.ts";
 import type { LocalView } from "../../../src/agent/decide/facts.ts";
 import type { TaskView } from "../../../src/agent/observe/task.ts";
 import type { Session } from "../../../src/mysql/session.ts";

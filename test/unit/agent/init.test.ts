@@ -4,7 +4,7 @@ import t from "tap";
 import { initialise, type InitOptions, prepareLaterStarts } from "../../../src/agent/init/init.ts";
 import { identityOf, parseAgentSettings, podOfMember } from "../../../src/agent/settings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import { matchesHash, SHA2_PLUGIN } from "../../../src/mysql/password-hash.ts";
+import { matchesHash, SHA2_PLUGIN } from "../../../src/mysql/accounts/password-hash.ts";
 
 const POD = {
   clusterName: "main",

@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { KeptPasswords } from "../../../src/agent/act/kept-passwords.ts";
+import { KeptPasswords } from "../../../src/agent/tasks/accounts/password-history.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
 

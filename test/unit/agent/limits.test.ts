@@ -3,9 +3,9 @@
 import { linkSync, mkdirSync } from "node:fs";
 import t from "tap";
 import { waitForDisk } from "../../../src/agent/decide/disk.ts";
-import { AllowanceObserver, memoryOf } from "../../../src/agent/observe/allowance.ts";
-import { ARCHIVE, LogReaders } from "../../../src/agent/observe/log-readers.ts";
-import { deriveOutOfMemory } from "../../../src/agent/observe/out-of-memory.ts";
+import { AllowanceObserver, memoryOf } from "../../../src/agent/tasks/limits/granted-resources.ts";
+import { ARCHIVE, LogReaders } from "../../../src/agent/tasks/limits/log-readers.ts";
+import { deriveOutOfMemory } from "../../../src/agent/tasks/limits/out-of-memory.ts";
 import { describeContents, Volume } from "../../../src/agent/observe/volume.ts";
 import { identityOf } from "../../../src/agent/settings.ts";
 import type { Pod } from "../../../src/api/kinds.ts";

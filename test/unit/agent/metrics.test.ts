@@ -1,5 +1,5 @@
 import t from "tap";
-import { AgentMetrics } from "../../../src/agent/tell/metrics.ts";
+import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
 import * as a from "./builders.ts";
 
 t.test("the age is that of the last answer, however often a server was asked since", (t) => {

@@ -1,6 +1,6 @@
 import t from "tap";
 import { clusterFacts, ClusterReader } from "../../../src/agent/observe/cluster.ts";
-import type { InstanceStatus } from "../../../src/api/cluster.ts";
+import type { InstanceStatus } from "../../../src/api/cluster/cluster.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";

@@ -4,7 +4,7 @@ import {
   type Difference,
   findDifferences,
   type Side,
-} from "../../../src/agent/observe/schema-difference.ts";
+} from "../../../src/agent/tasks/drift/schema-difference.ts";
 import { type Checksums, keyOf } from "../../../src/mysql/schemas.ts";
 import { Chance } from "../../model/chance.ts";
 

@@ -1,5 +1,5 @@
 import t from "tap";
-import { planReclone } from "../../../src/agent/decide/plan.ts";
+import { planReclone } from "../../../src/agent/decide/recovery/recovery-plan.ts";
 import * as a from "./builders.ts";
 
 const SOURCE = "bbbbbbbb-0000-0000-0000-000000000000";

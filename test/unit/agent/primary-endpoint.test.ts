@@ -4,7 +4,7 @@ import t from "tap";
 import {
   PrimaryEndpoint,
   type PrimaryEndpointOptions,
-} from "../../../src/agent/tell/primary-endpoint.ts";
+} from "../../../src/agent/publish/primary-endpoint.ts";
 import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { formatTime } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";

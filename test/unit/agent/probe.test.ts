@@ -1,6 +1,6 @@
 import t from "tap";
 import { type LocalView, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
-import { LIVE_LIMIT_MS, probe, type ProbeState } from "../../../src/agent/tell/probe.ts";
+import { LIVE_LIMIT_MS, probe, type ProbeState } from "../../../src/agent/publish/probe.ts";
 import * as a from "./builders.ts";
 
 const minority = [a.row(0), ...[1, 2].map((n) => a.row(n, { state: "UNREACHABLE" }))];

@@ -1,6 +1,6 @@
 import t from "tap";
-import { Publisher, type PublisherOptions } from "../../../src/agent/tell/publish.ts";
-import { renderReport } from "../../../src/agent/tell/report.ts";
+import { Publisher, type PublisherOptions } from "../../../src/agent/publish/publish.ts";
+import { renderReport } from "../../../src/agent/publish/report.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";

@@ -1,12 +1,12 @@
 import t from "tap";
 import { type AgentAction, wait } from "../../../src/agent/decide/actions.ts";
-import { renderReport, type ReportInput } from "../../../src/agent/tell/report.ts";
+import { renderReport, type ReportInput } from "../../../src/agent/publish/report.ts";
 import {
   parseInstanceReport,
   renderInstanceReport,
   sameMeaning,
-} from "../../../src/api/instance-report.ts";
-import type { RecoveryPlan } from "../../../src/api/recovery-plan.ts";
+} from "../../../src/api/agent/instance-report.ts";
+import type { RecoveryPlan } from "../../../src/api/agent/recovery-plan.ts";
 import { aReport } from "../controllers/cluster/builders.ts";
 import * as a from "./builders.ts";
 

@@ -2,7 +2,7 @@ import t from "tap";
 import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { RolePlan } from "../../../src/agent/decide/role.ts";
-import { Roles, type RolesOptions } from "../../../src/agent/tell/roles.ts";
+import { Roles, type RolesOptions } from "../../../src/agent/publish/roles.ts";
 import { ApiError } from "../../../src/kube/api-error.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";

@@ -11,7 +11,7 @@ import {
 import { join } from "node:path";
 import t from "tap";
 import { saveErrant } from "../../../src/agent/act/save-errant.ts";
-import { parseGtidSet } from "../../../src/mysql/gtid.ts";
+import { parseGtidSet } from "../../../src/mysql/replication/gtid.ts";
 import type { Row, Session } from "../../../src/mysql/session.ts";
 import { uuidOf } from "./builders.ts";
 

@@ -4,7 +4,7 @@ import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
 import { decide } from "../../../src/agent/decide/decide.ts";
 import { type ClusterFacts, type Facts, NO_HISTORY } from "../../../src/agent/decide/facts.ts";
-import type { WaitReason } from "../../../src/api/instance-report.ts";
+import type { WaitReason } from "../../../src/api/agent/instance-report.ts";
 import * as a from "./builders.ts";
 
 export const DOWN = { server: "down", at: a.NOW, detail: "refused" } as const;

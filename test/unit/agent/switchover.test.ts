@@ -1,15 +1,15 @@
 // What blocks a switchover, when it is checked, and when connections are reserved.
 
 import t from "tap";
-import { type CheckOptions, SwitchoverCheck } from "../../../src/agent/act/switchover-check.ts";
+import { type CheckOptions, SwitchoverCheck } from "../../../src/agent/tasks/switchover-check.ts";
 import { describeBlockers, findBlockers } from "../../../src/agent/decide/blockers.ts";
 import type { ClusterFacts } from "../../../src/agent/decide/facts.ts";
 import { needsReserve } from "../../../src/agent/decide/reserve.ts";
 import type { TaskView } from "../../../src/agent/observe/task.ts";
-import type { Finding } from "../../../src/api/findings.ts";
+import type { Finding } from "../../../src/api/agent/findings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { Client } from "../../../src/mysql/clients.ts";
-import { withReserve } from "../../../src/mysql/connection-limits.ts";
+import { withReserve } from "../../../src/mysql/config/connection-limits.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 

@@ -1,7 +1,7 @@
 // When a member gives up its weight in elections, and when it takes it back.
 
 import t from "tap";
-import { ElectionWeight } from "../../../src/agent/act/weight.ts";
+import { ElectionWeight } from "../../../src/agent/tasks/election-weight.ts";
 import type { DiskTrouble } from "../../../src/agent/decide/facts.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import type { Session } from "../../../src/mysql/session.ts";

@@ -4,7 +4,7 @@
 // the unit test gives each to parseClusterSpec; both must refuse it and name the path.
 
 import { structuralSchema } from "../../../scripts/structural-schema.ts";
-import { clusterSpecSchema } from "../../../src/api/cluster.ts";
+import { clusterSpecSchema } from "../../../src/api/cluster/cluster.ts";
 import { fullSpec } from "./full-spec.ts";
 
 export type BadSpec = {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { clusterNameIssues, parseClusterSpec } from "../../../src/api/cluster.ts";
+import { clusterNameIssues, parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
 import { describeIssues } from "../../../src/api/parse-spec.ts";
 import { badNames, badSpecs, specSchema } from "./bad-specs.ts";
 import { fullSpec } from "./full-spec.ts";

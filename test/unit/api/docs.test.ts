@@ -2,9 +2,9 @@
 
 import t from "tap";
 import { fillTables, renderTables } from "../../../scripts/api-tables.ts";
-import { clusterSpecSchema } from "../../../src/api/cluster-spec.ts";
+import { clusterSpecSchema } from "../../../src/api/cluster/spec.ts";
 import * as labels from "../../../src/api/labels.ts";
-import { ASKED } from "../../../src/controllers/cluster/render/asked.ts";
+import { ASKED } from "../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { quoted, read, rowsOf } from "./pages.ts";
 
 const page = read("src/api/README.md");

@@ -2,7 +2,7 @@
 // each row is wrong in one place only. `imagePullSecret` and `multiMaster` are other names of fields that
 // are here, and a Cluster starts from one source: `initFrom.backup` and `initFrom.clone` are others.
 
-import type { ClusterSpecInput } from "../../../src/api/cluster.ts";
+import type { ClusterSpecInput } from "../../../src/api/cluster/cluster.ts";
 
 const claim = (name: string) => ({
   apiVersion: "v1",

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import t from "tap";
 import { parse } from "yaml";
 import { renderFiles } from "../../../scripts/generate-crds.ts";
-import { clusterNameIssues, parseClusterSpec } from "../../../src/api/cluster.ts";
+import { clusterNameIssues, parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
 import { definitions } from "../../../src/api/definition.ts";
 import { GROUP, VERSION } from "../../../src/api/group.ts";
 import { specSchema } from "./bad-specs.ts";

@@ -4,7 +4,7 @@ import {
   parseInstanceReport,
   renderInstanceReport,
   sameMeaning,
-} from "../../../src/api/instance-report.ts";
+} from "../../../src/api/agent/instance-report.ts";
 
 const online: InstanceReport = {
   observedAt: "2026-01-02T03:04:05Z",

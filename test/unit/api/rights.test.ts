@@ -3,10 +3,10 @@
 
 import t from "tap";
 import { parse } from "yaml";
-import { parseClusterSpec } from "../../../src/api/cluster.ts";
+import { parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
 import { backups, backupSchedules, clusters, restores } from "../../../src/api/group.ts";
 import type { Role } from "../../../src/api/kinds.ts";
-import { WATCHED_KINDS } from "../../../src/controllers/cluster/needs.ts";
+import { WATCHED_KINDS } from "../../../src/controllers/cluster/model/owned-objects.ts";
 import { renderObjects } from "../../../src/controllers/cluster/render/objects.ts";
 import { fullSpec } from "./full-spec.ts";
 import { quoted, read, rowsOf } from "./pages.ts";

@@ -5,7 +5,7 @@ import {
   describeUntilProblem,
   EXISTING_TIME_PATTERN,
   untilSchema,
-} from "../../../src/api/until.ts";
+} from "../../../src/api/backup/recovery-target.ts";
 import { parseTime } from "../../../src/base/clock.ts";
 
 const pattern = new RegExp(EXISTING_TIME_PATTERN);

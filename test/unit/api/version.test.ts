@@ -4,7 +4,7 @@ import {
   isSupportedVersion,
   parseVersion,
   seriesOf,
-} from "../../../src/api/version.ts";
+} from "../../../src/api/cluster/version.ts";
 
 t.test("isSupportedVersion() takes what MySQL publishes of the supported series", async (t) => {
   for (

@@ -1,7 +1,7 @@
 // The catalog of stored backups: what pruning removes by it, and where it lets the recovery window start.
 
 import t, { type Test } from "tap";
-import { BackupFinder } from "../../../src/agent/act/archive-window.ts";
+import { BackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
 import { type Manifest, writeManifest } from "../../../src/backup/manifest.ts";
 import { registerBackup } from "../../../src/backup/catalog.ts";
 import { pruneLogs } from "../../../src/backup/prune.ts";

@@ -1,7 +1,10 @@
 // Which events run in a copy, by what the primary had before and after it.
 
 import t from "tap";
-import { decideRunningEvents, type EventVersion } from "../../../src/backup/copied-events.ts";
+import {
+  decideRunningEvents,
+  type EventVersion,
+} from "../../../src/backup/create/copied-events.ts";
 
 const state = (status: string) => (alteredAt: number): EventVersion[] => [
   { id: "shop.e", status, alteredAt },

@@ -1,7 +1,7 @@
 // Whose data is copied, as a table of situations.
 
 import t from "tap";
-import { chooseDonor, type GroupRow } from "../../../src/backup/donor.ts";
+import { chooseDonor, type GroupRow } from "../../../src/backup/create/donor.ts";
 
 const row = (host: string, changes: Partial<GroupRow> = {}): GroupRow => (
   { host, port: 3306, state: "ONLINE", role: "SECONDARY", version: "9.7.4", ...changes }

@@ -1,8 +1,8 @@
 // Where an archived log is cut: random logs, broken off anywhere, and read in pieces of any size.
 
 import t from "tap";
-import { LogContent } from "../../../src/backup/log-content.ts";
-import { GtidSet } from "../../../src/mysql/gtid-set.ts";
+import { LogContent } from "../../../src/backup/point-in-time/log-content.ts";
+import { GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
 import { Chance } from "../../model/chance.ts";
 import { buildLog, UUID, type Written } from "./binlog-builder.ts";
 

@@ -1,8 +1,11 @@
 // Whether a re-created Cluster has continued a backup's history under another root.
 
 import t from "tap";
-import type { ArchiveIndex } from "../../../src/backup/archive-index.ts";
-import { readNamesakes, withSuccessors } from "../../../src/backup/namesakes.ts";
+import type { ArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
+import {
+  readNamesakes,
+  withSuccessors,
+} from "../../../src/backup/point-in-time/recreated-clusters.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { putRecord } from "../../../src/objectstore/records.ts";
 import { UUID } from "./binlog-builder.ts";

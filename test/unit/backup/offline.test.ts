@@ -3,13 +3,13 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
-import { catalogKey } from "../../../src/api/log-archive.ts";
+import { catalogKey } from "../../../src/api/backup/log-archive.ts";
 import { manifestKey, writeManifest } from "../../../src/backup/manifest.ts";
 import { parseCredentials } from "../../../src/backup/offline/access.ts";
 import { pack } from "../../../src/backup/pack.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
-import { type OfflineCommand, parseCommandLine } from "../../../src/config.ts";
+import { type OfflineCommand, parseCommandLine } from "../../../src/cli/config.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { bodyOf } from "../../../src/objectstore/object-store.ts";
 import { type SealKey, sealKey } from "../../../src/objectstore/seal.ts";

@@ -1,8 +1,8 @@
 // What a storage accepted is read back before anything reports success.
 
 import t from "tap";
-import { checkStorage } from "../../../src/backup/create.ts";
-import { chunksProblem } from "../../../src/backup/read-back.ts";
+import { checkStorage } from "../../../src/backup/create/create.ts";
+import { chunksProblem } from "../../../src/backup/create/read-back.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { error, listing, type Scripted, serveScript } from "../objectstore/scripted-s3.ts";

@@ -1,8 +1,8 @@
 // Which set a recovery must reach, or why it is refused. Transaction N is committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
-import type { ArchiveIndex } from "../../../src/backup/archive-index.ts";
-import { RecoveryChain } from "../../../src/backup/recovery-chain.ts";
+import type { ArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
+import { RecoveryChain } from "../../../src/backup/point-in-time/recovery-chain.ts";
 import { buildLog, UUID } from "./binlog-builder.ts";
 
 const iso = (second: number) => new Date(second * 1000).toISOString();

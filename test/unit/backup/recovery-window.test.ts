@@ -2,10 +2,10 @@
 // committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
-import type { Checkpoint } from "../../../src/api/log-archive.ts";
-import type { ArchiveIndex, IndexedLog } from "../../../src/backup/archive-index.ts";
+import type { Checkpoint } from "../../../src/api/backup/log-archive.ts";
+import type { ArchiveIndex, IndexedLog } from "../../../src/backup/point-in-time/archive-index.ts";
 import { deriveWindow } from "../../../src/backup/offline/recovery-window.ts";
-import { RecoveryChain } from "../../../src/backup/recovery-chain.ts";
+import { RecoveryChain } from "../../../src/backup/point-in-time/recovery-chain.ts";
 import { buildLog, UUID } from "./binlog-builder.ts";
 
 type Log = {

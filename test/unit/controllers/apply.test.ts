@@ -4,10 +4,10 @@
 import t from "tap";
 import { type Pod, pods, type Service, services } from "../../../src/api/kinds.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
-import { type Action, perform, type Performer } from "../../../src/controllers/apply.ts";
-import { withFingerprint } from "../../../src/controllers/fingerprint.ts";
-import { Overruled } from "../../../src/controllers/overruled.ts";
-import { RecentWrites } from "../../../src/controllers/recent-writes.ts";
+import { type Action, perform, type Performer } from "../../../src/controllers/write/apply.ts";
+import { withFingerprint } from "../../../src/controllers/write/fingerprint.ts";
+import { Overruled } from "../../../src/controllers/write/overruled.ts";
+import { RecentWrites } from "../../../src/controllers/write/recent-writes.ts";
 import { ApiError } from "../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../src/kube/client.ts";
 import type { PatchOptions } from "../../../src/kube/objects.ts";

@@ -1,12 +1,12 @@
 // When a live object counts as different from the desired one, and how that is said.
 
 import t from "tap";
-import { firstDifference } from "../../../src/controllers/difference.ts";
+import { firstDifference } from "../../../src/controllers/write/difference.ts";
 import {
   APPLIED_ANNOTATION,
   fingerprint,
   withFingerprint,
-} from "../../../src/controllers/fingerprint.ts";
+} from "../../../src/controllers/write/fingerprint.ts";
 import type { KubeObject } from "../../../src/kube/object.ts";
 
 const quantities = (cpu: string | number) => ({ resources: { requests: { cpu } } });

@@ -1,11 +1,11 @@
 // What the Pods of Jobs share with the members, and what an injected container does to a Job.
 
 import t from "tap";
-import type { Cluster } from "../../../src/api/cluster.ts";
+import type { Cluster } from "../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../src/api/kinds.ts";
-import { renderPlainJob } from "../../../src/controllers/plain-job.ts";
-import { renderRestoreJob } from "../../../src/controllers/restore-job.ts";
-import { jobMetadata, jobOutcome } from "../../../src/controllers/storage-job.ts";
+import { renderPlainJob } from "../../../src/controllers/jobs/plain-job.ts";
+import { renderRestoreJob } from "../../../src/controllers/jobs/restore-job.ts";
+import { jobMetadata, jobOutcome } from "../../../src/controllers/jobs/storage-job.ts";
 import { aCluster, DATA_VOLUME, liveObjects } from "./cluster/builders.ts";
 import { aJob, aTry } from "./jobs.ts";
 

@@ -1,7 +1,7 @@
 // A store that lags behind our own writes is overlaid with their answers, and believed again afterwards.
 
 import t from "tap";
-import { RecentWrites } from "../../../src/controllers/recent-writes.ts";
+import { RecentWrites } from "../../../src/controllers/write/recent-writes.ts";
 import type { KubeObject } from "../../../src/kube/object.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 

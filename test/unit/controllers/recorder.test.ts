@@ -7,7 +7,7 @@ import { ApiError } from "../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../src/kube/client.ts";
 import type { Event } from "../../../src/api/kinds.ts";
 import type { KubeObject } from "../../../src/kube/object.ts";
-import { EventRecorder } from "../../../src/controllers/recorder.ts";
+import { EventRecorder } from "../../../src/controllers/write/recorder.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 
 const MINUTE = 60_000;

@@ -6,7 +6,7 @@ import {
   renderAgentSql,
   renderInitSql,
   renderOptionFile,
-} from "../../../src/mysql/accounts.ts";
+} from "../../../src/mysql/accounts/accounts.ts";
 
 const ACCOUNTS = {
   rootPassword: `r'o\\o"t\n`,

@@ -1,6 +1,6 @@
 import t from "tap";
-import { parseGroupView } from "../../../src/mysql/group-view.ts";
-import { parseShellOutput } from "../../../src/mysql/shell-output.ts";
+import { parseGroupView } from "../../../src/mysql/shell/group-view.ts";
+import { parseShellOutput } from "../../../src/mysql/shell/output.ts";
 import { transcript, transcriptsOf } from "./transcript.ts";
 
 const viewOf = (name: string) => parseGroupView(parseShellOutput(transcript(name).stdout));

@@ -6,7 +6,7 @@ import {
   ofSource,
   parseGtidSet,
   unionGtidSets,
-} from "../../../src/mysql/gtid.ts";
+} from "../../../src/mysql/replication/gtid.ts";
 
 const A = "7d5fc441-e6e4-11f1-a201-02fc00000001";
 const B = "e5a0f4c8-e6e6-11f1-90ec-02fc00000001";

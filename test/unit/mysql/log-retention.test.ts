@@ -1,13 +1,13 @@
 // Which binary logs are purged, and the sizes that follow from memory and volume.
 
 import t from "tap";
-import { decideCacheSizes, type Memory } from "../../../src/mysql/cache-sizes.ts";
+import { decideCacheSizes, type Memory } from "../../../src/mysql/config/cache-sizes.ts";
 import {
   decideRetention,
   logBudget,
   type Retention,
   type RetentionFacts,
-} from "../../../src/mysql/log-retention.ts";
+} from "../../../src/mysql/binlog/retention.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;

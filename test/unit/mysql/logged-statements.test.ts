@@ -3,7 +3,7 @@ import {
   applyEventChanges,
   classifyStatement,
   type EventChange,
-} from "../../../src/mysql/logged-statements.ts";
+} from "../../../src/mysql/binlog/logged-statements.ts";
 import { Chance } from "../../model/chance.ts";
 
 const classify = (text: string) => classifyStatement({ schema: "shop", text });

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
-import { clusterSpecSchema } from "../../../src/api/cluster-spec.ts";
+import { clusterSpecSchema } from "../../../src/api/cluster/spec.ts";
 import {
   defaultSettings,
   enforcedSettings,
@@ -8,7 +8,7 @@ import {
   isRefusedVariable,
   refusalReason,
   renderMyCnf,
-} from "../../../src/mysql/my-cnf.ts";
+} from "../../../src/mysql/config/my-cnf.ts";
 
 const PLACE: InstancePlace = {
   serverId: 1002,

@@ -1,5 +1,5 @@
 import t from "tap";
-import { parseOptionFile, plainValue } from "../../../src/mysql/option-file.ts";
+import { parseOptionFile, plainValue } from "../../../src/mysql/config/option-file.ts";
 
 /** Which settings a server of 9.7 takes from a file: `name=value`, or the name alone. */
 function taken(text: string): string[] {

@@ -1,7 +1,7 @@
 import t from "tap";
-import { describeOverrides } from "../../../src/mysql/overrides.ts";
-import { isSameValue, parseSize } from "../../../src/mysql/variable-value.ts";
-import type { Variable } from "../../../src/mysql/variable-origins.ts";
+import { describeOverrides } from "../../../src/mysql/config/overrides.ts";
+import { isSameValue, parseSize } from "../../../src/mysql/config/variable-value.ts";
+import type { Variable } from "../../../src/mysql/config/variable-origins.ts";
 import { Chance } from "../../model/chance.ts";
 
 const VALUES: readonly [name: string, wanted: string, actual: string, isSame: boolean][] = [

@@ -2,7 +2,11 @@
 
 import { createHash } from "node:crypto";
 import t from "tap";
-import { hashPassword, matchesHash, SHA2_PLUGIN } from "../../../src/mysql/password-hash.ts";
+import {
+  hashPassword,
+  matchesHash,
+  SHA2_PLUGIN,
+} from "../../../src/mysql/accounts/password-hash.ts";
 
 t.test("a hash matches its password only, and needs no escaping", (t) => {
   for (const length of [1, 31, 32, 33, 128]) {

@@ -1,6 +1,6 @@
 import t from "tap";
-import { parseShellFailure, type ShellFailureKind } from "../../../src/mysql/shell-failure.ts";
-import { parseShellOutput } from "../../../src/mysql/shell-output.ts";
+import { parseShellFailure, type ShellFailureKind } from "../../../src/mysql/shell/failure.ts";
+import { parseShellOutput } from "../../../src/mysql/shell/output.ts";
 import { transcript, transcriptsOf } from "./transcript.ts";
 
 const TABLE: readonly [name: string, kind: ShellFailureKind | "ok", code?: number][] = [

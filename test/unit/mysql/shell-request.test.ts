@@ -1,6 +1,6 @@
 import t from "tap";
 import { START_UP_OPTIONS } from "../../../fixtures/mysqlsh/shell/start-up-options.ts";
-import { type ShellCall, shellRequest } from "../../../src/mysql/shell-request.ts";
+import { type ShellCall, shellRequest } from "../../../src/mysql/shell/request.ts";
 
 const PLACES = {
   file: "mysqlsh",

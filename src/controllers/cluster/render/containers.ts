@@ -6,7 +6,7 @@
 // No container has a password in its arguments or environment.
 
 import type { Container, EnvVar, Probe } from "../../../api/kinds.ts";
-import { AGENT_PORT, MYSQL_PORT, PLACES } from "../../../api/places.ts";
+import { AGENT_PORT, MYSQL_PORT, PLACES } from "../../../api/agent/pod-paths.ts";
 import { type RenderContext, RESTRICTED } from "./context.ts";
 import { agentMounts, settingsMounts, sharedMounts, tlsMounts } from "./volumes.ts";
 

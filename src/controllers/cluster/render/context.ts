@@ -4,7 +4,7 @@
 // operator did before. Nothing here may depend on what is live, on time or on chance, except `members`,
 // which the plan decides (a Cluster is never shrunk here) and which only replicas and roles may use.
 
-import type { Cluster, ClusterSpec } from "../../../api/cluster.ts";
+import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusterLabels } from "../../../api/labels.ts";
 import { controllerRef } from "../../../api/owner.ts";
 import { apiVersion, type ResourceType } from "../../../kube/resource.ts";

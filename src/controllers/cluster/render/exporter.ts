@@ -18,7 +18,7 @@ import {
   PASSWORD_KEY,
   serviceMonitorName,
 } from "../../../api/names.ts";
-import { EXPORTER_PORT, MYSQL_PORT, PLACES } from "../../../api/places.ts";
+import { EXPORTER_PORT, MYSQL_PORT, PLACES } from "../../../api/agent/pod-paths.ts";
 import type { Secret as Hidden } from "../../../base/secret.ts";
 import { envelope, type RenderContext, RESTRICTED } from "./context.ts";
 

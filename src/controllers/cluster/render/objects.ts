@@ -2,7 +2,7 @@
 // the PodDisruptionBudget, who may connect, the agents' Lease, and the Secrets with generated passwords. In this order they
 // are made.
 
-import { asBlock } from "../../../api/address-block.ts";
+import { asBlock } from "../../../api/cluster/address-block.ts";
 import { clusters, GROUP } from "../../../api/group.ts";
 import {
   type ConfigMap,
@@ -38,7 +38,7 @@ import {
   primaryServiceName,
   replicasServiceName,
 } from "../../../api/names.ts";
-import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/places.ts";
+import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/agent/pod-paths.ts";
 import type { Secret as Hidden } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { leases } from "../../../kube/resource.ts";

@@ -25,8 +25,8 @@ import {
   statefulSets,
   type TopologySpreadConstraint,
 } from "../../../api/kinds.ts";
-import { AGENT_PORT } from "../../../api/places.ts";
-import { askedOf } from "./asked.ts";
+import { AGENT_PORT } from "../../../api/agent/pod-paths.ts";
+import { askedOf } from "./pod-spec-hash.ts";
 import { renderInitContainers, renderServerContainer } from "./containers.ts";
 import { envelope, type RenderContext } from "./context.ts";
 import { renderExporter } from "./exporter.ts";

@@ -14,8 +14,8 @@ import {
   rootPasswordSecretName,
 } from "../../../api/names.ts";
 import type { Container, StatefulSet, Volume } from "../../../api/kinds.ts";
-import { PLACES } from "../../../api/places.ts";
-import { storageVolumes } from "../../storage-volumes.ts";
+import { PLACES } from "../../../api/agent/pod-paths.ts";
+import { storageVolumes } from "../../jobs/storage-volumes.ts";
 import type { RenderContext } from "./context.ts";
 import { exporterMounts, exporterVolumes } from "./exporter.ts";
 

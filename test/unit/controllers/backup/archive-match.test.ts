@@ -1,11 +1,11 @@
 // Whether a Backup fits its Cluster's archive, and how a single Backup says that it does not.
 
 import t from "tap";
-import { parseBackupSpec, renderBackupResult } from "../../../../src/api/backup.ts";
+import { parseBackupSpec, renderBackupResult } from "../../../../src/api/backup/backup.ts";
 import { isSameStorage } from "../../../../src/controllers/backup/archive-match.ts";
 import { withArchiveWarnings } from "../../../../src/controllers/backup/controller.ts";
 import { planBackup } from "../../../../src/controllers/backup/plan.ts";
-import type { EventContent } from "../../../../src/controllers/recorder.ts";
+import type { EventContent } from "../../../../src/controllers/write/recorder.ts";
 import { aJob, aTry } from "../jobs.ts";
 import { aBackup, archiving } from "../schedule/builders.ts";
 

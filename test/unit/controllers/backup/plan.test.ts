@@ -1,7 +1,11 @@
 // What a pass over a Backup does, as a table of situations, and the Job that it makes.
 
 import t from "tap";
-import { type Backup, parseBackupSpec, renderBackupResult } from "../../../../src/api/backup.ts";
+import {
+  type Backup,
+  parseBackupSpec,
+  renderBackupResult,
+} from "../../../../src/api/backup/backup.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
 import {
   deriveBackupStatus,

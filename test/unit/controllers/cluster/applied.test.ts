@@ -1,13 +1,13 @@
 // What of the spec the members do not have, and how the Cluster says it.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/events.ts";
+import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { ClusterSnapshot } from "../../../../src/controllers/cluster/snapshot.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
+import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   anOnlinePod,

@@ -1,9 +1,9 @@
 // A volume claim for spec.archive that not every member can mount.
 
 import t from "tap";
-import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster.ts";
+import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
-import { observeReferences } from "../../../../src/controllers/cluster/observe-references.ts";
+import { observeReferences } from "../../../../src/controllers/cluster/observe/references.ts";
 import type { KubeClient } from "../../../../src/kube/client.ts";
 import { aCluster, DATA_VOLUME, liveObjects } from "./builders.ts";
 

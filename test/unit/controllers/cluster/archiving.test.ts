@@ -1,13 +1,16 @@
 // The recovery window and the condition Archiving, through the whole status and its Events.
 
 import t from "tap";
-import type { Cluster, ClusterStatus } from "../../../../src/api/cluster.ts";
+import type { Cluster, ClusterStatus } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
-import type { InstanceReport } from "../../../../src/api/instance-report.ts";
+import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/events.ts";
+import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { deriveClusterStatus, statusDiffers } from "../../../../src/controllers/cluster/status.ts";
+import {
+  deriveClusterStatus,
+  statusDiffers,
+} from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   anOnlinePod,

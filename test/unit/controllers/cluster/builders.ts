@@ -1,15 +1,22 @@
 // Objects for table tests: a Cluster, its live objects, its Pods as kubelet and agent would show them.
 // Every builder gives something consistent by default and refuses what cannot be.
 
-import type { Cluster, ClusterSpecInput, ClusterStatus } from "../../../../src/api/cluster.ts";
-import { parseClusterSpec } from "../../../../src/api/cluster.ts";
-import { type InstanceReport, renderInstanceReport } from "../../../../src/api/instance-report.ts";
+import type {
+  Cluster,
+  ClusterSpecInput,
+  ClusterStatus,
+} from "../../../../src/api/cluster/cluster.ts";
+import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
+import {
+  type InstanceReport,
+  renderInstanceReport,
+} from "../../../../src/api/agent/instance-report.ts";
 import { INSTANCE_ANNOTATION, selectorLabels } from "../../../../src/api/labels.ts";
 import { Secret } from "../../../../src/base/secret.ts";
-import { idOf, objectId } from "../../../../src/controllers/cluster/needs.ts";
-import { reportsOf } from "../../../../src/controllers/cluster/observe.ts";
+import { idOf, objectId } from "../../../../src/controllers/cluster/model/owned-objects.ts";
+import { reportsOf } from "../../../../src/controllers/cluster/observe/observe.ts";
 import { planCluster, type PlanOptions } from "../../../../src/controllers/cluster/plan.ts";
-import type { ClusterSnapshot } from "../../../../src/controllers/cluster/snapshot.ts";
+import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { ContainerStatus, Pod } from "../../../../src/api/kinds.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
 

@@ -1,9 +1,9 @@
 // What becomes of the volumes: whoever says Retain keeps them, whatever happens next.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../../src/api/kinds.ts";
-import { FINALIZER } from "../../../../src/controllers/cluster/deletion.ts";
+import { FINALIZER } from "../../../../src/controllers/cluster/operations/delete-volumes.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { aCluster, aSnapshot, DATA_VOLUME, liveObjects, OPTIONS } from "./builders.ts";
 

@@ -3,13 +3,13 @@
 
 import { readFileSync } from "node:fs";
 import t from "tap";
-import type { ClusterStatus, InstanceStatus } from "../../../../src/api/cluster.ts";
+import type { ClusterStatus, InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
 import type { ConditionType, Reason } from "../../../../src/api/conditions.ts";
-import type { Performed } from "../../../../src/controllers/apply.ts";
+import type { Performed } from "../../../../src/controllers/write/apply.ts";
 import type { ClusterVerdict } from "../../../../src/controllers/cluster/classify.ts";
-import { EVENTS, eventsOf } from "../../../../src/controllers/cluster/events.ts";
+import { EVENTS, eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { OwnStatus } from "../../../../src/controllers/cluster/status.ts";
+import type { OwnStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import { aSnapshot, OPTIONS } from "./builders.ts";
 
 type Condition = readonly ["True" | "False", Reason, string?];

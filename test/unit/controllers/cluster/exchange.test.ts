@@ -11,7 +11,7 @@ import {
   SET_PRIMARY_ANNOTATION,
 } from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { askedOf } from "../../../../src/controllers/cluster/render/asked.ts";
+import { askedOf } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import {
   aCluster,
   anOnlinePod,

@@ -1,6 +1,6 @@
 import t from "tap";
-import type { InstanceStatus } from "../../../../src/api/cluster.ts";
-import { historyOf, KEPT_CHANGES } from "../../../../src/controllers/cluster/history.ts";
+import type { InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
+import { historyOf, KEPT_CHANGES } from "../../../../src/controllers/cluster/status/history.ts";
 import { NOW } from "./builders.ts";
 
 const AT = "2026-01-02T03:04:05Z";

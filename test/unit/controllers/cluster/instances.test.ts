@@ -1,5 +1,8 @@
 import t from "tap";
-import { deriveInstances, instanceStatus } from "../../../../src/controllers/cluster/instances.ts";
+import {
+  deriveInstances,
+  instanceStatus,
+} from "../../../../src/controllers/cluster/model/instances.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import { aMember, anOnlinePod, aPod, aSnapshot, NOW } from "./builders.ts";
 

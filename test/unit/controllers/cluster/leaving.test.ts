@@ -2,11 +2,11 @@
 // primary.
 
 import t from "tap";
-import type { InstanceReport } from "../../../../src/api/instance-report.ts";
+import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { SET_PRIMARY_ANNOTATION, TAKE_OVER_ANNOTATION } from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   aMember,

@@ -1,7 +1,7 @@
 import t from "tap";
 import { clusters } from "../../../../src/api/group.ts";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
-import { reportConditions } from "../../../../src/controllers/cluster/metrics.ts";
+import { reportConditions } from "../../../../src/controllers/cluster/status/metrics.ts";
 
 t.test("conditions as they are when somebody asks", (t) => {
   const metrics = new MetricRegistry();

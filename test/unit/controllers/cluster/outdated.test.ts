@@ -1,13 +1,13 @@
 // When a Pod that does not start is made anew because what it was made from has changed, and each reason why not.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import type { InstanceReport } from "../../../../src/api/instance-report.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/events.ts";
+import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
+import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { ConfigChange } from "../../../../src/controllers/cluster/snapshot.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
+import type { ConfigChange } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   aMember,

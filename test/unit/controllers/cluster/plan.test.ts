@@ -1,10 +1,10 @@
 // What is done with a Cluster in each situation: the verdict and the writes in their order.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { CLUSTER_LABEL } from "../../../../src/api/labels.ts";
 import { isSameToPlan, planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { ClusterSnapshot } from "../../../../src/controllers/cluster/snapshot.ts";
+import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { Secret, StatefulSet } from "../../../../src/api/kinds.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
 import { aCluster, aSnapshot, bootstrapped, liveObjects, OPTIONS, watched } from "./builders.ts";

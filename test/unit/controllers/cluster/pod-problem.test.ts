@@ -2,9 +2,12 @@
 
 import t from "tap";
 import type { ContainerStatus, Event, Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { deriveInstances } from "../../../../src/controllers/cluster/instances.ts";
+import { deriveInstances } from "../../../../src/controllers/cluster/model/instances.ts";
 import { causeOf, podProblem } from "../../../../src/controllers/pod-problem.ts";
-import { lastOfEach, observeWarnings } from "../../../../src/controllers/cluster/warnings.ts";
+import {
+  lastOfEach,
+  observeWarnings,
+} from "../../../../src/controllers/cluster/model/pod-warnings.ts";
 import { ApiError } from "../../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../../src/kube/client.ts";
 import { aCluster, aPod, aSnapshot, liveObjects, NOW } from "./builders.ts";

@@ -1,14 +1,17 @@
 // Findings, warnings and progress in the status of a Cluster, and their Events.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
-import { FINDING_EFFECTS } from "../../../../src/api/findings.ts";
+import { FINDING_EFFECTS } from "../../../../src/api/agent/findings.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import { ASKED_ANNOTATION } from "../../../../src/api/labels.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/events.ts";
+import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { deriveClusterStatus, type OwnStatus } from "../../../../src/controllers/cluster/status.ts";
+import {
+  deriveClusterStatus,
+  type OwnStatus,
+} from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   anOnlinePod,

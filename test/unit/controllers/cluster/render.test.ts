@@ -7,11 +7,11 @@ import { join } from "node:path";
 import process from "node:process";
 import t from "tap";
 import { stringify } from "yaml";
-import { type ClusterSpecInput, parseClusterSpec } from "../../../../src/api/cluster.ts";
+import { type ClusterSpecInput, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { RenderContext } from "../../../../src/controllers/cluster/render/context.ts";
 import { renderObjects } from "../../../../src/controllers/cluster/render/objects.ts";
 import { renderStatefulSet } from "../../../../src/controllers/cluster/render/stateful-set.ts";
-import { fingerprint } from "../../../../src/controllers/fingerprint.ts";
+import { fingerprint } from "../../../../src/controllers/write/fingerprint.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
 import { aCluster, EVERYTHING, SETTINGS } from "./builders.ts";
 

@@ -2,10 +2,10 @@
 
 import { readFileSync } from "node:fs";
 import t from "tap";
-import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster.ts";
+import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../../src/api/repositories.ts";
-import { settleSpec } from "../../../../src/controllers/cluster/settle.ts";
+import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../../src/api/cluster/repositories.ts";
+import { settleSpec } from "../../../../src/controllers/cluster/operations/effective-spec.ts";
 import { aCluster, aSnapshot, liveObjects, SETTINGS } from "./builders.ts";
 
 const [HUB, ORACLE] = [DEFAULT_REPOSITORY, ORACLE_REPOSITORY];

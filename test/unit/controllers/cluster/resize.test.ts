@@ -1,7 +1,7 @@
 // Other amounts of processor time and memory: which member gets them next, and when it has to be restarted for that.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { ASKED_ANNOTATION, BESIDES_RESOURCES_ANNOTATION } from "../../../../src/api/labels.ts";
 import { formatTime } from "../../../../src/base/clock.ts";

@@ -1,13 +1,13 @@
 // A new Cluster that starts from a backup: what is made before there are members, and what is waited for.
 
 import t from "tap";
-import type { Backup } from "../../../../src/api/backup.ts";
-import type { ClusterStatus } from "../../../../src/api/cluster.ts";
+import type { Backup } from "../../../../src/api/backup/backup.ts";
+import type { ClusterStatus } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { Job, PersistentVolumeClaim } from "../../../../src/api/kinds.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { RestoreFacts } from "../../../../src/controllers/cluster/snapshot.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
+import type { RestoreFacts } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import { aJob, aTry } from "../jobs.ts";
 import { aCluster, aSnapshot, DATA_VOLUME, NOW, OPTIONS } from "./builders.ts";
 

@@ -1,14 +1,14 @@
 // Who is restarted next because of a change, and why nobody is.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
-import { parseClusterSpec } from "../../../../src/api/cluster.ts";
-import type { InstanceReport } from "../../../../src/api/instance-report.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
+import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
+import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { ASKED_ANNOTATION, BESIDES_RESOURCES_ANNOTATION } from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { askedOf } from "../../../../src/controllers/cluster/render/asked.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
+import { askedOf } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   anOnlinePod,

@@ -1,7 +1,7 @@
 // Which changes of a Cluster matter to its plan. That it compares all that a plan reads is asserted in plan.test.ts.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { isSameToPlan } from "../../../../src/controllers/cluster/plan.ts";
 import { aCluster, bootstrapped } from "./builders.ts";
 

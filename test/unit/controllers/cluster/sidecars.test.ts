@@ -6,7 +6,7 @@ import type { Pod, Service, StatefulSet } from "../../../../src/api/kinds.ts";
 import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../../../../src/api/labels.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   anOnlinePod,

@@ -2,8 +2,8 @@
 // to two minutes late, and a change that was taken back would restart a member.
 
 import t from "tap";
-import { markOfTexts, ROOT_PASSWORD } from "../../../../src/api/instance-report.ts";
-import { withoutStale } from "../../../../src/controllers/cluster/observe.ts";
+import { markOfTexts, ROOT_PASSWORD } from "../../../../src/api/agent/instance-report.ts";
+import { withoutStale } from "../../../../src/controllers/cluster/observe/observe.ts";
 import { aReport } from "./builders.ts";
 
 t.test("withoutStale()", async (t) => {

@@ -1,10 +1,13 @@
 // The status of a Cluster in each situation: instances from reports and Pods, conditions, columns.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { CONDITION_TYPES, REASONS } from "../../../../src/api/conditions.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { deriveClusterStatus, statusDiffers } from "../../../../src/controllers/cluster/status.ts";
+import {
+  deriveClusterStatus,
+  statusDiffers,
+} from "../../../../src/controllers/cluster/status/status.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import {
   aCluster,

@@ -2,10 +2,10 @@
 
 import t from "tap";
 import type { Node, Pod } from "../../../../src/api/kinds.ts";
-import type { RecoveryPlan } from "../../../../src/api/recovery-plan.ts";
+import type { RecoveryPlan } from "../../../../src/api/agent/recovery-plan.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
-import { stoppedBy } from "../../../../src/controllers/cluster/stopped.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
+import { stoppedBy } from "../../../../src/controllers/cluster/model/stop-proof.ts";
 import { aCluster, aPod, aSnapshot, bootstrapped, NOW, OPTIONS } from "./builders.ts";
 
 const node = (ready: "True" | "False" | "Unknown", taint?: string): Node => ({

@@ -1,19 +1,19 @@
 // A change is tried in a Pod of its own before a member is restarted for it.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
-import { parseClusterSpec } from "../../../../src/api/cluster.ts";
-import type { Trial } from "../../../../src/api/cluster-status.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
+import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
+import type { Trial } from "../../../../src/api/cluster/status.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import {
   ASKED_ANNOTATION,
   BESIDES_RESOURCES_ANNOTATION,
   TRIED_ANNOTATION,
 } from "../../../../src/api/labels.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/events.ts";
+import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { askedOf } from "../../../../src/controllers/cluster/render/asked.ts";
-import { deriveClusterStatus } from "../../../../src/controllers/cluster/status.ts";
+import { askedOf } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
   anOnlinePod,

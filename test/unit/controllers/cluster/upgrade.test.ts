@@ -1,7 +1,11 @@
 // MySQL's rules for changing a server's version, as far as a running group is concerned.
 
 import t from "tap";
-import { nextVersions, versionsOf, whyNotTo } from "../../../../src/controllers/cluster/upgrade.ts";
+import {
+  nextVersions,
+  versionsOf,
+  whyNotTo,
+} from "../../../../src/controllers/cluster/operations/upgrade-mysql.ts";
 import { aReport } from "./builders.ts";
 
 type Row = readonly [running: string, wanted: string, why?: RegExp];

@@ -1,8 +1,8 @@
 // A Restore with everything around it, for tables of situations.
 
-import type { Backup } from "../../../../src/api/backup.ts";
+import type { Backup } from "../../../../src/api/backup/backup.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
-import { parseRestoreSpec, type Restore } from "../../../../src/api/restore.ts";
+import { parseRestoreSpec, type Restore } from "../../../../src/api/backup/restore.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
 import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
 

@@ -1,9 +1,9 @@
 // A Cluster and a Job at the stages of an in-place Restore.
 
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Job, Pod } from "../../../../src/api/kinds.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
-import { RESTORE_CONTAINER } from "../../../../src/controllers/restore-job.ts";
+import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { aCluster, bootstrapped, DATA_VOLUME } from "../cluster/builders.ts";
 import { aJob, type End } from "../jobs.ts";
 import { aBackup, holds, snapshot, statefulSet } from "./builders.ts";

@@ -2,15 +2,18 @@
 // what the Cluster's own controller makes of it.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
-import { archiveRoot } from "../../../../src/api/log-archive.ts";
-import { PLACES } from "../../../../src/api/places.ts";
-import type { Restore } from "../../../../src/api/restore.ts";
-import { endRestore, restoreUnderWay } from "../../../../src/controllers/cluster/restoring.ts";
+import { archiveRoot } from "../../../../src/api/backup/log-archive.ts";
+import { PLACES } from "../../../../src/api/agent/pod-paths.ts";
+import type { Restore } from "../../../../src/api/backup/restore.ts";
+import {
+  endRestore,
+  restoreUnderWay,
+} from "../../../../src/controllers/cluster/operations/restore/in-place.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
-import { RESTORE_CONTAINER } from "../../../../src/controllers/restore-job.ts";
+import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { liveObjects } from "../cluster/builders.ts";
 import { aTry } from "../jobs.ts";
 import { aBackup, aRestore, holds, MADE, statefulSet } from "./builders.ts";

@@ -1,8 +1,8 @@
 // What a pass over a Restore does, as a table of situations, and the Job that it makes.
 
 import t from "tap";
-import type { Restore } from "../../../../src/api/restore.ts";
-import { isOver } from "../../../../src/controllers/once.ts";
+import type { Restore } from "../../../../src/api/backup/restore.ts";
+import { isOver } from "../../../../src/controllers/jobs/job-controller.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
 import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";

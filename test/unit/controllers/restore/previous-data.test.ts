@@ -2,11 +2,11 @@
 
 import t from "tap";
 import type { Job, Pod } from "../../../../src/api/kinds.ts";
-import { PREVIOUS_DATA_DELETED } from "../../../../src/api/restore.ts";
+import { PREVIOUS_DATA_DELETED } from "../../../../src/api/backup/restore.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
-import { RESTORE_CONTAINER } from "../../../../src/controllers/restore-job.ts";
+import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { aPod, aSnapshot, liveObjects, OPTIONS } from "../cluster/builders.ts";
 import { aTry } from "../jobs.ts";
 import { aRestore, holds, MADE } from "./builders.ts";

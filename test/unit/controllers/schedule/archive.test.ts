@@ -1,9 +1,9 @@
 // A BackupSchedule beside an archive: backups out of turn, mismatches, and drills that replay.
 
 import t from "tap";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Job } from "../../../../src/api/kinds.ts";
-import { renderRecoveryPoint } from "../../../../src/api/recovery-point.ts";
+import { renderRecoveryPoint } from "../../../../src/api/backup/recovery-point.ts";
 import { OUT_OF_TURN_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { aJob, aTry, type End } from "../jobs.ts";
 import { aBackup, archiving, cluster as plain, type Given, NOW, pass, ROOT } from "./builders.ts";

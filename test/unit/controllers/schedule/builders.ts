@@ -1,11 +1,14 @@
 // A BackupSchedule, its Backups and its Cluster, and one reconcile over them.
 
-import type { Backup } from "../../../../src/api/backup.ts";
-import { type BackupSchedule, parseScheduleSpec } from "../../../../src/api/backup-schedule.ts";
-import type { Cluster, ClusterStatus } from "../../../../src/api/cluster.ts";
+import type { Backup } from "../../../../src/api/backup/backup.ts";
+import {
+  type BackupSchedule,
+  parseScheduleSpec,
+} from "../../../../src/api/backup/backup-schedule.ts";
+import type { Cluster, ClusterStatus } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
-import type { Restore } from "../../../../src/api/restore.ts";
+import type { Restore } from "../../../../src/api/backup/restore.ts";
 import { eventsOf } from "../../../../src/controllers/schedule/events.ts";
 import { planSchedule } from "../../../../src/controllers/schedule/plan.ts";
 import type { ScheduleSnapshot } from "../../../../src/controllers/schedule/snapshot.ts";

@@ -1,7 +1,7 @@
 // What a pass over a BackupSchedule makes and says, as a table of situations.
 
 import t from "tap";
-import type { Backup } from "../../../../src/api/backup.ts";
+import type { Backup } from "../../../../src/api/backup/backup.ts";
 import type { Job } from "../../../../src/api/kinds.ts";
 import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";
 import { aJob, aTry, type End } from "../jobs.ts";

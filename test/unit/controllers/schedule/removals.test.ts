@@ -1,8 +1,8 @@
 // Retention as it is carried out: failures and retries, backups in use, and earlier histories.
 
 import t from "tap";
-import type { Backup } from "../../../../src/api/backup.ts";
-import type { Cluster } from "../../../../src/api/cluster.ts";
+import type { Backup } from "../../../../src/api/backup/backup.ts";
+import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Job } from "../../../../src/api/kinds.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { HISTORY_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import t from "tap";
-import type { Backup } from "../../../../src/api/backup.ts";
+import type { Backup } from "../../../../src/api/backup/backup.ts";
 import { isTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { OUT_OF_TURN_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";

@@ -1,0 +1,102 @@
+// Compares a stored account with what the Cluster needs, and words the result. Pure.
+
+import type { Finding } from "../../../api/agent/findings.ts";
+import {
+  type AccountDefinition,
+  type AccountName,
+  ADDED_PRIVILEGES,
+  quoteAccount,
+} from "../../../mysql/accounts/accounts.ts";
+import { SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
+import type { StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
+
+/** `outdated` is no damage: the account is as an earlier operator or server has made it. */
+export type Damage = "missing" | "locked" | "password" | "privileges" | "outdated";
+
+/** Of root's ALL, those without which events, backups or a repair fail. */
+const ROOT_NEEDS = ["SELECT", "EVENT", "CREATE USER", "BACKUP_ADMIN"];
+
+export function findAccount(
+  all: readonly StoredAccount[],
+  { host, user }: AccountName,
+): StoredAccount | undefined {
+  return all.find((one) => one.user === user && one.host === host);
+}
+
+/** The worst difference; undefined if there is none. */
+export function damageOf(
+  wanted: AccountDefinition,
+  stored: StoredAccount | undefined,
+  hasPassword: (stored: StoredAccount) => boolean,
+): Damage | undefined {
+  if (stored === undefined) return "missing";
+  if (stored.isLocked) return "locked";
+  if (!hasPassword(stored)) return "password";
+  const lacking = lackingPrivileges(wanted, stored);
+  if (lacking.some((name) => !ADDED_PRIVILEGES.includes(name))) return "privileges";
+  return lacking.length > 0 ? "outdated" : undefined;
+}
+
+/** Not during a password rotation: a change of plugin discards the previous password. */
+export function needsOtherPlugin({ hashes, plugin }: StoredAccount): boolean {
+  return plugin !== SHA2_PLUGIN && hashes.length === 1;
+}
+
+function lackingPrivileges(wanted: AccountDefinition, stored: StoredAccount): string[] {
+  return wanted.grants.flatMap(({ privileges, schema }) => {
+    const needed = privileges.flatMap((name) => name === "ALL" ? ROOT_NEEDS : [name]);
+    if (wanted.grantOption) needed.push("GRANT OPTION");
+    const isHeld = (name: string): boolean =>
+      ["*", schema].some((level) => stored.privileges.get(level)?.has(name));
+    return needed.filter((name) => !isHeld(name));
+  });
+}
+
+const WORDS: Readonly<Record<Damage | "refused", string>> = {
+  missing: "is missing from mysql.user",
+  locked: "is locked or has an expired password",
+  password: "has another password",
+  privileges: "lacks privileges",
+  outdated: "lacks privileges",
+  refused: "is refused by the server",
+};
+
+export type DamagedAccount = { readonly account: AccountName; readonly damage: Damage | "refused" };
+
+/** One finding for all of a member's damaged accounts. */
+export function damageFinding(damaged: readonly DamagedAccount[], isPaused: boolean): Finding {
+  const facts = damaged.map(({ account, damage }) => `${quoteAccount(account)} ${WORDS[damage]}`);
+  const repair = isPaused
+    ? "The agents repair nothing while spec.paused is set"
+    : "The agents repair this within a minute; do not run FLUSH PRIVILEGES meanwhile. If this " +
+      "message stays, they cannot log in as root either: give 'root'@'%' the password of its Secret " +
+      "and all privileges. Or delete the Pods of all members that report this, which stops the " +
+      "group for a moment and needs spec.volumeClaimTemplate: every start restores the agent's account";
+  const cause = "A common cause is a dump that includes the mysql schema";
+  return { reason: "AccountsDamaged", message: `${facts.join(", ")}. ${cause}. ${repair}` };
+}
+
+const ROOT = "'root'@'%'";
+const PASSWORD = "IDENTIFIED BY 'the password in the Secret'";
+const GRANT_ALL = `GRANT ALL ON *.* TO ${ROOT} WITH GRANT OPTION`;
+
+const ROOT_REMEDIES: Readonly<Record<Damage, string>> = {
+  missing: `CREATE USER ${ROOT} ${PASSWORD}; ${GRANT_ALL}`,
+  locked: `ALTER USER ${ROOT} ${PASSWORD} ACCOUNT UNLOCK`,
+  password: `ALTER USER ${ROOT} ${PASSWORD}`,
+  privileges: GRANT_ALL,
+  outdated: GRANT_ALL,
+};
+
+/** Root as an administrator has left it. The agents do not undo that. */
+export function rootFinding(damage: Damage): Finding {
+  const remedy = `run on the primary, as an administrator: ${ROOT_REMEDIES[damage]}`;
+  if (damage === "password") {
+    const message = `${ROOT} does not have the password of its Secret, and no restart changes ` +
+      `that. Put the server's password into the Secret, or ${remedy}`;
+    return { reason: "RootPasswordDiffers", message };
+  }
+  const message = `${ROOT} ${WORDS[damage]}. The group works without it, but backups, restores, ` +
+    `kubectl mysql connect and enabling events on a new primary do not. For these, ${remedy}`;
+  return { reason: "RootAccountUnusable", message };
+}

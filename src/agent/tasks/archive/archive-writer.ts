@@ -1,0 +1,221 @@
+// Uploads one server's binary logs to one epoch of the archive, and records checkpoints. It reads the files beside the agent,
+// and asks the server only for positions and GTID sets.
+
+import { open, stat } from "node:fs/promises";
+import {
+  type ArchivedLog,
+  type ArchiveRecord,
+  beginOf,
+  type Checkpoint,
+  chunkName,
+  logId,
+  logName,
+  logsFolder,
+  parseBegin,
+  parseCheckpoint,
+  parseEnd,
+  parseMarker,
+  readListing,
+} from "../../../api/backup/log-archive.ts";
+import { formatTime } from "../../../base/clock.ts";
+import { fileOf, previousGtids, readLogPosition } from "../../../mysql/binlog/binary-logs.ts";
+import { MAGIC } from "../../../mysql/binlog/file.ts";
+import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
+import type { Session } from "../../../mysql/session.ts";
+import { unlessGone } from "../../../objectstore/folder.ts";
+import { bodyOf, listKeys, type ObjectStore } from "../../../objectstore/object-store.ts";
+import { getText, putRecord } from "../../../objectstore/records.ts";
+import { seal, type SealKey } from "../../../objectstore/seal.ts";
+import type { Uses } from "../../context.ts";
+
+export type ArchivePlace = {
+  readonly store: ObjectStore;
+  readonly key?: SealKey | undefined;
+  /** Of this Cluster, in the store. */
+  readonly root: string;
+  readonly intervalMs: number;
+};
+
+/** The server's state at one poll. */
+export type Sample = {
+  /** Milliseconds since 1970, taken before the rest was read. */
+  readonly at: number;
+  /** Undefined if the server had a backlog. */
+  readonly gtids: string | undefined;
+  /** The current log and its size, read after `gtids`. */
+  readonly number: number;
+  readonly position: number;
+};
+
+type WriterOptions = Uses<"clock" | "log"> & {
+  readonly place: ArchivePlace;
+  readonly epoch: string;
+  readonly dataDirectory: string;
+  readonly signal: AbortSignal;
+};
+
+const CHUNK_BYTES = 8 << 20;
+
+export class ArchiveWriter {
+  readonly epoch: string;
+  readonly #options: WriterOptions;
+  readonly #epochFolder: string;
+  /** The log that is being uploaded, and how many of its bytes are stored. */
+  #log = { folder: "", number: 0, stored: 0 };
+  #checkpoint: Checkpoint | undefined;
+  #beforeLog: string | undefined;
+
+  constructor(options: WriterOptions) {
+    this.#options = options;
+    this.epoch = options.epoch;
+    this.#epochFolder = logsFolder(options.place.root, options.epoch);
+  }
+
+  /** The newest checkpoint in the storage. */
+  get checkpoint(): Checkpoint | undefined {
+    return this.#checkpoint;
+  }
+
+  /** The transactions before the log that is being uploaded. Older logs are not read again. */
+  get beforeLog(): string | undefined {
+    return this.#beforeLog;
+  }
+
+  /**
+   * Continues where the archive ends. A new primary starts with the last of its logs before which the archive has everything,
+   * so that the two overlap. If it has no such log, it records a gap.
+   */
+  async start(session: Session): Promise<void> {
+    const { clock, log, place: { store }, signal } = this.#options;
+    this.#checkpoint = parseCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
+    const keys = await listKeys(store, `${this.#epochFolder}/`, signal);
+    const archived = readListing(this.#epochFolder, keys);
+    const { number: current, numbers, server } = await readLogPosition(session);
+    const last = archived.at(-1);
+    const begin = last && parseBegin(await this.#read(`${last.folder}/begin.json`));
+    const isOwn = last?.isClosed === false && server.startsWith(last.server) &&
+      numbers.includes(last.number);
+    // A clone keeps the server's UUID and numbers its logs from 1 again, so the sets must match too.
+    if (isOwn && begin?.previous === await previousGtids(session, last.number)) {
+      this.#log = { folder: last.folder, number: last.number, stored: storedBytes(last) };
+      this.#beforeLog = begin.previous;
+      return;
+    }
+    const closed = archived.findLast(({ isClosed }) => isClosed);
+    const end = closed && parseEnd(await this.#read(`${closed.folder}/end.json`));
+    const known = [this.#checkpoint?.gtids, begin?.previous, end?.after]
+      .filter((set) => set !== undefined);
+    const covered = new GtidSet(known.join(","));
+    for (const number of known.length === 0 ? [] : numbers.toReversed()) {
+      const previous = new GtidSet(await previousGtids(session, number));
+      if (covered.contains(previous)) return await this.#openLog(session, number);
+    }
+    log.info("the archive does not reach back to this server's logs, and needs a new backup");
+    // Rounded up: agents that compare only times must not count an earlier backup.
+    const until = formatTime(clock.now() + 999);
+    const gtids = await previousGtids(session, current);
+    await this.#write(`${this.#epochFolder}/gap`, { until, gtids });
+    await this.#openLog(session, current);
+  }
+
+  /** Uploads the logs that the server has closed before this one. */
+  async closeLogsBefore(session: Session, current: number): Promise<void> {
+    while (this.#log.number < current) {
+      const { folder, number } = this.#log;
+      const bytes = await this.#sendRest();
+      const after = await previousGtids(session, number + 1);
+      await this.#write(`${folder}/end.json`, { after, bytes });
+      await this.#openLog(session, number + 1);
+    }
+  }
+
+  /** After the server has exited: uploads the rest, and the last sample unless a new primary has a later checkpoint. */
+  async finish(sample: Sample | undefined): Promise<void> {
+    await this.#sendRest();
+    const newest = parseMarker(await this.#read(`${this.#epochFolder}/alive`));
+    if (sample === undefined || newest && Date.parse(newest.until) >= sample.at) return;
+    this.#checkpoint = undefined;
+    await this.store(sample);
+  }
+
+  /** Uploads what the sample saw, and then records it as a checkpoint. An idle server gets one in each interval. */
+  async store({ at, gtids, number, position }: Sample): Promise<void> {
+    const isCurrent = number === this.#log.number;
+    if (isCurrent) await this.#send(position);
+    if (gtids === undefined) return;
+    const before = this.#checkpoint;
+    const isRecent = before?.gtids === gtids &&
+      Math.abs(at - Date.parse(before.until)) < this.#options.place.intervalMs / 2;
+    if (isRecent) return;
+    const checkpoint = {
+      until: new Date(at).toISOString(),
+      gtids,
+      log: logId(this.#log.folder),
+      bytes: isCurrent ? position : 0,
+    };
+    await this.#write(`${this.#epochFolder}/alive`, checkpoint);
+    this.#checkpoint = checkpoint;
+  }
+
+  async #openLog(session: Session, number: number): Promise<void> {
+    const { clock, log } = this.#options;
+    const { server } = await readLogPosition(session);
+    const name = logName({ time: formatTime(clock.now()), server, number });
+    const folder = `${this.#epochFolder}/${name}`;
+    const previous = await previousGtids(session, number);
+    const begin = beginOf({ previous, log: logId(folder), checkpoint: this.#checkpoint });
+    await this.#write(`${folder}/begin.json`, begin);
+    log.info("archiving a binary log", { folder });
+    this.#log = { folder, number, stored: 0 };
+    this.#beforeLog = previous;
+  }
+
+  /** For a log that the server no longer writes. Returns its size. */
+  async #sendRest(): Promise<number> {
+    const { size } = await stat(this.#path).catch(unlessGone) ?? {};
+    if (size === undefined) {
+      throw new Error(`binary log ${this.#log.number} was purged before it was archived`);
+    }
+    await this.#send(size);
+    return size;
+  }
+
+  async #send(until: number): Promise<void> {
+    const { place: { key, store }, signal } = this.#options;
+    const log = this.#log;
+    while (log.stored < until) {
+      const to = Math.min(until, log.stored + CHUNK_BYTES);
+      const data = Buffer.allocUnsafe(to - log.stored);
+      const file = await open(this.#path);
+      const { bytesRead } = await file.read(data, 0, data.length, log.stored)
+        .finally(() => file.close());
+      if (bytesRead !== data.length) throw new Error(`binary log ${log.number} became shorter`);
+      if (log.stored === 0 && !data.subarray(0, MAGIC.length).equals(MAGIC)) {
+        throw new Error(
+          "the server encrypts its binary logs, and a restore could not read them: " +
+            "turn off binlog_encryption and use spec.archive.encryptionKeySecret",
+        );
+      }
+      const name = chunkName(log.stored, to);
+      await store.put(`${log.folder}/${name}`, bodyOf(await seal(data, name, key)), signal);
+      log.stored = to;
+    }
+  }
+
+  get #path(): string {
+    return `${this.#options.dataDirectory}/${fileOf(this.#log.number)}`;
+  }
+
+  #read(key: string): Promise<string | undefined> {
+    return getText(this.#options.place.store, key, this.#options.signal);
+  }
+
+  #write(key: string, record: ArchiveRecord): Promise<void> {
+    return putRecord(this.#options.place.store, { key, record }, this.#options.signal);
+  }
+}
+
+/** Up to the first missing range, so that a lost chunk is uploaded again. */
+function storedBytes({ chunks }: ArchivedLog): number {
+  return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, 0);
+}

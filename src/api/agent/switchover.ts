@@ -1,0 +1,23 @@
+// What a Cluster object tells its agents about a switchover that can wait.
+
+import type { Cluster } from "../cluster/cluster.ts";
+import { FORCE_SWITCHOVER_ANNOTATION, RESTART_NEXT_ANNOTATION } from "../labels.ts";
+
+export type SwitchoverRequests = {
+  readonly forcedTo?: string | undefined;
+  readonly restartNext?: string | undefined;
+  /** A member reports SchemasDiffer: another primary might lack the applications' data. */
+  readonly schemasDiffer?: boolean;
+};
+
+export function hasDifferingSchemas(status: Cluster["status"]): boolean {
+  return status?.warnings?.some(({ reason }) => reason === "SchemasDiffer") === true;
+}
+
+export function switchoverRequests({ metadata, status }: Cluster): SwitchoverRequests {
+  return {
+    forcedTo: metadata.annotations?.[FORCE_SWITCHOVER_ANNOTATION],
+    restartNext: metadata.annotations?.[RESTART_NEXT_ANNOTATION],
+    schemasDiffer: hasDifferingSchemas(status),
+  };
+}

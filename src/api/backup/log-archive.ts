@@ -1,0 +1,161 @@
+// The layout and the records of a Cluster's binary log archive. The primary's agent writes it, and point-in-time
+// recovery reads it. deploy/backup-format.md describes the format for users.
+//
+//   PREFIX/NAMESPACE.CLUSTER.UID/
+//     catalog/BACKUP                the epoch, time and GTID set of one stored backup
+//     logs/EPOCH/
+//       alive                       the newest checkpoint; rewritten as the archive grows
+//       gap                         the newest break: only a backup that contains its GTID set can be replayed past it
+//       pruned                      the GTID set up to which retention has removed logs
+//       backup                      the time of the newest backup, for agents that do not read the catalog
+//       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
+//         begin.json                the GTID set before it, and the newest checkpoint at that time
+//         000000000000-000000004711 a range of its bytes, sealed
+//         end.json                  the GTID set after it; only for a closed log
+//
+// EPOCH changes with a Restore, and with a recovery plan that gives up transactions, whose GTIDs are then reused.
+// Optional fields are absent from archives of release 696730c.
+
+import { z } from "zod";
+import { parseJson } from "../../base/json.ts";
+
+const FORMAT = 1;
+
+/** Everything of a Cluster in its storage is below it. */
+export function archiveRoot(
+  prefix: string,
+  cluster: {
+    readonly namespace?: string | undefined;
+    readonly name: string;
+    readonly uid?: string | undefined;
+  },
+): string {
+  return `${prefix}${cluster.namespace}.${cluster.name}.${cluster.uid?.slice(0, 8)}`;
+}
+
+/** Of a Cluster, by what is written down of its group. */
+export type History = {
+  readonly bootstrap?:
+    | { readonly at?: string | undefined; readonly groupName?: string | undefined }
+    | undefined;
+  readonly restarts?: readonly unknown[] | undefined;
+};
+
+/** Undefined until there is a group. */
+export function epochOf({ bootstrap, restarts = [] }: History = {}): string | undefined {
+  const group = bootstrap?.at && bootstrap.groupName?.slice(0, 8);
+  return group ? `${group}-${restarts.length}` : undefined;
+}
+
+/** The root of the physical backup in this folder. The user's prefix may contain "backups" too. */
+export const rootOf = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
+
+export const logsFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
+
+export const catalogFolder = (root: string): string => `${root}/catalog`;
+
+/** The catalog entry of the backup in this folder. */
+export const catalogKey = (folder: string): string =>
+  folder.replace(/\/backups\/([^/]+)$/, "/catalog/$1");
+
+/** The folder of the backup that a catalog entry describes. */
+export const backupFolderOf = (key: string): string =>
+  key.replace(/\/catalog\/([^/]+)$/, "/backups/$1");
+
+/** EPOCH/NAME. Records carry it, so that a record in the wrong folder is noticed. */
+export const logId = (folder: string): string => folder.split("/").slice(-2).join("/");
+
+const time = z.iso.datetime();
+const gtids = z.string().regex(/^[\w:,-]*$/);
+
+const markerSchema = z.object({ until: time, gtids: gtids.optional() });
+const checkpointSchema = z.object({
+  until: time,
+  gtids,
+  log: z.string(),
+  bytes: z.int().nonnegative(),
+});
+const beginSchema = z.object({
+  format: z.literal(FORMAT),
+  previous: gtids,
+  log: z.string().optional(),
+  checkpoint: checkpointSchema.optional(),
+});
+const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
+const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
+
+/** `gap`, `pruned`, `backup`, and `alive` as release 696730c wrote it. */
+export type Marker = z.infer<typeof markerSchema>;
+/**
+ * `gtids` holds every transaction that was acknowledged up to `until`. It is the source's full executed set when `log` had
+ * `bytes`, and is stored only after those bytes.
+ */
+export type Checkpoint = z.infer<typeof checkpointSchema>;
+export type LogBegin = z.infer<typeof beginSchema>;
+export type LogEnd = z.infer<typeof endSchema>;
+export type CatalogEntry = z.infer<typeof catalogSchema>;
+export type ArchiveRecord = Marker | Checkpoint | LogBegin | LogEnd | CatalogEntry;
+
+export const beginOf = (fields: Omit<LogBegin, "format">): LogBegin => (
+  { format: FORMAT, ...fields }
+);
+
+/** The parsers return undefined for a record that is missing or damaged. */
+const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | undefined =>
+  schema.safeParse(parseJson(text ?? "")).data;
+
+export const parseMarker = parser(markerSchema);
+export const parseCheckpoint = parser(checkpointSchema);
+export const parseEnd = parser(endSchema);
+export const parseCatalogEntry = parser(catalogSchema);
+
+/** @throws if a newer operator wrote it */
+export function parseBegin(text: string | undefined): LogBegin | undefined {
+  const { format = FORMAT } = parser(z.object({ format: z.int() }))(text) ?? {};
+  if (format <= FORMAT) return parser(beginSchema)(text);
+  throw new Error(
+    `the archive has format ${format}, and this operator reads format ${FORMAT}: use a newer operator`,
+  );
+}
+
+/** One archived log; `time` is RFC 3339, `number` that of the file. */
+export type LogName = { readonly time: string; readonly server: string; readonly number: number };
+
+const digits = (value: number, length: number): string => String(value).padStart(length, "0");
+
+/** In the order in which they were begun. */
+export function logName({ time, server, number }: LogName): string {
+  return `${time.replace(/\D/g, "")}-${server.slice(0, 8)}.${digits(number, 6)}`;
+}
+
+export const chunkName = (from: number, to: number): string =>
+  `${digits(from, 12)}-${digits(to, 12)}`;
+
+export type ArchivedLog = {
+  readonly folder: string;
+  /** First eight digits of its server_uuid. */
+  readonly server: string;
+  readonly number: number;
+  /** In their order. */
+  readonly chunks: readonly { readonly from: number; readonly to: number; readonly key: string }[];
+  readonly isClosed: boolean;
+};
+
+/** What a listing of the folder of an epoch says, in the order in which the logs were begun. */
+export function readListing(folder: string, keys: readonly string[]): ArchivedLog[] {
+  const logs = new Map<string, { chunks: ArchivedLog["chunks"][number][]; isClosed: boolean }>();
+  for (const key of keys.toSorted()) {
+    const [name = "", file = ""] = key.slice(folder.length + 1).split("/");
+    if (file === "") continue;
+    const log = logs.get(name) ?? { chunks: [], isClosed: false };
+    logs.set(name, log);
+    if (file === "end.json") log.isClosed = true;
+    const [, from, to] = /^(\d+)-(\d+)$/.exec(file) ?? [];
+    if (from !== undefined) log.chunks.push({ from: Number(from), to: Number(to), key });
+  }
+  return [...logs].flatMap(([name, log]) => {
+    const [, server, number] = /^\d+-([\da-f]+)\.(\d+)$/.exec(name) ?? [];
+    if (server === undefined) return [];
+    return [{ folder: `${folder}/${name}`, server, number: Number(number), ...log }];
+  });
+}

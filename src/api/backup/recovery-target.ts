@@ -1,0 +1,71 @@
+// The moment at which a restore ends, by the archive of binary logs.
+
+import { z } from "zod";
+import { parseTime } from "../../base/clock.ts";
+import { localReference } from "../cluster/pod-fields.ts";
+import { type Transition, withRules } from "../rule.ts";
+
+export const LATEST = "latest";
+
+const MONTH_AND_DAY =
+  "(0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31";
+const LEAP_YEAR = "[0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00";
+const HOUR_AND_MINUTE = "([01][0-9]|2[0-3]):[0-5][0-9]";
+/** RFC 3339 times that exist in the calendar. */
+export const EXISTING_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP_YEAR})-02-29)` +
+  `T${HOUR_AND_MINUTE}:[0-5][0-9]([.][0-9]+)?(Z|[+-]${HOUR_AND_MINUTE})$`;
+
+/**
+ * Only the API server applies it to the whole spec. A running Cluster that was stored with such a
+ * time must stay valid, so the controllers call describeUntilProblem when a restore starts.
+ */
+const TIME_EXISTS: Transition = {
+  cel: `!has(self.time) || self.time.matches('${EXISTING_TIME_PATTERN}')`,
+  at: "time",
+  message: "this date or time does not exist",
+  remedy:
+    "use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00",
+};
+
+export const untilSchema = withRules(
+  z.object({
+    time: z.string().max(40).regex(
+      /^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$/,
+    )
+      .describe("The last moment that is restored, such as 2026-01-02T03:04:05Z.").optional(),
+    gtid: z.string().max(96).regex(
+      /^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$/,
+    )
+      .describe(
+        "The first transaction that is left out, as mysqlbinlog shows it: UUID:5, or UUID:tag:5.",
+      ).optional(),
+    latest: z.boolean().describe("Everything that was archived.").optional(),
+    encryptionKeySecret: localReference(
+      "Secret with the key of the archive, if that is not the key of the backup. Every entry is tried. Default for a Restore: that of the Cluster's spec.archive.",
+    ).optional(),
+  }),
+  [{
+    cel:
+      "[has(self.time), has(self.gtid), has(self.latest) && self.latest].filter(x, x).size() == 1",
+    check: ({ time, gtid, latest }) =>
+      [time !== undefined, gtid !== undefined, latest === true].filter(Boolean).length === 1,
+    message: "a restore ends at exactly one moment",
+    remedy: "set one of time, gtid and latest: true",
+  }],
+  [TIME_EXISTS],
+).describe(
+  "Goes on after the backup, by the archive of its Cluster (archive). Default: the moment of the backup.",
+);
+
+/** Why a stored value cannot be restored to; `at` is its path in the object. */
+export function describeUntilProblem(until: UntilSpec | undefined, at: string): string | undefined {
+  if (until?.time === undefined || parseTime(until.time) !== undefined) return undefined;
+  return `${at}.time ${until.time}: ${TIME_EXISTS.message}; ${TIME_EXISTS.remedy}`;
+}
+
+/** For the programs that restore: "" is the moment of the backup. */
+export function renderUntil({ gtid, latest, time }: UntilSpec = {}): string {
+  return time ?? gtid ?? (latest ? LATEST : "");
+}
+
+export type UntilSpec = z.output<typeof untilSchema>;

@@ -1,0 +1,61 @@
+// A storage's "200 OK" is not proof that it has an object. A Backup is reported as stored only after these checks.
+
+import {
+  bodyOf,
+  type ObjectStore,
+  type StoredObject,
+  StoreError,
+} from "../../objectstore/object-store.ts";
+import { chunkName, type Manifest } from "../manifest.ts";
+
+/** Stores a small object and compares what the storage then returns. @throws StoreError */
+export async function putAndReadBack(
+  store: ObjectStore,
+  { data, key }: { readonly key: string; readonly data: Buffer },
+  signal: AbortSignal,
+): Promise<void> {
+  await store.put(key, bodyOf(data), signal);
+  const stored = await store.get(key, signal);
+  if (stored?.equals(data)) return;
+  const seen = stored === undefined ? "does not have it" : "returns other bytes";
+  throw new StoreError(
+    `the storage accepted ${key} but ${seen}; check the storage and any proxy in front of it`,
+  );
+}
+
+/** Why the object is not listed with its size; undefined if it is. @throws StoreError */
+export function sizeProblem(
+  store: ObjectStore,
+  object: StoredObject,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  return listingProblem(store, { prefix: object.key, expected: [object] }, signal);
+}
+
+/** The same for all chunks of a backup. @throws StoreError */
+export function chunksProblem(
+  store: ObjectStore,
+  { folder, manifest }: { readonly folder: string; readonly manifest: Pick<Manifest, "chunks"> },
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const expected = manifest.chunks.map(({ bytes }, number) => ({
+    key: `${folder}/${chunkName(number)}`,
+    bytes,
+  }));
+  return listingProblem(store, { prefix: `${folder}/`, expected }, signal);
+}
+
+async function listingProblem(
+  store: ObjectStore,
+  { expected, prefix }: { readonly prefix: string; readonly expected: readonly StoredObject[] },
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const sizes = new Map<string, number>();
+  for await (const { bytes, key } of store.list(prefix, signal)) sizes.set(key, bytes);
+  const [first, ...others] = expected.filter(({ bytes, key }) => sizes.get(key) !== bytes);
+  if (first === undefined) return undefined;
+  const size = sizes.get(first.key);
+  const seen = size === undefined ? "is missing" : `has ${size} bytes instead of ${first.bytes}`;
+  const more = others.length === 0 ? "" : `, and ${others.length} more are missing or differ`;
+  return `${first.key} ${seen}${more}`;
+}

@@ -1,0 +1,99 @@
+// Has a server apply downloaded binary logs as relay logs. It applies them in parallel, and skips by GTID what it has.
+
+import { writeFile } from "node:fs/promises";
+import type { Clock } from "../../base/clock.ts";
+import { TerminalError } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { startProgress } from "../../base/progress.ts";
+import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
+import { describeGtidSet } from "../../mysql/replication/gtid.ts";
+import { formatGtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
+import type { Session } from "../../mysql/session.ts";
+import type { FetchedLogs } from "./download-logs.ts";
+
+const CHANNEL = "restore";
+const POLL_MS = 250;
+/** Without progress while a transaction is being applied. */
+const BUSY_TIMEOUT_MS = 3_600_000;
+/** Without progress otherwise: the server still reads the transactions that it skips. */
+const IDLE_TIMEOUT_MS = 600_000;
+
+export const relayLogName = (number: number): string =>
+  `relay-bin-${CHANNEL}.${String(number).padStart(6, "0")}`;
+
+type ApplyOptions = { readonly dataDirectory: string; readonly clock: Clock; readonly log: Logger };
+
+/** Ends when the server has the whole target. @throws with the server's error */
+export async function applyLogs(
+  session: Session,
+  { count, skipped, target }: FetchedLogs,
+  options: ApplyOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  if (count === 0) return;
+  for (const gtid of skipped) {
+    await session.query("SET SESSION gtid_next = ?", [formatGtid(gtid)]);
+    await session.query("BEGIN");
+    await session.query("COMMIT");
+  }
+  await session.query("SET SESSION gtid_next = 'AUTOMATIC'");
+  const files = Array.from({ length: count }, (_, index) => `./${relayLogName(index + 1)}\n`);
+  await writeFile(`${options.dataDirectory}/relay-bin-${CHANNEL}.index`, files.join(""));
+  await session.query(
+    `CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-', RELAY_LOG_FILE = ?, RELAY_LOG_POS = 4 FOR CHANNEL '${CHANNEL}'`,
+    [relayLogName(1)],
+  );
+  await session.query(`START REPLICA SQL_THREAD FOR CHANNEL '${CHANNEL}'`);
+  await waitForTarget(session, target, options, signal);
+  await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_TIMEOUT_MS);
+}
+
+/** The first failed worker has the cause. The coordinator's error, and error 3030 of the other workers, only refer to it. */
+const STATE_SQL = `
+  SELECT MAX(APPLYING_TRANSACTION <> '') isBusy, MAX(NULLIF(LAST_ERROR_NUMBER, 3030)) errno,
+    COALESCE(NULLIF(MAX(IF(LAST_ERROR_NUMBER = 3030, '', LAST_ERROR_MESSAGE)), ''),
+    (SELECT MAX(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_coordinator
+      WHERE CHANNEL_NAME = '${CHANNEL}')) error
+  FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '${CHANNEL}'`;
+
+async function waitForTarget(
+  session: Session,
+  target: GtidSet,
+  { clock, log }: ApplyOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const readMissing = async (): Promise<GtidSet> =>
+    target.minus(new GtidSet(await executedGtids(session)));
+  let missing = await readMissing();
+  let progressAt = clock.monotonic();
+  const total = missing.size;
+  const report = startProgress({ clock, log, activity: "replaying", unit: "transactions", total });
+  while (missing.size > 0) {
+    const [{ errno, error, isBusy } = {}] = await session.query(STATE_SQL);
+    if (error) throw applierError(Number(errno), String(error));
+    const timeoutMs = Number(isBusy) === 1 ? BUSY_TIMEOUT_MS : IDLE_TIMEOUT_MS;
+    if (clock.monotonic() - progressAt > timeoutMs) {
+      throw new Error(
+        `the replay has stalled before the transactions ${describeGtidSet(String(missing))}`,
+      );
+    }
+    await clock.sleep(POLL_MS, signal);
+    const before = missing.size;
+    missing = await readMissing();
+    if (missing.size < before) progressAt = clock.monotonic();
+    report(total - missing.size);
+  }
+}
+
+/** An unknown database, table or account: every try would fail in the same way. */
+const PERMANENT_ERRORS = [1049, 1146, 1396];
+
+function applierError(errno: number, text: string): Error {
+  // The statement that MySQL quotes may hold a password hash or user data, and this text becomes a condition.
+  const message = `the archived logs cannot be applied: ${text.replace(/\.? Query: '[\s\S]*/, "")}`;
+  const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
+  if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) return new Error(message);
+  return new TerminalError(
+    `${message}. until.gtid ${gtid} restores everything before it; later writes need a later backup`,
+  );
+}

@@ -1,0 +1,111 @@
+// Reads what the archive says about itself: its logs, their records and its checkpoints, but none of the logs' bytes.
+
+import {
+  type ArchivedLog,
+  type Checkpoint,
+  type LogBegin,
+  type LogEnd,
+  logId,
+  logsFolder,
+  parseBegin,
+  parseCheckpoint,
+  parseEnd,
+  parseMarker,
+  readListing,
+} from "../../api/backup/log-archive.ts";
+import { prefetch } from "../../base/prefetch.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { getText } from "../../objectstore/records.ts";
+
+/** A record that is missing, damaged or from another folder is undefined. */
+export type IndexedLog = ArchivedLog & {
+  readonly begin: LogBegin | undefined;
+  readonly end: LogEnd | undefined;
+};
+
+export type ArchiveIndex = {
+  /** In the order in which their upload began. */
+  readonly logs: readonly IndexedLog[];
+  /** The newest checkpoint, and those that the logs' records have kept. */
+  readonly checkpoints: readonly Checkpoint[];
+  /** What `alive` holds. An agent of release 696730c wrote only a time. */
+  readonly head: Checkpoint | { readonly until: string } | undefined;
+  /** Whether a Restore or a recovery plan has started a later epoch. See also recreated-clusters.ts. */
+  readonly isSuperseded: boolean;
+};
+
+export type ArchivePlace = {
+  readonly store: ObjectStore;
+  readonly root: string;
+  readonly epoch: string;
+};
+
+const PARALLEL_READS = 8;
+
+/** @throws StoreError, or if a newer operator wrote the archive */
+export async function readArchiveIndex(
+  { epoch, root, store }: ArchivePlace,
+  signal: AbortSignal,
+): Promise<ArchiveIndex> {
+  const folder = logsFolder(root, epoch);
+  // Before the listing, which then has every chunk that this checkpoint needs.
+  const alive = await getText(store, `${folder}/alive`, signal);
+  const epochs = await listEpochs(store, root, signal);
+  const position = epochs.findIndex((one) => one.epoch === epoch);
+  const logs = await readLogRecords(store, epochs[position]?.logs ?? [], signal);
+  const newest = parseCheckpoint(alive);
+  const checkpoints = [...logs.map(({ begin }) => begin?.checkpoint), newest]
+    .filter((one): one is Checkpoint => one?.log.startsWith(`${epoch}/`) === true);
+  const marker = parseMarker(alive);
+  const timeOnly = marker?.gtids === undefined ? marker : undefined;
+  return {
+    logs,
+    checkpoints,
+    head: checkpoints.find((one) => one === newest) ?? timeOnly,
+    isSuperseded: position >= 0 && position < epochs.length - 1,
+  };
+}
+
+export type Epoch = {
+  readonly epoch: string;
+  readonly logs: readonly ArchivedLog[];
+  readonly keys: readonly string[];
+};
+
+/** The epochs that have logs, oldest first. @throws StoreError */
+export async function listEpochs(
+  store: ObjectStore,
+  root: string,
+  signal: AbortSignal,
+): Promise<Epoch[]> {
+  const prefix = logsFolder(root, "");
+  const keysByEpoch = new Map<string, string[]>();
+  for await (const { key } of store.list(prefix, signal)) {
+    const epoch = key.slice(prefix.length, key.indexOf("/", prefix.length));
+    const keys = keysByEpoch.get(epoch) ?? [];
+    keysByEpoch.set(epoch, keys);
+    keys.push(key);
+  }
+  const startOf = ({ logs }: Epoch): string => logs[0]?.folder.split("/").at(-1) ?? "";
+  return [...keysByEpoch]
+    .map(([epoch, keys]) => ({ epoch, keys, logs: readListing(logsFolder(root, epoch), keys) }))
+    .filter(({ logs }) => logs.length > 0)
+    .sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
+}
+
+/** @throws StoreError, or if a newer operator wrote them */
+export async function readLogRecords(
+  store: ObjectStore,
+  logs: readonly ArchivedLog[],
+  signal: AbortSignal,
+): Promise<IndexedLog[]> {
+  const read = async (log: ArchivedLog): Promise<IndexedLog> => {
+    const begin = parseBegin(await getText(store, `${log.folder}/begin.json`, signal));
+    const end = log.isClosed ? await getText(store, `${log.folder}/end.json`, signal) : undefined;
+    const isOwn = begin?.log === undefined || begin.log === logId(log.folder);
+    return { ...log, begin: isOwn ? begin : undefined, end: parseEnd(end) };
+  };
+  const indexed: IndexedLog[] = [];
+  for await (const log of prefetch(logs, read, { limit: PARALLEL_READS })) indexed.push(log);
+  return indexed;
+}

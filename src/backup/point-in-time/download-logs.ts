@@ -1,0 +1,109 @@
+// Downloads the archived logs that a recovery needs, in the order that recovery-chain.ts asks for them.
+
+import { open, rm } from "node:fs/promises";
+import type { ArchivedLog } from "../../api/backup/log-archive.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
+import { prefetch } from "../../base/prefetch.ts";
+import { startProgress } from "../../base/progress.ts";
+import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { isEncrypted, type SealKey, unsealWithAny } from "../../objectstore/seal.ts";
+import { readArchiveIndex } from "./archive-index.ts";
+import type { LogContent } from "./log-content.ts";
+import { readNamesakes, withSuccessors } from "./recreated-clusters.ts";
+import { type ChainStart, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
+import type { Until } from "./target.ts";
+
+export type FetchOptions = {
+  readonly store: ObjectStore;
+  readonly root: string;
+  readonly keys: readonly SealKey[];
+  readonly backup: ChainStart & { readonly epoch?: string | undefined };
+  readonly until: Until;
+  /** The path for the log with this number, counted from 1. Without it nothing is written. */
+  readonly fileOf?: (number: number) => string;
+  readonly clock: Clock;
+  readonly log: Logger;
+};
+
+export type FetchedLogs = RecoveryPlan & {
+  readonly count: number;
+  readonly bytes: number;
+};
+
+/** Most chunks are small, and the storage's latency would dominate. */
+const PREFETCH_BYTES = 24 << 20;
+const MIN_CHUNK_WEIGHT = 1 << 20;
+
+/** Each file ends with its last needed transaction. @throws StoreError, or a refusal of the target */
+export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Promise<FetchedLogs> {
+  const { backup, clock, fileOf, log: logger, root, store, until } = options;
+  const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
+  const isLatest = "time" in until && until.time === Infinity;
+  const namesakes = isLatest ? await readNamesakes(store, root, signal) : [];
+  const history = withSuccessors(index, namesakes, { ...backup, root });
+  const chain = new RecoveryChain(history, backup, until);
+  const report = startProgress({
+    clock,
+    log: logger,
+    activity: "reading archived binary logs",
+    unit: "bytes",
+    total: chain.unread.reduce((sum, { chunks }) => sum + (chunks.at(-1)?.to ?? 0), 0),
+  });
+  let downloaded = 0;
+  let count = 0;
+  let bytes = 0;
+  for (let next = chain.next(); next !== undefined; next = chain.next()) {
+    const { content, log } = next;
+    const path = fileOf?.(count + 1);
+    const file = path === undefined ? undefined : await open(path, "w", 0o640);
+    let needed: number;
+    try {
+      // Also past the cut: only the whole log can be compared with its records.
+      for await (const { data, key } of readChunks(log, content, options, signal)) {
+        if (!content.isCut) await file?.writeFile(data);
+        content.push(data, key);
+        report(downloaded += data.length);
+      }
+      needed = chain.extend(log, content);
+      await file?.truncate(needed);
+    } finally {
+      await file?.close();
+    }
+    bytes += needed;
+    if (needed > 0) count++;
+    else if (path !== undefined) await rm(path);
+  }
+  return { ...chain.finish(), count, bytes };
+}
+
+type Chunk = ArchivedLog["chunks"][number];
+
+/** Yields a log's bytes without overlaps. Stops at the first unusable chunk, and records it as the content's damage. */
+async function* readChunks(
+  log: ArchivedLog,
+  content: LogContent,
+  { keys, store }: Pick<FetchOptions, "keys" | "store">,
+  signal: AbortSignal,
+): AsyncGenerator<{ data: Buffer; key: string }> {
+  const load = async (chunk: Chunk): Promise<Chunk & { data?: Buffer; problem?: string }> => {
+    const sealed = await store.get(chunk.key, signal);
+    if (sealed === undefined) return { ...chunk, problem: "is missing in the storage" };
+    const data = await unsealWithAny(sealed, chunk.key.split("/").at(-1) ?? "", keys);
+    if (data?.length === chunk.to - chunk.from) return { ...chunk, data };
+    const wrongKey = "is damaged, or encrypted with a key that was not given: " +
+      "name the archive's Secret as until.encryptionKeySecret";
+    return { ...chunk, problem: !data && isEncrypted(sealed) ? wrongKey : "is damaged" };
+  };
+  const weigh = ({ from, to }: Chunk): number => Math.max(to - from, MIN_CHUNK_WEIGHT);
+  for await (const chunk of prefetch(log.chunks, load, { limit: PREFETCH_BYTES, weigh })) {
+    const { data, from, key, problem, to } = chunk;
+    const at = content.readBytes;
+    // A retried upload may have stored the same bytes under another range.
+    if (to <= at) continue;
+    if (from > at) content.damage = `${log.folder} lacks its bytes from ${at} to ${from}`;
+    else if (data === undefined) content.damage = `${key} ${problem}`;
+    else yield { data: data.subarray(at - from), key };
+    if (content.damage !== undefined) return;
+  }
+}

@@ -1,0 +1,61 @@
+// Opens a backup and its archive for a point-in-time recovery. It needs no server.
+
+import { rootOf } from "../../api/backup/log-archive.ts";
+import type { Logger } from "../../base/log.ts";
+import { GtidSet } from "../../mysql/replication/gtid-set.ts";
+import { type FetchedLogs, fetchLogs, type FetchOptions } from "./download-logs.ts";
+import {
+  keyOfManifest,
+  type Manifest,
+  manifestKey,
+  readManifest,
+  timeOfBackup,
+} from "../manifest.ts";
+import { openStore, readKeys, type StorageOptions } from "../storage.ts";
+import { parseUntil } from "./target.ts";
+
+export type TargetOptions = StorageOptions & {
+  /** The backup's folder. */
+  readonly path: string;
+  /** A time, a GTID, "latest", or "" for the backup alone. */
+  readonly until: string;
+  /** A mounted Secret with further keys for the archive; it may be missing. */
+  readonly archiveKeyDirectory?: string;
+  readonly log: Logger;
+};
+
+const TIMEOUT_MS = 600_000;
+
+/** Reads every log that the target needs, and writes nothing. @throws StoreError, or a refusal of the target */
+export async function checkRecoveryTarget(
+  options: TargetOptions,
+  signal: AbortSignal,
+): Promise<{ logBytes: number }> {
+  return { logBytes: (await prepareRecovery(options, signal)).bytes };
+}
+
+/** Writes the needed logs to `fileOf`, if that is given. @throws StoreError, or a refusal of the target */
+export async function prepareRecovery(
+  options: TargetOptions & Pick<FetchOptions, "fileOf">,
+  signal: AbortSignal,
+): Promise<FetchedLogs & { readonly backup: Manifest }> {
+  const { archiveKeyDirectory, encryptionDirectory, path } = options;
+  const until = options.until === "" ? undefined : parseUntil(options.until);
+  const store = openStore(options, TIMEOUT_MS);
+  try {
+    const data = await store.get(manifestKey(path), signal);
+    if (data === undefined) throw new Error(`there is no backup at ${path}`);
+    const backupKeys = await readKeys(encryptionDirectory);
+    const backup = await readManifest(data, keyOfManifest(data, backupKeys) ?? backupKeys[0]);
+    if (until === undefined) {
+      const target = new GtidSet(backup.gtidExecuted);
+      const time = Date.parse(timeOfBackup(backup));
+      return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
+    }
+    const keys = [...await readKeys(archiveKeyDirectory), ...backupKeys];
+    const place = { store, root: rootOf(path), keys };
+    return { ...await fetchLogs({ ...options, ...place, backup, until }, signal), backup };
+  } finally {
+    await store.close();
+  }
+}

@@ -1,0 +1,148 @@
+// The settings of `backup list` and `backup extract`, which a user runs outside Kubernetes.
+// Credentials and keys come from files, so only their paths are settings.
+
+import { storagePath, storageProviderSchema } from "../api/backup/storage-provider.ts";
+import { anyText, flagBoolean, type FlagValues, list, text, UsageError } from "./flags.ts";
+import { processTable } from "./process-flags.ts";
+
+/** As users paste it: also with a slash at either end, or with the manifest's name. */
+const objectPath = anyText
+  .transform((given) => given.replace(/^\/+|\/+$|\/manifest\.json$/g, ""))
+  .refine(
+    (given) => given === "" || storagePath("").safeParse(given).success,
+    "a path in the storage: letters, digits and ._- with / between them",
+  );
+
+const storageTable = {
+  bucket: {
+    name: "bucket",
+    type: "name",
+    description: "The S3 bucket that holds the backups.",
+    schema: text.optional(),
+  },
+  folder: {
+    name: "folder",
+    type: "path",
+    description: "Instead of a bucket: the root of a backup volume, or of a copy of a bucket.",
+    schema: text.optional(),
+  },
+  prefix: {
+    name: "prefix",
+    type: "path",
+    default: "",
+    description: "Only what is stored below this path.",
+    schema: objectPath,
+  },
+  endpoint: {
+    name: "endpoint",
+    type: "URL",
+    description: "Address of the S3 service; https unless it says http://. Without it: AWS.",
+    schema: text.optional(),
+  },
+  region: {
+    name: "region",
+    type: "name",
+    default: "us-east-1",
+    env: "AWS_REGION",
+    description: "Region of the bucket.",
+    schema: text,
+  },
+  forcePathStyle: {
+    name: "force-path-style",
+    type: "true|false",
+    default: "false",
+    description: "Put the bucket's name in the path, as MinIO and most other services need it.",
+    schema: flagBoolean,
+  },
+  caFile: {
+    name: "ca-file",
+    type: "path",
+    description: "PEM file of the CA that signed the endpoint's certificate.",
+    schema: text.optional(),
+  },
+  credentials: {
+    name: "credentials",
+    type: "path",
+    default: "~/.aws/credentials",
+    env: "AWS_SHARED_CREDENTIALS_FILE",
+    description:
+      "An AWS shared credentials file, or a folder with the files accessKey and secretKey.",
+    schema: text,
+  },
+  profile: {
+    name: "profile",
+    type: "name",
+    default: "default",
+    env: "AWS_PROFILE",
+    description: "The profile in the credentials file.",
+    schema: text,
+  },
+  keyFiles: {
+    name: "key-file",
+    type: "path,...",
+    default: "",
+    description: "File with the encryption key. Separate several files with commas.",
+    schema: list,
+  },
+  json: {
+    name: "json",
+    type: "true|false",
+    default: "false",
+    description: "Print the result as JSON.",
+    schema: flagBoolean,
+  },
+  logLevel: processTable.logLevel,
+  logFormat: { ...processTable.logFormat, default: "text" },
+} as const;
+
+export const listTable = storageTable;
+
+export const extractTable = {
+  location: {
+    name: "location",
+    type: "path",
+    description: "The backup or dump, as `backup list` shows it.",
+    schema: objectPath.refine((given) => given !== "", "a location from `backup list`"),
+  },
+  output: {
+    name: "output",
+    type: "path",
+    description: "A new or empty folder for the result.",
+    schema: text,
+  },
+  until: {
+    name: "until",
+    type: "time|GTID|latest",
+    default: "",
+    description:
+      "Also write the binary logs up to this time, up to but without this transaction, or all.",
+    schema: anyText,
+  },
+  ...storageTable,
+} as const;
+
+export type ListConfig = FlagValues<typeof listTable>;
+export type ExtractConfig = FlagValues<typeof extractTable>;
+
+const S3_FORMS: Readonly<Record<string, string>> = {
+  bucket: "only the bucket's name; a path in it goes to --prefix",
+  endpoint: "an address such as https://s3.example.com:9000, without credentials",
+  region: "a name such as eu-central-1",
+};
+
+/** The rules that span flags, and those of a Backup's storageProvider. @throws UsageError */
+export function assertStorage({ bucket, caFile, endpoint, folder, region }: ListConfig): void {
+  if ((bucket === undefined) === (folder === undefined)) {
+    throw new UsageError("Give either --bucket or --folder");
+  }
+  if (bucket === undefined) {
+    if (endpoint === undefined && caFile === undefined) return;
+    throw new UsageError("Flags --endpoint and --ca-file need --bucket instead of --folder");
+  }
+  const { error } = storageProviderSchema.safeParse({ s3: { bucket, endpoint, region } });
+  const name = error === undefined ? undefined : String(error.issues[0]?.path[1]);
+  // The value is not quoted, because a URL may hold a password.
+  if (name !== undefined) {
+    throw new UsageError(`Flag --${name} is wrong: it takes ${S3_FORMS[name]}`);
+  }
+}

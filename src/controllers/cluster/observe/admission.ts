@@ -1,0 +1,54 @@
+// Asks the API server which agent image a new member's Pod would get. A policy that rewrites images
+// only when Pods are created does not see an in-place agent upgrade, and the node may be unable to
+// pull the image under its original name.
+
+import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
+import { trialPodName } from "../../../api/names.ts";
+import { ApiError, isTooMany } from "../../../kube/api-error.ts";
+import type { KubeClient } from "../../../kube/client.ts";
+import type { KubeRequest } from "../../../kube/request.ts";
+import { resourcePath } from "../../../kube/resource.ts";
+import { containerOf, emptyClaimVolumes } from "../../jobs/job-pod.ts";
+
+/** Undefined if the API server refuses the dry run, for example because of a quota. */
+export async function observeAdmittedAgentImage(
+  client: KubeClient,
+  statefulSet: StatefulSet,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { namespace } = statefulSet.metadata;
+  const request: KubeRequest = {
+    what: `create a Pod in ${namespace} as a dry run`,
+    method: "POST",
+    path: resourcePath(pods, { namespace }),
+    query: { dryRun: "All" },
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(renderSample(statefulSet)),
+  };
+  try {
+    const { spec } = await client.raw<Pod>(request, signal);
+    return spec.initContainers?.find(({ name }) => name === "agent")?.image;
+  } catch (error) {
+    if (error instanceof ApiError && error.httpStatus < 500 && !isTooMany(error)) return undefined;
+    throw error;
+  }
+}
+
+/** A member's Pod with the agent's small requests throughout, so that it fits into a quota. */
+function renderSample(statefulSet: StatefulSet): object {
+  const { template } = statefulSet.spec;
+  const { containers, initContainers = [], volumes = [] } = template.spec;
+  const { resources } = containerOf(template, "agent");
+  const generateName = `${trialPodName(statefulSet.metadata.name)}-`;
+  return {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { ...template.metadata, generateName },
+    spec: {
+      ...template.spec,
+      initContainers: initContainers.map((container) => ({ ...container, resources })),
+      containers: containers.map((container) => ({ ...container, resources })),
+      volumes: [...volumes, ...emptyClaimVolumes(statefulSet)],
+    },
+  };
+}

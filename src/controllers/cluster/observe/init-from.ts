@@ -1,0 +1,53 @@
+// Reads what restore/init-from-backup.ts decides by. Neither Jobs nor Backups are needed for anything else here, so they are requested here:
+// a Cluster without spec.initFrom works also where the operator may not read them.
+
+import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
+import { clusters } from "../../../api/group.ts";
+import { jobs, persistentVolumeClaims } from "../../../api/kinds.ts";
+import { formatSelector, selectorLabels } from "../../../api/labels.ts";
+import { dataClaimName, podName } from "../../../api/names.ts";
+import type { KubeClient } from "../../../kube/client.ts";
+import { findBackup } from "../../backup/availability.ts";
+import { archiveKeyReferences, missingReferences, storageReferences } from "../../references.ts";
+import { podsOf } from "../../jobs/storage-job.ts";
+import { restoreJobNumber, sourceOf } from "../operations/restore/init-from-backup.ts";
+import type { RestoreFacts } from "../model/snapshot.ts";
+
+export async function observeRestore(
+  client: KubeClient,
+  { metadata: { name, namespace } }: Cluster,
+  spec: ClusterSpec,
+  signal: AbortSignal,
+): Promise<RestoreFacts> {
+  const { initFrom, members, volumeClaimTemplate } = spec;
+  const of = (name: string) => ({ name, namespace });
+  const labelSelector = formatSelector(selectorLabels(name));
+  const claims = Array.from(
+    { length: members },
+    (_, ordinal) => dataClaimName(volumeClaimTemplate?.metadata.name, podName(name, ordinal)),
+  );
+  const [named, { items }, ...found] = await Promise.all([
+    initFrom?.backup && findBackup(client, of(initFrom.backup.name), signal),
+    client.of(jobs).list({ namespace, labelSelector }, signal),
+    ...claims.map((claim) => client.of(persistentVolumeClaims).get(of(claim), signal)),
+  ]);
+  const { areBackupsDisabled, backup } = named ?? {};
+  const live = items.filter((job) => restoreJobNumber(name, job) > 0)
+    .toSorted((a, b) => restoreJobNumber(name, a) - restoreJobNumber(name, b)).at(-1);
+  const source = sourceOf(spec, backup);
+  const references = source === undefined ? [] : [
+    ...storageReferences(
+      source,
+      initFrom?.location ? "spec.initFrom.location" : "its Backup's spec",
+    ),
+    ...archiveKeyReferences(initFrom?.until, "spec.initFrom.until"),
+  ];
+  const sourceName = initFrom?.until?.latest ? backup?.spec?.cluster.name : undefined;
+  return {
+    sourceCluster: sourceName ? await client.of(clusters).get(of(sourceName), signal) : undefined,
+    ...{ backup, job: live, pods: await podsOf(client, live === undefined ? [] : [live], signal) },
+    areBackupsDisabled,
+    claims: found.flatMap((claim) => claim ?? []),
+    missing: await missingReferences(client, { namespace, references }, signal),
+  };
+}

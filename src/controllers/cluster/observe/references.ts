@@ -1,0 +1,66 @@
+// Reads the Secrets and ConfigMaps that a Cluster's spec names: the Pods mount them.
+
+import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
+import {
+  type ConfigMap,
+  configMaps,
+  type PersistentVolumeClaim,
+  persistentVolumeClaims,
+  type Secret,
+  secrets,
+  type StatefulSet,
+} from "../../../api/kinds.ts";
+import { PASSWORD_KEY } from "../../../api/names.ts";
+import { decodeText } from "../../../base/text.ts";
+import type { KubeClient } from "../../../kube/client.ts";
+import { missingReferences, type Reference, storageReferences } from "../../references.ts";
+import { describeUnsharedClaim } from "../model/archive-claim.ts";
+import type { ClusterSnapshot } from "../model/snapshot.ts";
+
+export type Reading = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
+/** Without values. */
+export type ReadingSecrets = Reading & {
+  readonly getSecret: (name: string) => Promise<Secret | undefined>;
+};
+
+export async function observeReferences(
+  client: KubeClient,
+  { metadata: { namespace } }: Cluster,
+  { spec, getSecret, running, signal }: ReadingSecrets & {
+    readonly running: StatefulSet | undefined;
+  },
+): Promise<Pick<ClusterSnapshot, "missingReferences" | "userText">> {
+  let userText: string | undefined;
+  let unshared: string | undefined;
+  const seen = ({ field, type }: Reference, object: Partial<ConfigMap>) => {
+    if (type === persistentVolumeClaims) {
+      unshared = describeUnsharedClaim(object as PersistentVolumeClaim, spec, running);
+    }
+    if (field === "spec.config") userText = textOf(object, "my.cnf");
+  };
+  const asked = { namespace, references: referencesOf(spec), getSecret, seen };
+  const missing = await missingReferences(client, asked, signal);
+  return { missingReferences: unshared === undefined ? missing : [...missing, unshared], userText };
+}
+
+function referencesOf(spec: ClusterSpec): Reference[] {
+  const of = (
+    field: "rootPasswordSecret" | "sslSecret" | "config",
+    type: Reference["type"],
+    keys: readonly string[],
+  ) => {
+    const name = spec[field]?.name;
+    return name === undefined ? [] : [{ field: `spec.${field}`, type, name, keys }];
+  };
+  return [
+    ...of("rootPasswordSecret", secrets, [PASSWORD_KEY]),
+    ...of("sslSecret", secrets, ["ca.crt", "tls.crt", "tls.key"]),
+    ...of("config", configMaps, ["my.cnf"]),
+    ...spec.archive === undefined ? [] : storageReferences(spec.archive, "spec.archive"),
+  ];
+}
+
+function textOf({ data, binaryData }: Partial<ConfigMap>, key: string): string | undefined {
+  const binary = binaryData?.[key];
+  return data?.[key] ?? (binary && decodeText(Buffer.from(binary, "base64")));
+}

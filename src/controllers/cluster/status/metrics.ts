@@ -1,0 +1,34 @@
+// For alerts and dashboards: the conditions of every Cluster. Computed when somebody asks.
+
+import { clusters } from "../../../api/group.ts";
+import type { MetricRegistry } from "../../../base/metrics.ts";
+import type { Stores } from "../../../runtime/stores.ts";
+
+export function reportConditions(metrics: MetricRegistry, stores: Pick<Stores, "of">): void {
+  const gauge = metrics.gauge(
+    "mysql_operator_cluster_condition",
+    "1 where the condition of a Cluster is True, otherwise 0.",
+    ["namespace", "cluster", "type", "reason"],
+  );
+  metrics.beforeRender(() => {
+    for (const { metadata, status } of stores.of(clusters).list()) {
+      const { name: cluster, namespace = "" } = metadata;
+      for (const { type, status: is, reason } of status?.conditions ?? []) {
+        gauge.set({ namespace, cluster, type, reason }, is === "True" ? 1 : 0);
+      }
+    }
+  }, gauge);
+  const warnings = metrics.gauge(
+    "mysql_operator_cluster_warning",
+    "1 for each reason in a Cluster's status.warnings.",
+    ["namespace", "cluster", "reason"],
+  );
+  metrics.beforeRender(() => {
+    for (const { metadata, status } of stores.of(clusters).list()) {
+      const { name: cluster, namespace = "" } = metadata;
+      for (const { reason } of status?.warnings ?? []) {
+        warnings.set({ namespace, cluster, reason }, 1);
+      }
+    }
+  }, warnings);
+}

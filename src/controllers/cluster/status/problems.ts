@@ -1,0 +1,141 @@
+// Every problem of a running Cluster that is not a missing member, the most serious first: the
+// agents' findings and what the operator sees itself. They become `status.warnings`. Pure.
+
+import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
+import type { Reason } from "../../../api/conditions.ts";
+import {
+  FINDING_EFFECTS,
+  type FindingEffect,
+  isKnownFinding,
+} from "../../../api/agent/findings.ts";
+import { parseTime } from "../../../base/clock.ts";
+import { containerOf } from "../../pod-problem.ts";
+import type { Instance } from "../model/instances.ts";
+import type { ClusterPlan } from "../plan.ts";
+
+export type Problem = {
+  readonly reason: Reason;
+  readonly message: string;
+  readonly effect: FindingEffect;
+};
+
+type Observed = {
+  readonly stored: ClusterStatus | undefined;
+  readonly plan: ClusterPlan;
+  readonly instances: readonly Instance[];
+  readonly members: number;
+  /** The condition Archiving. */
+  readonly archiving: { readonly reason: Reason; readonly message: string };
+  /** Milliseconds since 1970. */
+  readonly now: number;
+};
+
+const EFFECT_ORDER: readonly FindingEffect[] = ["unready", "degraded", "unapplied", "warning"];
+const OOM_REPORTED_MS = 3_600_000;
+
+export function findProblems(observed: Observed): Problem[] {
+  const { archiving, instances, now, plan } = observed;
+  if (plan.settled?.stopping !== undefined) return unrefutedDifference(observed);
+  const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
+  const findings = findingsOf(instances);
+  const hasDifference = findings.some(({ reason }) => reason === "SchemasDiffer");
+  const problems = [
+    ...restartObstacles(instances),
+    ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
+    ...instances.flatMap((instance) => killedContainers(instance, now)),
+    ...(hasDifference ? [] : unrefutedDifference(observed)),
+    ...findings,
+    ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
+    ...backupsDisabled(plan),
+    ...layoutWarnings(observed),
+  ];
+  return problems.toSorted((a, b) =>
+    EFFECT_ORDER.indexOf(a.effect) - EFFECT_ORDER.indexOf(b.effect)
+  );
+}
+
+/**
+ * Only the primary's agent knows that schemas differ, and it forgets that when it stops or hands
+ * over. Meanwhile one volume may hold the only copy, so the warning stays until it is refuted.
+ */
+function unrefutedDifference({ instances, stored }: Observed): Problem[] {
+  if (instances.some(({ report, state }) => state === "Online" && report?.schemasEqual)) return [];
+  return (stored?.warnings ?? []).filter(({ reason }) => reason === "SchemasDiffer")
+    .map(({ message }) => ({ reason: "SchemasDiffer", message, effect: "unready" }));
+}
+
+/** A finding that several members report alike is listed once. */
+function findingsOf(instances: readonly Instance[]): Problem[] {
+  // The last report of an agent that no longer runs says nothing about the present.
+  const found = instances.filter(({ state }) => state !== "Unknown").flatMap(({ name, report }) =>
+    (report?.findings ?? []).filter(isKnownFinding).map((finding) => ({ name, ...finding }))
+  );
+  const alike = Map.groupBy(found, ({ reason, message }) => `${reason} ${message}`);
+  return [...alike.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const names = group.map(({ name }) => name).join(", ");
+    const { reason, message } = first;
+    return [{ reason, message: `${names}: ${message}`, effect: FINDING_EFFECTS[reason] }];
+  });
+}
+
+function restartObstacles(instances: readonly Instance[]): Problem[] {
+  const obstacles = instances.flatMap(({ report }) => report?.obstacles ?? []);
+  if (obstacles.length === 0) return [];
+  const what = "After a complete outage the group could not be started again, because of";
+  return [warning("RestartObstacle", `${what} ${obstacles.join(". And because of ")}`)];
+}
+
+/** The agent reports a kill of mysqld alone; a kill of a whole container shows only in the Pod. */
+function killedContainers({ name, pod }: Instance, now: number): Problem[] {
+  if (pod === undefined) return [];
+  const containers = [
+    { container: "mysql", field: "server" },
+    { container: "agent", field: "agent" },
+  ];
+  return containers.flatMap(({ container, field }) => {
+    const status = containerOf(pod, container);
+    const ended = status?.state?.terminated ?? status?.lastState?.terminated;
+    const endedAt = parseTime(ended?.finishedAt);
+    if (ended?.reason !== "OOMKilled" || endedAt === undefined) return [];
+    if (now - endedAt > OOM_REPORTED_MS) return [];
+    const message =
+      `${name}: container ${container} was killed at ${ended.finishedAt} because it ran out of ` +
+      `memory. Raise spec.resources.${field}.limits.memory`;
+    return [warning("OutOfMemory", message)];
+  });
+}
+
+function backupsDisabled({ settled, verdict }: ClusterPlan): Problem[] {
+  const isWaiting = verdict.state === "waiting" && verdict.reason === "BackupsDisabled";
+  const message = isWaiting ? verdict.message : settled?.backupsDisabled;
+  return message === undefined ? [] : [warning("BackupsDisabled", message)];
+}
+
+function layoutWarnings({ members, plan }: Observed): Problem[] {
+  const spec = plan.settled?.context.spec;
+  const warnings: Problem[] = [];
+  if (spec !== undefined && spec.volumeClaimTemplate === undefined) {
+    const message = "Without spec.volumeClaimTemplate a member's data dies with its Pod";
+    warnings.push(warning("EphemeralStorage", message));
+  }
+  if (members === 1) warnings.push(warning("SingleMember", "One member tolerates no failure"));
+  if (members > 0 && members % 2 === 0) {
+    const message = `${members} members tolerate no more failures than ${members - 1}`;
+    warnings.push(warning("EvenMembers", message));
+  }
+  return warnings;
+}
+
+function warning(reason: Reason, message: string): Problem {
+  return { reason, message, effect: "warning" };
+}
+
+export function withEffect(problems: readonly Problem[], ...effects: FindingEffect[]): Problem[] {
+  return problems.filter(({ effect }) => effects.includes(effect));
+}
+
+export function describeProblems(problems: readonly Pick<Problem, "message">[]): string {
+  return problems.map(({ message }) => message).join(". ");
+}

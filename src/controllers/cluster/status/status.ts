@@ -1,0 +1,111 @@
+// The status of a Cluster, derived from nothing but this pass: the snapshot, the plan, what failed. Pure.
+//
+// Times, the history and the last known recovery window are carried over from the stored status.
+// `bootstrap`, `recovery` and `restoredTo` are not here: the agents and the restore write them, and
+// server-side apply leaves them alone because we never send them.
+
+import type { Cluster, ClusterStatus } from "../../../api/cluster/cluster.ts";
+import { type Condition, type NewCondition, setCondition } from "../../../api/conditions.ts";
+import { formatTime, parseTime } from "../../../base/clock.ts";
+import { sameJson } from "../../../base/json.ts";
+import { formatSelector, selectorLabels } from "../../../api/labels.ts";
+import { deriveRecoveryWindow, judgeArchiving } from "./archiving.ts";
+import { deriveConditions, type Pass } from "./conditions.ts";
+import { historyOf } from "./history.ts";
+import { deriveInstances, type Instance, instanceStatus } from "../model/instances.ts";
+import { findProblems } from "./problems.ts";
+import { versionsOf } from "../operations/upgrade-mysql.ts";
+
+/** The part of the status that the operator owns. */
+export type OwnStatus = Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo"> & {
+  conditions: Condition[];
+};
+
+export function deriveClusterStatus(pass: Pass): OwnStatus {
+  const { snapshot, plan, now } = pass;
+  const { cluster, pods } = snapshot;
+  const { name, generation } = cluster.metadata;
+  const members = plan.settled?.context.members ?? pods.length;
+  const instances = deriveInstances(name, members, snapshot);
+  const online = instances.filter(({ state }) => state === "Online");
+  const primaries = currentPrimaries(online, pass);
+  const version = runningVersion(instances);
+  const image = plan.settled?.context.serverImage ?? cluster.status?.image;
+  const told = instances.map((one) => instanceStatus(one, cluster.status?.instances, now));
+  const history = historyOf(cluster.status, told, now);
+  const plans = instances.flatMap(({ report }) => report?.plan ?? []);
+  const isStopped = plan.settled?.stopping !== undefined && pods.length === 0;
+  const before = cluster.status?.stopped;
+  const stopped = isStopped
+    ? before ?? formatTime(now)
+    : online.length < members
+    ? before
+    : undefined;
+  const recoveryWindow = deriveRecoveryWindow(cluster, primaries);
+  const stopping = plan.verdict.state === "free" ? plan.settled?.stopping : undefined;
+  const archiving = judgeArchiving({ cluster, primaries, stopping, now });
+  const problems = findProblems({
+    stored: cluster.status,
+    plan,
+    instances,
+    members,
+    archiving,
+    now,
+  });
+  const warnings = problems.map(({ reason, message }) => ({ reason, message }));
+  const census = { members, instances, online, primaries, archiving, problems };
+  const conditions = deriveConditions(pass, census);
+  return {
+    ...(generation !== undefined && { observedGeneration: generation }),
+    members,
+    onlineMembers: online.length,
+    membersSummary: `${online.length}/${members}`,
+    ...(primaries.length > 0 && { primary: primaries.map((one) => one.name).join(",") }),
+    ...(version !== undefined && { version }),
+    ...(image !== undefined && { image }),
+    labelSelector: formatSelector(selectorLabels(name)),
+    instances: told,
+    ...(history.length > 0 && { history }),
+    ...(plans.length > 0 && { plans }),
+    ...(warnings.length > 0 && { warnings }),
+    ...(plan.trial !== undefined && { trial: plan.trial }),
+    ...(stopped !== undefined && { stopped }),
+    ...(recoveryWindow !== undefined && { recoveryWindow }),
+    conditions: withTimes(cluster, conditions, now),
+  };
+}
+
+/**
+ * During a switchover the new primary may report before the old one. A single-primary group has one
+ * primary in each view, so of two such reports the later one counts.
+ */
+function currentPrimaries(online: readonly Instance[], { snapshot }: Pass): Instance[] {
+  const { cluster, parsed } = snapshot;
+  const primaries = online.filter(({ report }) => report?.role === "primary");
+  const views = new Set(primaries.map(({ report }) => report?.viewId));
+  if (!parsed.ok || parsed.spec.multiPrimary || views.size > 1) return primaries;
+  const reportedAt = ({ report }: Instance): number => parseTime(report?.observedAt) ?? 0;
+  const wasPrimary = ({ name }: Instance): number => Number(name === cluster.status?.primary);
+  return primaries
+    .toSorted((a, b) => reportedAt(b) - reportedAt(a) || wasPrimary(a) - wasPrimary(b))
+    .slice(0, 1);
+}
+
+/** What every reporting member runs, or `mixed`. */
+export function runningVersion(instances: readonly Instance[]): string | undefined {
+  const versions = versionsOf(instances.flatMap(({ report }) => report ?? []));
+  return versions.length > 1 ? "mixed" : versions[0];
+}
+
+function withTimes(cluster: Cluster, next: readonly NewCondition[], now: number): Condition[] {
+  const before = cluster.status?.conditions ?? [];
+  const known = before.filter(({ type }) => next.some((one) => one.type === type));
+  return next.reduce((all, condition) => setCondition(all, condition, now), known);
+}
+
+/** Whether writing `next` would change anything; the order of keys does not count. */
+export function statusDiffers(cluster: Cluster, next: OwnStatus): boolean {
+  const { bootstrap: _agents, recovery: _theirs, restoredTo: _restore, ...stored } =
+    cluster.status ?? {};
+  return !sameJson(stored, next);
+}

@@ -1,0 +1,117 @@
+// Pure: decodes the few binary log events that point-in-time recovery needs: GTID events and statements.
+
+import type { Gtid } from "../replication/gtid-set.ts";
+
+export const HEADER_BYTES = 19;
+
+export const EVENT_TYPES = { query: 2, formatDescription: 15, gtid: 33, taggedGtid: 42 } as const;
+
+export type EventHeader = {
+  readonly type: number;
+  readonly length: number;
+  /** Offset of the event's end in its log, modulo 2^32. */
+  readonly end: number;
+};
+
+export function readHeader(bytes: Buffer): EventHeader {
+  return { type: bytes.readUInt8(4), length: bytes.readUInt32LE(9), end: bytes.readUInt32LE(13) };
+}
+
+export type GtidEvent = {
+  readonly gtid: Gtid;
+  /** When the originating server committed it, in milliseconds since 1970. */
+  readonly committedAt: number;
+  /** Size of all events of the transaction, this one included. */
+  readonly bytes: number;
+};
+
+/** @throws RangeError if the event is too short */
+export function readGtidEvent(event: Buffer): GtidEvent {
+  const body = event.subarray(HEADER_BYTES);
+  return readHeader(event).type === EVENT_TYPES.gtid ? readPlainGtid(body) : readTaggedGtid(body);
+}
+
+/** Flags (1 byte), UUID (16), number (8), logical clock (17), one or two commit times (7 each), length. */
+function readPlainGtid(body: Buffer): GtidEvent {
+  const hasOriginalTime = (body.readUInt8(48) & 0x80) !== 0;
+  const timeAt = hasOriginalTime ? 49 : 42;
+  const micros = body.readUIntLE(timeAt, 6) + (body.readUInt8(timeAt + 6) & 0x7f) * 2 ** 48;
+  return {
+    gtid: { source: formatUuid(body.subarray(1, 17)), number: body.readBigInt64LE(17) },
+    committedAt: micros / 1000,
+    bytes: readPackedInteger(body.subarray(timeAt + 7)),
+  };
+}
+
+function readPackedInteger(bytes: Buffer): number {
+  const first = bytes.readUInt8(0);
+  if (first < 251) return first;
+  return first === 254 ? Number(bytes.readBigUInt64LE(1)) : bytes.readUIntLE(1, first - 250);
+}
+
+const TAGGED_FIELDS = { uuid: 1, number: 2, tag: 3, time: 6, originalTime: 7, length: 8 } as const;
+
+/**
+ * MySQL 8.3 and later. After a version, a size and the last mandatory field's id come the fields, each behind its id. Every
+ * number, even each byte of the UUID, has a variable length.
+ */
+function readTaggedGtid(body: Buffer): GtidEvent {
+  let at = 0;
+  const next = (): bigint => {
+    // The trailing one bits of the first byte count the bytes that follow it.
+    const first = body.readUInt8(at);
+    const more = 31 - Math.clz32(~first & (first + 1));
+    let value = 0n;
+    for (let index = more; index >= 0; index--) {
+      value = value << 8n | BigInt(body.readUInt8(at + index));
+    }
+    at += more + 1;
+    return value >> BigInt(Math.min(more + 1, 8));
+  };
+  for (let skipped = 0; skipped < 3; skipped++) next();
+  const numbers = new Map<number, bigint>();
+  let source = "";
+  while (!numbers.has(TAGGED_FIELDS.length)) {
+    const field = Number(next());
+    if (field === TAGGED_FIELDS.uuid) {
+      source = formatUuid(Buffer.from(Array.from({ length: 16 }, () => Number(next()))));
+    } else if (field === TAGGED_FIELDS.tag) {
+      const length = Number(next());
+      if (length > 0) source += `:${body.toString("latin1", at, at + length)}`;
+      at += length;
+    } else numbers.set(field, next());
+  }
+  const micros = numbers.get(TAGGED_FIELDS.originalTime) ?? numbers.get(TAGGED_FIELDS.time);
+  return {
+    // The number is signed, with the sign in its lowest bit.
+    gtid: { source, number: (numbers.get(TAGGED_FIELDS.number) ?? 0n) >> 1n },
+    committedAt: Number(micros ?? 0n) / 1000,
+    bytes: Number(numbers.get(TAGGED_FIELDS.length)),
+  };
+}
+
+function formatUuid(bytes: Buffer): string {
+  const part = (from: number, to: number): string => bytes.toString("hex", from, to);
+  return `${part(0, 4)}-${part(4, 6)}-${part(6, 8)}-${part(8, 10)}-${part(10, 16)}`;
+}
+
+/** The size of the checksum that ends each event of this log. */
+export function readChecksumBytes(formatDescription: Buffer): number {
+  return formatDescription.readUInt8(formatDescription.length - 5) === 0 ? 0 : 4;
+}
+
+export type Statement = {
+  /** The session's default schema; "" if it had none. */
+  readonly schema: string;
+  readonly text: string;
+};
+
+/** `event` comes without its checksum. @throws RangeError if it is too short */
+export function readStatement(event: Buffer): Statement {
+  const schemaAt = HEADER_BYTES + 13 + event.readUInt16LE(HEADER_BYTES + 11);
+  const schemaEnd = schemaAt + event.readUInt8(HEADER_BYTES + 8);
+  return {
+    schema: event.toString("utf8", schemaAt, schemaEnd),
+    text: event.toString("utf8", schemaEnd + 1),
+  };
+}

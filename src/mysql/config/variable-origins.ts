@@ -1,0 +1,49 @@
+// Reads global variables with their origin, and the values that mysqld-auto.cnf holds for the next start.
+
+import type { Session } from "../session.ts";
+
+export type Variable = {
+  readonly name: string;
+  readonly value: string;
+  /** PERSISTED or DYNAMIC if a statement set the value, globally or for any session. */
+  readonly source: string;
+  /** The account that ran that statement. */
+  readonly setBy: string;
+  /** The range of a numeric variable; both are 0 for other types. */
+  readonly min: string;
+  readonly max: string;
+  /** Written by SET PERSIST or SET PERSIST_ONLY. */
+  readonly persisted: string | undefined;
+};
+
+// The three tables have no usable index, so a join would read one of them for every row of another.
+const VALUES_SQL = `
+  SELECT v.VARIABLE_NAME name, v.VARIABLE_VALUE value FROM performance_schema.global_variables v`;
+const ORIGINS_SQL = `
+  SELECT v.VARIABLE_NAME name, VARIABLE_SOURCE source, SET_USER setBy, MIN_VALUE min, MAX_VALUE max
+    FROM performance_schema.variables_info v WHERE VARIABLE_SOURCE IN ('PERSISTED', 'DYNAMIC')
+      OR VARIABLE_NAME IN (SELECT VARIABLE_NAME FROM performance_schema.persisted_variables)`;
+const PERSISTED_SQL = `
+  SELECT v.VARIABLE_NAME name, v.VARIABLE_VALUE value FROM performance_schema.persisted_variables v`;
+
+/** All global variables. @throws SqlError */
+export async function readVariables(session: Session): Promise<Variable[]> {
+  const byName = async (sql: string) =>
+    new Map((await session.query(sql)).map((row) => [String(row.name), row]));
+  // Values first: a statement that runs in between then cannot pass for an earlier one's author.
+  const values = await byName(VALUES_SQL);
+  const origins = await byName(ORIGINS_SQL);
+  const persisted = await byName(PERSISTED_SQL);
+  return [...values].map(([name, { value }]) => {
+    const origin = origins.get(name);
+    return {
+      name,
+      value: String(value ?? ""),
+      source: String(origin?.source ?? ""),
+      setBy: String(origin?.setBy ?? ""),
+      min: String(origin?.min ?? "0"),
+      max: String(origin?.max ?? "0"),
+      persisted: persisted.has(name) ? String(persisted.get(name)?.value ?? "") : undefined,
+    };
+  });
+}

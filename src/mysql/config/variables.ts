@@ -1,0 +1,41 @@
+// Global variables for which the agent chooses a value unless the user has chosen one.
+
+import type { Session } from "../session.ts";
+
+export type Variable = {
+  readonly value: string;
+  /** Set in an option file, by SET PERSIST, or by SET GLOBAL of another account. */
+  readonly isUsers: boolean;
+};
+
+/** SQL for a row of variables_info: whether the session's own account has set the variable last. */
+export const IS_SET_BY_SELF = "SET_USER <=> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)";
+
+/** Those of the named variables that the server has. @throws SqlError */
+export async function readVariables(
+  session: Session,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, Variable>> {
+  const rows = await session.query(
+    `SELECT VARIABLE_NAME name, g.VARIABLE_VALUE value, p.VARIABLE_VALUE persisted,
+        VARIABLE_SOURCE source, ${IS_SET_BY_SELF} isOwn
+      FROM performance_schema.global_variables g
+      JOIN performance_schema.variables_info USING (VARIABLE_NAME)
+      LEFT JOIN performance_schema.persisted_variables p USING (VARIABLE_NAME)
+      WHERE VARIABLE_NAME IN (${names.map(() => "?").join(", ")})`,
+    names,
+  );
+  return new Map(rows.map(({ isOwn, name, persisted, source, value }) => {
+    const isChosen = source !== "COMPILED" && !(source === "DYNAMIC" && Number(isOwn) === 1);
+    return [String(name), { value: String(value), isUsers: isChosen || persisted !== null }];
+  }));
+}
+
+/** Not persisted: a persisted value would override what the user later writes into an option file. @throws SqlError */
+export async function setUntilRestart(
+  session: Session,
+  name: string,
+  value: number,
+): Promise<void> {
+  await session.query(`SET GLOBAL ${name} = ?`, [value]);
+}
