@@ -41,8 +41,11 @@ export type GuardOptions = {
   readonly log: Logger;
 };
 
-/** As often as the others are asked without a doubt (observe/expulsion.ts), and as the loop looks. */
-const STEADY_MS = 1_000;
+/**
+ * Poll interval while the group is healthy. It also paces the queries to peers, so it must not
+ * exceed their interval (observe/expulsion.ts).
+ */
+const STEADY_MS = 500;
 const BUSY_MS = 200;
 /** While the others are asked whether they went on without it. */
 const DOUBT_MS = 100;

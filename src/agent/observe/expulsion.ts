@@ -11,7 +11,7 @@ import { openPeer, type PeerOptions } from "./peers.ts";
 /** Between two questions to the same member, while there is doubt. */
 const EVERY_MS = 100;
 /** Without doubt one of them is asked in so long, in turn: of a score of servers that are expelled, one has not missed anybody before. */
-const TURN_MS = 1_000;
+const TURN_MS = 500;
 /** A server that is silent for 5 s is suspected; whoever was not looked at for this long may have been. */
 const GAP_MS = 3_000;
 /** For at least so long the others are asked after that, and after a member was silent: longer than opening a connection takes. */

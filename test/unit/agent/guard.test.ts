@@ -121,11 +121,24 @@ function guarded(
   return { clock, guard, server };
 }
 
+t.test("the guard of a healthy member checks for an expulsion twice a second", async (t) => {
+  let checks = 0;
+  const judge = (member: MemberFacts): MemberFacts => {
+    checks++;
+    return member;
+  };
+  const { clock } = guarded(a.member(1), {}, { ...calm, judge });
+  await clock.advance(1_000);
+  checks = 0;
+  await clock.advance(10_000);
+  t.equal(checks, 20);
+});
+
 t.test("who looks in the same moment as the guard shares its statement", async (t) => {
   const { clock, guard, server } = guarded(a.member(1));
   await clock.advance(10_000);
   const before = server.looks;
-  await clock.advance(1_000);
+  await clock.advance(500);
   t.match(await guard.share(), { at: clock.monotonic(), member: { uuid: a.member(1).uuid } });
   t.equal(server.looks - before, 1);
   await clock.advance(100);

@@ -91,7 +91,7 @@ function observed(says: Record<string, MemberFacts | SqlError>) {
   return { clock, look, observer, says, seen };
 }
 
-t.test("after its first seconds a member asks one of the others every second, in turn", async (t) => {
+t.test("after its first seconds a member asks one of the others twice a second, in turn", async (t) => {
   const { look, observer, seen } = observed({
     [a.hostOf(0)]: a.member(0),
     [a.hostOf(2)]: a.member(2),
@@ -99,11 +99,11 @@ t.test("after its first seconds a member asks one of the others every second, in
   await look(a.member(1), 3_000);
   t.ok(seen.asked.length > 40, "it may have been expelled before the agent came");
   seen.asked = [];
-  await look(a.member(1), 10_000, 1_000);
+  await look(a.member(1), 10_000, 500);
   const times = [0, 2].map((ordinal) =>
     seen.asked.filter((host) => host === a.hostOf(ordinal)).length
   );
-  t.ok(times.every((count) => count === 5 || count === 6), `${times} times in 10 s`);
+  t.ok(times.every((count) => count === 10 || count === 11), `${times} times in 10 s`);
   t.equal(seen.sessions, 2);
   t.notOk(observer.asks);
 });
@@ -112,13 +112,13 @@ t.test("who missed nobody hears that it was expelled, too", async (t) => {
   const { look, says } = observed({ [a.hostOf(1)]: a.member(1), [a.hostOf(2)]: a.member(2) });
   await look(a.member(0), 5_000);
   says[a.hostOf(2)] = LATER;
-  t.equal((await look(a.member(0), 2_100)).expelledIn, LATER.viewId, "from one of them");
+  t.equal((await look(a.member(0), 1_100)).expelledIn, LATER.viewId, "from one of them");
   const both = observed({ [a.hostOf(1)]: a.member(1), [a.hostOf(2)]: a.member(2) });
   await both.look(a.member(0), 5_000);
   for (const ordinal of [1, 2]) {
     both.says[a.hostOf(ordinal)] = { ...LATER, uuid: a.member(ordinal).uuid };
   }
-  t.equal((await both.look(a.member(0), 1_100)).expelledIn, LATER.viewId, "from whoever is asked");
+  t.equal((await both.look(a.member(0), 600)).expelledIn, LATER.viewId, "from whoever is asked");
 });
 
 t.test("who is no member any more is not asked any more", async (t) => {
