@@ -30,9 +30,6 @@ import { type ClusterReconciler, reconcileCluster } from "./reconcile.ts";
  */
 const REST_MS = 500;
 
-/** A pass that changed only what people read in the status is not followed by another one at once, but after so long. */
-const AFTER_LAST_MS = 600_000;
-
 export type ClusterControllerOptions = ControllerOptions & {
   readonly plan: Omit<PlanOptions, "passwords">;
   readonly census: ClusterCensus;
@@ -57,10 +54,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     name: "cluster",
     restMs: REST_MS,
     sources: SOURCES,
-    async reconcile(key, { log, only, retryWithin }, signal) {
-      if (only !== undefined && reconciler.recent.isLast(only)) {
-        return { requeueAfterMs: AFTER_LAST_MS };
-      }
+    async reconcile(key, { log, retryWithin }, signal) {
       const why = stores.clusters.unreadable(key);
       if (why !== undefined) {
         // The state that was last read may be just what somebody has changed.

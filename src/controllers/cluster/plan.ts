@@ -4,12 +4,11 @@
 // A steady Cluster gives an empty plan. Passwords are handed in, because drawing them is not pure; they are
 // used only for Secrets that do not exist yet. The StatefulSet is last and depends on everything before it.
 
-import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
+import type { ClusterSpec } from "../../api/cluster/cluster.ts";
 import type { Trial } from "../../api/cluster/status.ts";
 import { pods } from "../../api/kinds.ts";
 import { agentSecretName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
-import { sameJson } from "../../base/json.ts";
 import type { Secret } from "../../base/secret.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import type { Action } from "../write/apply.ts";
@@ -76,17 +75,6 @@ const BLOCKED_RECHECK_MS = 5_000;
 export function planCluster(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPlan {
   const plan = planObjects(snapshot, options);
   return { ...plan, actions: [...guardVolumes(snapshot), ...plan.actions] };
-}
-
-/** Whether a plan sees no difference between two states of a Cluster: it reads nothing else of the status. */
-export function isSameToPlan(one: Cluster, other: Cluster): boolean {
-  const [first, second] = [one, other].map(({ metadata, spec, status }) => {
-    const { labels, annotations, deletionTimestamp, finalizers } = metadata;
-    const about = { labels, annotations, deletionTimestamp, finalizers };
-    const { bootstrap, recovery, restoredTo, members, stopped, trial, warnings } = status ?? {};
-    return { about, spec, bootstrap, recovery, restoredTo, members, stopped, trial, warnings };
-  });
-  return sameJson(first, second);
 }
 
 function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPlan {

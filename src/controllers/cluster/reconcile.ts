@@ -18,7 +18,7 @@ import { eventsOf } from "./status/events.ts";
 import { observeCluster, type Observer } from "./observe/observe.ts";
 import { observeAdmittedAgentImage } from "./observe/admission.ts";
 import { drawPassword } from "./passwords.ts";
-import { isSameToPlan, planCluster, type PlanOptions } from "./plan.ts";
+import { planCluster, type PlanOptions } from "./plan.ts";
 import { ownStatefulSet } from "./model/snapshot.ts";
 import { deriveClusterStatus, type OwnStatus, statusDiffers } from "./status/status.ts";
 
@@ -74,11 +74,7 @@ export async function reconcileCluster(
   });
   if (statusDiffers(cluster, status)) {
     const written = { type: clusters, object: cluster, status };
-    if (await writeStatus(reconciler, written, signal)) {
-      logTransitions(cluster, status, log);
-      const isDone = isSteady && plan.recheckAfterMs === options.resyncMs;
-      if (isDone && isSameToPlan(cluster, recent.latest(cluster))) recent.noteLast(cluster);
-    }
+    if (await writeStatus(reconciler, written, signal)) logTransitions(cluster, status, log);
   }
   for (
     const event of eventsOf({

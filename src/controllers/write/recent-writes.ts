@@ -13,7 +13,7 @@ import { versionOrder } from "../../kube/resource.ts";
 const MOST_REMEMBERED = 10_000;
 const LONGEST_MS = 60_000;
 
-type Write = { readonly result: KubeObject; readonly at: number; isLast?: boolean };
+type Write = { readonly result: KubeObject; readonly at: number };
 
 export class RecentWrites {
   readonly #clock: Clock;
@@ -36,20 +36,6 @@ export class RecentWrites {
       if (this.#writes.size <= MOST_REMEMBERED && now - at < LONGEST_MS) break;
       this.#writes.delete(old);
     }
-  }
-
-  /** After the last write to this object there is nothing to do until something else changes. */
-  noteLast({ metadata: { uid = "" } }: KubeObject): void {
-    const write = this.#writes.get(uid);
-    if (write !== undefined) write.isLast = true;
-  }
-
-  /** Whether this change is the watch's word of such a last write; says so once. */
-  isLast({ metadata: { uid = "", resourceVersion } }: KubeObject): boolean {
-    const write = this.#writes.get(uid);
-    const is = write?.isLast === true && write.result.metadata.resourceVersion === resourceVersion;
-    if (is) this.#writes.delete(uid);
-    return is;
   }
 
   /** The stored object, or what we made of it where that is newer. */

@@ -65,19 +65,3 @@ t.test("latest() tells objects of one name apart", async (t) => {
   const another = at("1", "another");
   t.equal(recent.latest(another), another);
 });
-
-t.test("isLast() knows the watch's word of a last write, once", async (t) => {
-  const recent = new RecentWrites(new FakeClock());
-  recent.noteLast(at("3"));
-  t.notOk(recent.isLast(at("3")), "never noted");
-  recent.note(at("4"));
-  t.notOk(recent.isLast(at("4")), "more is to come");
-  recent.noteLast(at("4"));
-  t.notOk(recent.isLast(at("5")), "somebody else's");
-  t.ok(recent.isLast(at("4")));
-  t.notOk(recent.isLast(at("4")));
-  recent.note(at("6"));
-  recent.noteLast(at("6"));
-  recent.note(at("7"));
-  t.notOk(recent.isLast(at("7")), "written again since");
-});

@@ -65,14 +65,6 @@ export function bootstrapped(status: ClusterStatus = {}): ClusterStatus {
   };
 }
 
-/** The same snapshot, and which fields of the Cluster's status were read through it. */
-export function watched(snapshot: ClusterSnapshot) {
-  const read = new Set<string | symbol>();
-  const get = (of: object, field: string | symbol) => (read.add(field), Reflect.get(of, field));
-  const status = new Proxy(snapshot.cluster.status ?? {}, { get });
-  return { read, seen: { ...snapshot, cluster: { ...snapshot.cluster, status } } };
-}
-
 type SnapshotOptions = Partial<Omit<ClusterSnapshot, "live">> & {
   readonly live?: readonly KubeObject[];
 };

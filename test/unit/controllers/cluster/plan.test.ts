@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { CLUSTER_LABEL } from "../../../../src/api/labels.ts";
-import { isSameToPlan, planCluster } from "../../../../src/controllers/cluster/plan.ts";
+import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { Secret, StatefulSet } from "../../../../src/api/kinds.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
@@ -306,14 +306,9 @@ const rows: Row[] = [
   },
 ];
 
-for (const { name, snapshot, snapshot: { cluster }, ...expected } of rows) {
+for (const { name, snapshot, ...expected } of rows) {
   t.test(`planCluster() ${name}`, async (t) => {
-    const { read, seen } = watched(snapshot);
-    const { verdict, actions, settled } = planCluster(seen, OPTIONS);
-    for (const field of read) {
-      const other = { ...cluster, status: { ...cluster.status, [field]: "other" } };
-      t.notOk(isSameToPlan(cluster, other), String(field));
-    }
+    const { verdict, actions, settled } = planCluster(snapshot, OPTIONS);
     t.equal(verdict.state, expected.state);
     const written = actions.map(({ type, object }) =>
       `${type} ${object.kind} ${object.metadata.name}`
