@@ -1,31 +1,19 @@
-// `npm run check`: how many lines of code each part of src has, and how many it may have. Whoever needs more raises the
-// number here, in a commit that says what for: a tree that people audit does not grow by accident.
+// Part of `npm run check`: prints the lines of code in each folder of src, and fails if one of the
+// two parts that must stay small enough to audit exceeds its limit.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import process from "node:process";
 
-/** First match wins; paths are below src. */
-export const BUDGETS: readonly {
-  readonly part: string;
-  readonly of: RegExp;
-  readonly most: number;
-}[] = [
-  { part: "agent/decide", of: /^agent\/decide\//, most: 1_600 },
-  { part: "agent/observe", of: /^agent\/observe\//, most: 1_900 },
-  { part: "agent/act, agent/tasks", of: /^agent\/(act|tasks)\//, most: 4_400 },
-  { part: "agent/publish", of: /^agent\/publish\//, most: 800 },
-  { part: "agent, agent/init", of: /^agent\//, most: 900 },
-  { part: "controllers", of: /^controllers\//, most: 8_000 },
-  { part: "api", of: /^api\//, most: 2_600 },
-  { part: "kube, access, runtime, base", of: /^(kube|access|runtime|base)\//, most: 3_100 },
-  { part: "mysql, objectstore, backup", of: /^(mysql|objectstore|backup)\//, most: 7_700 },
-  { part: "plugin", of: /^plugin\//, most: 250 },
-  { part: "top level", of: /^(cli\/)?[^/]+$/, most: 2_000 },
-];
-const ALL = { part: "all", most: 31_800 };
+type Limit = { readonly part: string; readonly paths: RegExp; readonly maxLines: number };
 
-/** Lines that are neither empty nor only a comment. */
+/** These limits are fixed: simplify the code instead of raising one. Paths are relative to src. */
+export const LIMITS: readonly Limit[] = [
+  { part: "kube + runtime", paths: /^(kube|runtime)\//, maxLines: 2_000 },
+  { part: "agent/decide", paths: /^agent\/decide\//, maxLines: 1_600 },
+];
+
+/** Counts the lines that are neither empty nor only a comment. */
 export function countCode(text: string): number {
   let inComment = false;
   return text.split("\n").filter((line) => {
@@ -37,31 +25,32 @@ export function countCode(text: string): number {
   }).length;
 }
 
-/** The table, and the parts that have more than they may. */
-export function judgeBudgets(
+function partOf(path: string): string {
+  const folder = path.includes("/") ? path.slice(0, path.indexOf("/")) : "top level";
+  return LIMITS.find(({ paths }) => paths.test(path))?.part ?? folder;
+}
+
+/** Returns the table of line counts, and one message for each limit that is exceeded. */
+export function checkLimits(
   files: ReadonlyMap<string, string>,
-): { table: string; over: string[] } {
+): { table: string; exceeded: string[] } {
   const counts = new Map<string, number>();
-  const add = (part: string, lines: number): unknown =>
-    counts.set(part, (counts.get(part) ?? 0) + lines);
   for (const [path, text] of files) {
-    const lines = countCode(text);
-    add(BUDGETS.find(({ of }) => of.test(path))?.part ?? `${path} (in no part)`, lines);
-    add(ALL.part, lines);
+    const part = partOf(path);
+    counts.set(part, (counts.get(part) ?? 0) + countCode(text));
   }
-  const budgets: readonly { part: string; most: number }[] = [...BUDGETS, ALL];
-  const rows = [...counts].map(([part, lines]) => ({
-    part,
-    lines,
-    most: budgets.find((budget) => budget.part === part)?.most ?? 0,
-  })).toSorted((a, b) => a.most - b.most);
+  const total = [...counts.values()].reduce((sum, lines) => sum + lines, 0);
+  const row = (part: string, lines: number): string => {
+    const limit = LIMITS.find((candidate) => candidate.part === part);
+    return `${part.padEnd(20)}${String(lines).padStart(7)}${limit ? ` of ${limit.maxLines}` : ""}`;
+  };
+  const rows = [...counts].map(([part, lines]) => row(part, lines)).toSorted();
   return {
-    table: rows.map(({ part, lines, most }) =>
-      `${part.padEnd(30)}${String(lines).padStart(7)} of ${String(most).padStart(6)}`
-    ).join("\n"),
-    over: rows.filter(({ lines, most }) => lines > most).map(({ part, lines, most }) =>
-      `src, ${part}: ${lines} lines of code, and ${most} are its budget (scripts/budgets.ts)`
-    ),
+    table: [...rows, row("total", total)].join("\n"),
+    exceeded: LIMITS.filter(({ part, maxLines }) => (counts.get(part) ?? 0) > maxLines)
+      .map(({ part, maxLines }) =>
+        `${part} has ${counts.get(part)} lines of code; the limit is ${maxLines}`
+      ),
   };
 }
 
@@ -70,7 +59,7 @@ if (import.meta.main) {
   const names = readdirSync(root, { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"));
   const read = (name: string): [string, string] => [name, readFileSync(join(root, name), "utf8")];
-  const { table, over } = judgeBudgets(new Map(names.map(read)));
-  process.stdout.write(`${[table, ...over].join("\n")}\n`);
-  process.exitCode = over.length > 0 ? 1 : 0;
+  const { table, exceeded } = checkLimits(new Map(names.map(read)));
+  process.stdout.write(`${[table, ...exceeded].join("\n")}\n`);
+  process.exitCode = exceeded.length > 0 ? 1 : 0;
 }

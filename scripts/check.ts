@@ -1,22 +1,26 @@
-// `npm run check`: everything that can be said about the sources without running the product.
-// The parts are independent, so they run side by side; each prints only when it has something to say.
+// `npm run check`: the static checks. They are independent and run in parallel. The output of a
+// check is printed only if it fails.
 
 import { spawn } from "node:child_process";
 import { performance } from "node:perf_hooks";
 import process from "node:process";
 
-const PARTS: readonly { readonly name: string; readonly argv: readonly [string, ...string[]] }[] = [
-  { name: "types", argv: ["tsc"] },
-  { name: "format", argv: ["deno", "fmt", "--check", "--quiet"] },
-  { name: "lint", argv: ["deno", "lint", "--quiet"] },
-  { name: "generated files", argv: ["node", "scripts/generate-crds.ts", "--check"] },
-  { name: "architecture", argv: ["node", "test/unit/architecture.test.ts"] },
-  { name: "docs", argv: ["node", "test/unit/docs.test.ts"] },
-  { name: "budgets", argv: ["node", "scripts/budgets.ts"] },
-];
+const CHECKS: readonly { readonly name: string; readonly argv: readonly [string, ...string[]] }[] =
+  [
+    { name: "types", argv: ["tsc"] },
+    { name: "format", argv: ["deno", "fmt", "--check", "--quiet"] },
+    { name: "lint", argv: ["deno", "lint", "--quiet"] },
+    { name: "generated files", argv: ["node", "scripts/generate-crds.ts", "--check"] },
+    { name: "architecture", argv: ["node", "test/unit/architecture.test.ts"] },
+    { name: "docs", argv: ["node", "test/unit/docs.test.ts"] },
+    { name: "line limits", argv: ["node", "scripts/budgets.ts"] },
+  ];
 
-/** Runs one part; resolves to whether it passed, after printing its name, time and (if it failed) output. */
-function run({ name, argv: [command, ...args] }: typeof PARTS[number]): Promise<boolean> {
+/**
+ * Runs one check and prints its name, its duration and, on failure, its output. Resolves to whether
+ * it passed.
+ */
+function run({ name, argv: [command, ...args] }: typeof CHECKS[number]): Promise<boolean> {
   const start = performance.now();
   return new Promise((resolve) => {
     const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
@@ -35,5 +39,5 @@ function run({ name, argv: [command, ...args] }: typeof PARTS[number]): Promise<
   });
 }
 
-const passed = await Promise.all(PARTS.map(run));
+const passed = await Promise.all(CHECKS.map(run));
 process.exitCode = passed.every(Boolean) ? 0 : 1;

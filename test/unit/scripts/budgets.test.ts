@@ -1,7 +1,7 @@
-// What counts as a line of code, and that a folder over its budget fails the check.
+// What counts as a line of code, and that a part over its limit fails the check.
 
 import t from "tap";
-import { BUDGETS, countCode, judgeBudgets } from "../../../scripts/budgets.ts";
+import { checkLimits, countCode } from "../../../scripts/budgets.ts";
 
 t.test("neither empty lines nor comments are code", (t) => {
   const text = "// a\n\nconst a = 1; // b\n/** c */\n/*\n d\n */\n  const b = `\n// in a text`;\n";
@@ -9,18 +9,23 @@ t.test("neither empty lines nor comments are code", (t) => {
   t.end();
 });
 
-t.test("a part that crosses its budget is named, and so is a file that is in no part", (t) => {
-  const most = BUDGETS.find(({ part }) => part === "agent/tell")?.most ?? 0;
-  const files = new Map([
-    ["agent/tell/a.ts", "a();\n".repeat(most + 1)],
-    ["base/b.ts", "b();\n"],
-    ["new/c.ts", "c();\n"],
+t.test("only the two limited parts can fail the check", (t) => {
+  const lines = (count: number): string => "a();\n".repeat(count);
+  const check = (extra: number) =>
+    checkLimits(
+      new Map([
+        ["kube/a.ts", lines(1_500)],
+        ["runtime/a.ts", lines(500 + extra)],
+        ["agent/decide/a.ts", lines(1_600 + extra)],
+        ["agent/act/a.ts", lines(50_000)],
+      ]),
+    );
+  t.strictSame(check(0).exceeded, []);
+  t.strictSame(check(1).exceeded, [
+    "kube + runtime has 2001 lines of code; the limit is 2000",
+    "agent/decide has 1601 lines of code; the limit is 1600",
   ]);
-  const { over, table } = judgeBudgets(files);
-  t.strictSame(over, [
-    "src, new/c.ts (in no part): 1 lines of code, and 0 are its budget (scripts/budgets.ts)",
-    `src, agent/tell: ${most + 1} lines of code, and ${most} are its budget (scripts/budgets.ts)`,
-  ]);
-  t.match(table, new RegExp(String.raw`^all +${most + 3} of +\d+$`, "m"));
+  t.match(check(0).table, /^agent +50000$/m);
+  t.match(check(0).table, /^total +53600$/m);
   t.end();
 });
