@@ -1,6 +1,6 @@
-// The tables of src/api/README.md, made from the schemas and tables of src/api: fields with their defaults,
-// conditions, reasons, labels and annotations, status, columns. generate-crds.ts writes them between the
-// markers of that file, so that the documentation of the API cannot say something else than the API.
+// Generates the tables of the API reference from the schemas, conditions and Events in src.
+// generate-crds.ts writes each table between the markers <!-- NAME --> and <!-- /NAME --> of its
+// page, so the reference cannot drift from the code.
 
 import type { z } from "zod";
 import { clusterSpecSchema, clusterStatusSchema } from "../src/api/cluster/cluster.ts";
@@ -21,21 +21,28 @@ import { clusterDefinition, type Definition } from "../src/api/definition.ts";
 import { refusedVariables } from "../src/api/cluster/mysqld-field.ts";
 import { restoreSpecSchema, restoreStatusSchema } from "../src/api/backup/restore.ts";
 import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
+import { EVENTS } from "../src/controllers/cluster/status/events.ts";
 import { refusalReason } from "../src/mysql/config/my-cnf.ts";
 import { type Schema, structuralSchema } from "./structural-schema.ts";
 
-/** Fields whose parts are documented elsewhere: Kubernetes' own types, and what has a table of its own. */
-const EMBEDDED = new Set([
+/** Fields whose subfields are not listed: Kubernetes' own types, and types with their own table. */
+const COLLAPSED_FIELDS = [
   "affinity",
   "tolerations",
   "topologySpreadConstraints",
   "securityContext",
   "volumeClaimTemplate",
   "backupVolumeClaimTemplate",
-  "conditions",
+  "resources.server",
+  "resources.agent",
+  "services.replicas",
+  "initFrom.until",
   "storageProvider",
   "backupTemplate",
-]);
+];
+
+/** Status fields that every kind has. The page describes them once. */
+const COMMON_STATUS_FIELDS = ["observedGeneration", "conditions"];
 
 type Node = Schema & {
   type?: string;
@@ -47,99 +54,148 @@ type Node = Schema & {
   enum?: unknown[];
 };
 
-/** Marker name → text of the table that stands between its markers. */
-export function renderTables(): Map<string, string> {
-  const waits = new Set(Object.keys(WAIT_REASONS));
-  const ours = Object.entries(REASONS).filter(([reason]) => !waits.has(reason));
-  const wordTable = (head: string, words: Readonly<Record<string, string>>) =>
-    table([head, "meaning"], Object.entries(words).map(quoteFirst));
-  const typeTable = (types: Readonly<Record<string, string>>) =>
-    table(["type", "True means"], Object.entries(types).map(quoteFirst));
-  const specHead = ["field", "type", "default", "meaning"];
-  const statusHead = ["field", "type", "meaning"];
+/** Markdown tables by marker name. */
+type Tables = Readonly<Record<string, string>>;
+
+/** The tables of each reference page, by the page's path from the root of the repository. */
+export function renderTables(): Map<string, Tables> {
   return new Map([
-    ["spec", fieldTable(clusterSpecSchema, specHead)],
-    ["status", fieldTable(clusterStatusSchema, statusHead)],
-    ["conditions", typeTable(CONDITION_TYPES)],
-    ["reasons", table(["reason", "meaning"], ours.map(quoteFirst))],
-    ["wait-reasons", wordTable("reason", WAIT_REASONS)],
-    ["columns", columnTable(clusterDefinition)],
-    ["backup-spec", fieldTable(backupSpecSchema, specHead)],
-    ["schedule-spec", fieldTable(scheduleSpecSchema, specHead)],
-    ["schedule-status", fieldTable(scheduleStatusSchema, statusHead)],
-    ["schedule-conditions", typeTable(SCHEDULE_CONDITION_TYPES)],
-    ["schedule-reasons", wordTable("reason", SCHEDULE_REASONS)],
-    ["storage", fieldTable(storageProviderSchema, specHead)],
-    ["backup-status", fieldTable(backupStatusSchema, statusHead)],
-    ["backup-conditions", typeTable(BACKUP_CONDITION_TYPES)],
-    ["backup-reasons", wordTable("reason", BACKUP_REASONS)],
-    ["restore-spec", fieldTable(restoreSpecSchema, specHead)],
-    ["restore-status", fieldTable(restoreStatusSchema, statusHead)],
-    ["restore-conditions", typeTable(RESTORE_CONDITION_TYPES)],
-    ["restore-reasons", wordTable("reason", RESTORE_REASONS)],
-    ["refused", table(["variable", "why"], refusedVariables.map(refusal))],
+    ["deploy/docs/reference/api.md", specTables()],
+    ["deploy/docs/reference/status.md", statusTables()],
   ]);
 }
 
-/** The text with the content of every marked section replaced. */
-export function fillTables(text: string): string {
-  let filled = text;
-  for (const [name, content] of renderTables()) {
-    const [begin, end] = [`<!-- ${name} -->\n`, `<!-- /${name} -->`];
-    const [from, to] = [filled.indexOf(begin), filled.indexOf(end)];
-    if (from < 0 || to < from) throw new Error(`src/api/README.md has no section ${name}`);
-    filled = filled.slice(0, from + begin.length) + content + filled.slice(to);
+function specTables(): Tables {
+  return {
+    "spec": specTable(clusterSpecSchema),
+    "refused": refusedVariableTable(),
+    "backup-spec": specTable(backupSpecSchema),
+    "storage": specTable(storageProviderSchema),
+    "restore-spec": specTable(restoreSpecSchema),
+    "schedule-spec": specTable(scheduleSpecSchema),
+  };
+}
+
+function statusTables(): Tables {
+  const operatorReasons = Object.entries(REASONS).filter(([reason]) => !(reason in WAIT_REASONS));
+  const events = Object.entries(EVENTS).map(([reason, { type, when }]) => [
+    code(reason),
+    type,
+    when,
+  ]);
+  return {
+    "columns": columnTable(clusterDefinition),
+    "conditions": conditionTable(CONDITION_TYPES),
+    "reasons": reasonTable(Object.fromEntries(operatorReasons)),
+    "wait-reasons": reasonTable(WAIT_REASONS),
+    "status": statusTable(clusterStatusSchema),
+    "events": table(["reason", "type", "when"], events),
+    "backup-status": statusTable(backupStatusSchema),
+    "backup-conditions": conditionTable(BACKUP_CONDITION_TYPES),
+    "backup-reasons": reasonTable(BACKUP_REASONS),
+    "restore-status": statusTable(restoreStatusSchema, ["restoredTo"]),
+    "restore-conditions": conditionTable(RESTORE_CONDITION_TYPES),
+    "restore-reasons": reasonTable(RESTORE_REASONS),
+    "schedule-status": statusTable(scheduleStatusSchema),
+    "schedule-conditions": conditionTable(SCHEDULE_CONDITION_TYPES),
+    "schedule-reasons": reasonTable(SCHEDULE_REASONS),
+  };
+}
+
+/** Returns the page with the text between each pair of markers replaced by its table. */
+export function fillTables(page: string, tables: Tables): string {
+  let filled = page;
+  for (const [name, content] of Object.entries(tables)) {
+    const opening = `<!-- ${name} -->\n`;
+    const start = filled.indexOf(opening);
+    const end = filled.indexOf(`<!-- /${name} -->`);
+    if (start < 0 || end < start) throw new Error(`the page has no markers for the table ${name}`);
+    filled = filled.slice(0, start + opening.length) + content + filled.slice(end);
   }
   return filled;
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const lines = [head, head.map(() => "---"), ...rows];
-  return lines.map((cells) => `| ${cells.map(escape).join(" | ")} |\n`).join("");
+  const line = (cells: readonly string[]): string => `| ${cells.map(escape).join(" | ")} |\n`;
+  return `${line(head)}${"|---".repeat(head.length)}|\n${rows.map(line).join("")}`;
 }
 
 const escape = (cell: string): string => cell.replaceAll("|", "\\|");
-const quoteFirst = ([name, meaning]: [string, string]): string[] => [`\`${name}\``, meaning];
-const refusal = (name: string): string[] => [`\`${name}\``, refusalReason(name) ?? ""];
+const code = (text: string): string => `\`${text}\``;
+
+function conditionTable(types: Readonly<Record<string, string>>): string {
+  const rows = Object.entries(types).map(([type, meaning]) => [code(type), meaning]);
+  return table(["condition", "True means"], rows);
+}
+
+function reasonTable(reasons: Readonly<Record<string, string>>): string {
+  const rows = Object.entries(reasons).map(([reason, meaning]) => [code(reason), meaning]);
+  return table(["reason", "meaning"], rows);
+}
+
+/** Variables that are refused for the same reason share a row. */
+function refusedVariableTable(): string {
+  const byReason = Map.groupBy(refusedVariables, (name) => refusalReason(name) ?? "");
+  const rows = [...byReason].map(([reason, names]) => [names.map(code).join(", "), reason]);
+  return table(["variable", "why"], rows);
+}
 
 function columnTable({ columns }: Definition): string {
-  return table(
-    ["column", "shows", "source"],
-    columns.map(({ name, description, jsonPath, priority }) => [
-      priority === undefined ? name.toUpperCase() : `${name.toUpperCase()} (wide)`,
-      description,
-      `\`${jsonPath}\``,
-    ]),
-  );
-}
-
-function fieldTable(schema: z.ZodType, head: readonly string[]): string {
-  const hasDefault = head.includes("default");
-  const rows = fieldsOf(structuralSchema(schema) as Node).map(([path, node]) => [
-    `\`${path}\``,
-    typeOf(node),
-    ...(hasDefault ? [defaultOf(node)] : []),
-    node.description ?? "",
+  const rows = columns.map(({ name, description, priority }) => [
+    priority === undefined ? name.toUpperCase() : `${name.toUpperCase()} (wide)`,
+    description,
   ]);
-  return table(head, rows);
+  return table(["column", "shows"], rows);
 }
 
-function fieldsOf(node: Node, prefix = ""): [string, Node][] {
+function specTable(schema: z.ZodType): string {
+  const fields = listFields(structuralSchema(schema) as Node, COLLAPSED_FIELDS);
+  const rows = fields.map(([path, node]) => [code(path), typeOf(node), describeWithDefault(node)]);
+  return table(["field", "type", "meaning"], rows);
+}
+
+function statusTable(schema: z.ZodType, collapsed: readonly string[] = []): string {
+  const fields = listFields(structuralSchema(schema) as Node, collapsed);
+  const rows = fields
+    .filter(([path]) => !COMMON_STATUS_FIELDS.some((common) => path.startsWith(common)))
+    .map(([path, node]) => [code(path), describeWithValues(node)]);
+  return table(["field", "meaning"], rows);
+}
+
+/** Lists every field with its path, depth first. `collapsed` has paths or their last segments. */
+function listFields(node: Node, collapsed: readonly string[], prefix = ""): [string, Node][] {
   return Object.entries(node.properties ?? {}).flatMap(([name, child]): [string, Node][] => {
     const path = prefix + name;
-    const own: [string, Node] = [path, child];
-    if (EMBEDDED.has(name)) return [own];
-    if (child.items?.properties) return [own, ...fieldsOf(child.items, `${path}[].`)];
-    return [own, ...fieldsOf(child, `${path}.`)];
+    const field: [string, Node] = [path, child];
+    const isCollapsed = collapsed.includes(name) || collapsed.includes(path);
+    if (isCollapsed || isReference(child.items ?? child)) return [field];
+    const childPrefix = child.items ? `${path}[].` : `${path}.`;
+    return [field, ...listFields(child.items ?? child, collapsed, childPrefix)];
   });
+}
+
+/** True for an object whose only field is `name`. */
+function isReference(node: Node): boolean {
+  return Object.keys(node.properties ?? {}).join() === "name";
 }
 
 function typeOf(node: Node): string {
   if (node.enum) return node.enum.map(String).join(", ");
   if (node.additionalProperties) return "map";
+  if (isReference(node)) return code("{name}");
+  if (node.items && isReference(node.items)) return code("[{name}]");
   return node.type ?? "";
 }
 
-function defaultOf({ default: value }: Node): string {
-  return value === undefined || typeof value === "object" ? "" : `\`${String(value)}\``;
+/** The field's description, followed by its default unless the description gives one. */
+function describeWithDefault({ default: value, description = "" }: Node): string {
+  const hasScalarDefault = value !== undefined && typeof value !== "object";
+  if (!hasScalarDefault || /\bdefault\b/i.test(description)) return description;
+  return `${description} Default: ${String(value)}.`;
+}
+
+/** The field's description, followed by its enum values unless the description names them all. */
+function describeWithValues({ description = "", enum: values = [] }: Node): string {
+  if (values.every((value) => description.includes(String(value)))) return description;
+  return `${description} Values: ${values.join(", ")}.`;
 }

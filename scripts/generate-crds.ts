@@ -1,15 +1,14 @@
-// Writes what is generated from src/api: deploy/crds/*.yaml and the tables of src/api/README.md. With --check
-// it writes nothing and fails when they differ. The output depends on nothing but the sources.
+// Generates deploy/crds/*.yaml and the tables of the API reference from the sources. With --check
+// it writes nothing, and fails if a file is out of date.
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
-import { fillTables } from "./api-tables.ts";
+import { fillTables, renderTables } from "./api-tables.ts";
 import { type Schema, structuralSchema, withNullableObjects } from "./structural-schema.ts";
 import { CATEGORY, type Definition, definitions } from "../src/api/definition.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
-const README = "src/api/README.md";
 const HEADER =
   "# Generated from src/api by scripts/generate-crds.ts (npm run generate). Do not edit.\n";
 
@@ -49,13 +48,13 @@ function renderVersion(definition: Definition): Schema {
 }
 
 function renderRoot({ description, spec, status, rules }: Definition): Schema {
-  const whole = withNullableObjects(structuralSchema(spec));
-  // Without required fields an object without a spec is the same as one with an empty spec.
-  const isNeeded = whole["required"] !== undefined;
+  const specSchema = withNullableObjects(structuralSchema(spec));
+  // If the spec has no required fields, a missing spec is the same as an empty one.
+  const isSpecRequired = specSchema["required"] !== undefined;
   return {
     type: "object",
     description,
-    ...(isNeeded && { required: ["spec"] }),
+    ...(isSpecRequired && { required: ["spec"] }),
     "x-kubernetes-validations": rules.map(({ cel, message, remedy }) => ({
       rule: cel,
       message: `${message}; ${remedy}`,
@@ -67,14 +66,15 @@ function renderRoot({ description, spec, status, rules }: Definition): Schema {
       },
       kind: { type: "string", description: "Kind of the object." },
       metadata: { type: "object" },
-      spec: isNeeded ? whole : { ...whole, default: {} },
-      // Deployment tools count an object without any status as done.
+      spec: isSpecRequired ? specSchema : { ...specSchema, default: {} },
+      // Deployment tools treat an object without a status as reconciled, so default to one that is
+      // not.
       status: { ...structuralSchema(status), default: { observedGeneration: -1 } },
     },
   };
 }
 
-/** Path of each generated CRD, from the root of the repository, and its text. */
+/** The text of each CRD file, by its path from the root of the repository. */
 export function renderFiles(): Map<string, string> {
   const files = new Map<string, string>();
   for (const definition of definitions) {
@@ -85,13 +85,16 @@ export function renderFiles(): Map<string, string> {
 }
 
 async function main(isCheck: boolean): Promise<void> {
-  const files = renderFiles().set(README, fillTables(await readFile(ROOT + README, "utf8")));
+  const files = renderFiles();
+  for (const [page, tables] of renderTables()) {
+    files.set(page, fillTables(await readFile(ROOT + page, "utf8"), tables));
+  }
   await mkdir(`${ROOT}deploy/crds`, { recursive: true });
   for (const [path, text] of files) {
     const before = await readFile(ROOT + path, "utf8").catch(() => "");
     if (before === text) continue;
     if (isCheck) {
-      process.stderr.write(`${path} is not what src/api says: run npm run generate\n`);
+      process.stderr.write(`${path} is out of date: run npm run generate\n`);
       process.exitCode = 1;
     } else {
       await writeFile(ROOT + path, text);

@@ -56,7 +56,7 @@ t.test("each alert is explained", (t) => {
 
 t.test("alerts and dashboard ask for metrics that exist", (t) => {
   const known = new Set(
-    [...read("deploy/README.md").matchAll(/^\| `(\w+)` \| (?:operator|agent)/gm)]
+    [...read("deploy/docs/reference/metrics.md").matchAll(/`(\w+)`(?=,| \|)/g)]
       .map(([, name]) => name),
   );
   const asked =

@@ -51,7 +51,10 @@ t.test("a wrong command line names the flag", async (t) => {
 });
 
 t.test("--help and the format's page name every flag", async (t) => {
-  const page = readFileSync(new URL("../../deploy/backup-format.md", import.meta.url), "utf8");
+  const page = readFileSync(
+    new URL("../../deploy/docs/reference/backup-format.md", import.meta.url),
+    "utf8",
+  );
   for (const { name } of Object.values(extractTable)) {
     t.match(parse("extract --help"), { text: `--${name} ` });
     t.ok(page.includes(`\`--${name}\``), name);

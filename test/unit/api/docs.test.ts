@@ -1,5 +1,7 @@
-// The page that describes the API against its sources, in both directions.
+// Compares the API reference in deploy/docs/reference with the code, in both directions.
 
+import { globSync } from "node:fs";
+import { resolve } from "node:path";
 import t from "tap";
 import { fillTables, renderTables } from "../../../scripts/api-tables.ts";
 import { clusterSpecSchema } from "../../../src/api/cluster/spec.ts";
@@ -7,42 +9,56 @@ import * as labels from "../../../src/api/labels.ts";
 import { ASKED } from "../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { quoted, read, rowsOf } from "./pages.ts";
 
-const page = read("src/api/README.md");
+const ROOT = resolve(import.meta.dirname, "../../..");
 
-t.test("the tables of src/api/README.md are what src/api says (npm run generate)", async (t) => {
-  t.equal(fillTables(page), page);
-  for (const [name, table] of renderTables()) {
-    t.ok(table.split("\n").length > 4, `${name} is not empty`);
-    t.throws(() => fillTables(page.replace(`<!-- ${name} -->`, "")), { message: new RegExp(name) });
+const keysNamed = (pattern: RegExp): string[] =>
+  Object.entries(labels).filter(([name]) => pattern.test(name)).map(([, key]) => String(key));
+
+t.test("the generated tables are up to date (npm run generate)", async (t) => {
+  for (const [path, tables] of renderTables()) {
+    const page = read(path);
+    t.equal(fillTables(page, tables), page, path);
+    for (const [name, table] of Object.entries(tables)) {
+      t.ok(table.split("\n").length > 4, `${name} is not empty`);
+      const withoutMarker = page.replace(`<!-- ${name} -->`, "");
+      t.throws(() => fillTables(withoutMarker, tables), { message: new RegExp(name) });
+    }
   }
 });
 
-t.test("src/api/README.md lists every label and annotation", async (t) => {
-  const keys = Object.entries(labels)
-    .filter(([name]) => /_(LABEL|ANNOTATION)$/.test(name)).map(([, key]) => key);
-  const documented = rowsOf(page, "Labels and annotations").flatMap(([cell]) => quoted(cell));
-  t.strictSame(documented.sort(), keys.sort());
+t.test("annotations.md lists every label and no other", async (t) => {
+  const rows = rowsOf(read("deploy/docs/reference/annotations.md"), "Labels");
+  t.strictSame(rows.flatMap(([cell]) => quoted(cell)).sort(), keysNamed(/_LABEL$/).sort());
 });
 
-t.test("src/api/README.md says of each field what a change does", async (t) => {
+t.test("annotations.md names every annotation and no other", async (t) => {
+  const page = read("deploy/docs/reference/annotations.md");
+  const prefix = "mysql.oracle.com/";
+  const sources = globSync("src/**/*.ts", { cwd: ROOT }).map(read).join("\n");
+  const defined = [...sources.matchAll(/"mysql\.oracle\.com\/([a-z-]+)"/g)].map(([, key]) => key);
+  // A finalizer, a readiness gate and a label have the same prefix.
+  const otherKeys = ["delete-volumes", "member", "client-of"];
+  const annotations = defined.filter((key = "") => !otherKeys.includes(key));
+  for (const key of keysNamed(/_ANNOTATION$/)) t.ok(annotations.includes(key.slice(prefix.length)));
+  const named = quoted(page);
+  t.strictSame(annotations.filter((key = "") => !named.includes(key)), [], "undocumented");
+  const listed = rowsOf(page, "Other annotations").flatMap(([cell]) => quoted(cell));
+  t.strictSame(listed.filter((key) => !annotations.includes(key)), [], "not in the code");
+});
+
+t.test("api.md says for each field what a change does", async (t) => {
+  const page = read("deploy/docs/reference/api.md");
   const section = page.split("### What a change does")[1]?.split("\n### ")[0] ?? "";
-  const rows = rowsOf(`\n## It\n${section}`, "It");
-  const [fields, restarting] = [new Set<string>(), new Set<string>()];
-  for (const [names, , restarts] of rows) {
+  const fields = new Set<string>();
+  const restarting = new Set<string>();
+  for (const [names, , restarts] of rowsOf(`\n## It\n${section}`, "It")) {
     for (const name of quoted(names)) {
-      t.notOk(fields.has(name), `${name} stands there once`);
+      t.notOk(fields.has(name), `${name} is listed once`);
       fields.add(name);
       if (restarts?.startsWith("yes")) restarting.add(name);
     }
   }
   t.strictSame([...fields].sort(), Object.keys(clusterSpecSchema.shape).sort());
-  // The original name of imagePullSecrets.
+  // imagePullSecret is the original operator's name for imagePullSecrets.
   t.strictSame([...restarting].sort(), [...ASKED, "imagePullSecret"].sort());
-});
-
-t.test("src/api/README.md names the files of its folder", async (t) => {
-  const named = rowsOf(page.replace("# The API\n", "\n## Files\n"), "Files").flatMap(([cell]) =>
-    quoted(cell)
-  );
-  for (const file of named) t.ok(read(`src/api/${file}`).length > 0, file);
 });

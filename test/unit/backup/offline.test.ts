@@ -217,7 +217,10 @@ t.test("a failed extraction names its cause and leaves nothing", async (t) => {
 
 t.test("the code on the format's page opens what is stored", async (t) => {
   const { home } = await stage(t);
-  const page = readFileSync(new URL("../../../deploy/backup-format.md", import.meta.url), "utf8");
+  const page = readFileSync(
+    new URL("../../../deploy/docs/reference/backup-format.md", import.meta.url),
+    "utf8",
+  );
   const code = /```js\n([^`]*)```/.exec(page)?.[1] ?? "";
   const { unseal } = await import(`data:text/javascript,${encodeURIComponent(code)}`);
   const read = (name: string) => readFileSync(`${home}/store/${SEALED}/${name}`);

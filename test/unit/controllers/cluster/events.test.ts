@@ -153,11 +153,11 @@ for (const { name, before, after, ...row } of rows) {
   });
 }
 
-t.test("the README's table of Events is the catalogue", async (t) => {
-  const readme = readFileSync("src/controllers/cluster/README.md", "utf8");
+t.test("the reference's table of Events is the catalogue", async (t) => {
+  const readme = readFileSync("deploy/docs/reference/status.md", "utf8");
   for (const [reason, { type, when }] of Object.entries(EVENTS)) {
     t.match(readme, `| \`${reason}\` | ${type} | ${when} |`, reason);
   }
-  const section = readme.split("## Events")[1]?.split("\n## ")[0] ?? "";
+  const section = readme.split("### Events")[1]?.split("\n## ")[0] ?? "";
   t.equal(section.match(/^\| `/gm)?.length, Object.keys(EVENTS).length, "no further rows");
 });
