@@ -1,4 +1,4 @@
-// `kubectl mysql`: kubectl runs the program kubectl-mysql for it.
+// The entry point of the kubectl plugin: `kubectl mysql` runs the program kubectl-mysql.
 
 import process from "node:process";
 import { parseArgs } from "node:util";
@@ -6,12 +6,17 @@ import { COMMANDS } from "./plugin/commands.ts";
 import { Kubectl, KubectlError } from "./plugin/kubectl.ts";
 
 const text = { type: "string" } as const;
-/** kubectl's own flags that go with every call. */
-const PASSED = {
-  ...{ namespace: { ...text, short: "n" }, context: text, kubeconfig: text, cluster: text },
-  ...{ user: text, as: text, server: { ...text, short: "s" } },
+/** kubectl's own flags, which are passed on to every kubectl call. */
+const KUBECTL_FLAGS = {
+  namespace: { ...text, short: "n" },
+  context: text,
+  kubeconfig: text,
+  cluster: text,
+  user: text,
+  as: text,
+  server: { ...text, short: "s" },
 } as const;
-const OWN = {
+const PLUGIN_FLAGS = {
   replica: { type: "boolean", default: false },
   follow: { type: "boolean", short: "f", default: false },
   help: { type: "boolean", short: "h", default: false },
@@ -19,13 +24,15 @@ const OWN = {
 } as const;
 
 const usage = (): string =>
-  Object.entries(COMMANDS).map(([words, { does, names }]) =>
-    `  ${`${words} ${names}`.padEnd(28)}${does}`
+  Object.entries(COMMANDS).map(([words, { summary, names }]) =>
+    `  ${`${words} ${names}`.padEnd(28)}${summary}`
   ).join("\n");
 
 function main(args: string[]): number {
   const { positionals, values } = parseArgs({
-    ...{ args, allowPositionals: true, options: { ...PASSED, ...OWN } },
+    args,
+    allowPositionals: true,
+    options: { ...KUBECTL_FLAGS, ...PLUGIN_FLAGS },
   });
   const given = positionals.join(" ");
   const [words, command] =
@@ -36,7 +43,7 @@ function main(args: string[]): number {
     out.write(`kubectl mysql [flags of kubectl] …\n${usage()}\n`);
     return values.help ? 0 : 2;
   }
-  const flags = (Object.keys(PASSED) as (keyof typeof PASSED)[])
+  const flags = (Object.keys(KUBECTL_FLAGS) as (keyof typeof KUBECTL_FLAGS)[])
     .flatMap((name) => values[name] === undefined ? [] : [`--${name}=${values[name]}`]);
   const { follow, replica, schedule } = values;
   const outcome = command.run(new Kubectl(flags), names, { follow, replica, schedule });

@@ -1,8 +1,7 @@
-// The condition types and the closed sets of reasons, of a Cluster and of a Backup, and how one is set.
+// Condition types and reasons of every kind, and the helpers that set and read conditions. Pure.
 //
-// A reason appears in `kubectl get` (column STATUS is the reason of Ready) and in alerts, so it is an
-// API: never renamed, and only from this table. The meaning beside each is the text of README.md,
-// which a test holds to this file. Pure: the time is a parameter.
+// Reasons appear in `kubectl get` and in alerts, so they are part of the API: never rename one, and
+// use only those listed here. The reference pages are generated from these tables.
 
 import { z } from "zod";
 import { formatTime } from "../base/clock.ts";
@@ -11,55 +10,51 @@ import { WAIT_REASONS } from "./agent/wait-reasons.ts";
 
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 
-/** Each condition type with what its status True means. */
+/** The condition types of a Cluster, each with the meaning of status True. */
 export const CONDITION_TYPES = {
-  Ready:
-    "every member is ONLINE, no change of the spec is refused, and no damage to data or accounts is known",
-  Available: "the group has a quorum and a primary that accepts writes",
-  Progressing:
-    "something is under way: creating, joining, recovering, updating; the message says how far",
-  Degraded:
-    "a member is missing or impaired; the message says which and why, and has every warning",
-  Upgradeable: "the version may be changed now",
-  Applied: "everything in the spec has reached the members",
-  Archiving:
-    "binary logs are archived up to now, and a backup exists from which they can be replayed",
+  Ready: "all members are ONLINE, no spec change is rejected, and no damage to data or accounts " +
+    "is known",
+  Available: "the group has quorum and a writable primary",
+  Progressing: "the Cluster is being created, updated or recovered, or a member is joining",
+  Degraded: "a member is missing or impaired; the message also lists all warnings",
+  Upgradeable: "spec.version can be changed now",
+  Applied: "the entire spec is in effect on the members",
+  Archiving: "the binary log archive is current, and a backup exists to replay it from",
   Reconciling: "for deployment tools: the operator is still working towards the spec",
-  Stalled: "for deployment tools: the spec is refused, or the Cluster needs a person's decision",
+  Stalled: "for deployment tools: the spec is rejected, or an administrator must decide",
 } as const;
 
 export type ConditionType = keyof typeof CONDITION_TYPES;
 
-/** The same of a Backup. */
+/** The condition types of a Backup. */
 export const BACKUP_CONDITION_TYPES = {
-  Running: "the copy is being made",
-  Complete: "the copy is stored whole; with a physical one a server ran",
-  Failed: "no copy was made, and nothing more is tried; the message says why",
-  Reconciling: "for deployment tools: it is neither complete nor failed",
-  Stalled: "for deployment tools: it has failed",
+  Running: "the backup is in progress",
+  Complete: "the backup is stored and, if physical, verified",
+  Failed: "the backup failed and is not retried",
+  Reconciling: "for deployment tools: neither complete nor failed",
+  Stalled: "for deployment tools: failed",
 } as const;
 
 export type BackupConditionType = keyof typeof BACKUP_CONDITION_TYPES;
 
-/** The same of a BackupSchedule. */
+/** The condition types of a BackupSchedule. */
 export const SCHEDULE_CONDITION_TYPES = {
   Healthy:
-    "the last backup that was due is complete, no removal fails, and the archive does not lack a backup because it is in another storage",
-  Verified:
-    "the last drill restored a backup from its storage, and replayed the archive if one continues it",
-  Pruned: "no removal of an expired backup fails or waits",
-  MatchesArchive:
-    "the backups are in the storage of the Cluster's archive, and the archive is encrypted if they are",
-  Stalled: "for deployment tools: the spec is refused",
+    "the last due backup is complete, pruning does not fail, and a storage mismatch does not " +
+    "leave the archive without a backup",
+  Verified: "the last restore test (drill) passed, including any binary log replay",
+  Pruned: "no deletion of an expired backup is failing or deferred",
+  MatchesArchive: "the backups use the archive's storage, and the archive is encrypted if they are",
+  Stalled: "for deployment tools: the spec is rejected",
 } as const;
 
 export type ScheduleConditionType = keyof typeof SCHEDULE_CONDITION_TYPES;
 
-/** The same of a Restore; the types are those of a Backup. */
+/** The condition types of a Restore, which are the same as those of a Backup. */
 export const RESTORE_CONDITION_TYPES = {
-  Running: "the dump is being loaded",
-  Complete: "all of it is loaded",
-  Failed: "it was not loaded, or only in part, and nothing more is tried; the message says why",
+  Running: "the restore is in progress",
+  Complete: "the backup is fully restored",
+  Failed: "the restore failed, possibly partway, and is not retried",
   Reconciling: BACKUP_CONDITION_TYPES.Reconciling,
   Stalled: BACKUP_CONDITION_TYPES.Stalled,
 } as const satisfies Record<BackupConditionType, string>;
@@ -69,90 +64,86 @@ type AnyConditionType = ConditionType | BackupConditionType | ScheduleConditionT
 /** Kubernetes' own limit for the message of a condition. */
 export const MAX_MESSAGE_LENGTH = 32768;
 
-/** A field with a moment, as Kubernetes writes it. */
-export const time = (description: string) => z.string().meta({ format: "date-time", description });
+/** The schema of an RFC 3339 timestamp field. */
+export const timestamp = (description: string) =>
+  z.string().meta({ format: "date-time", description });
 
 const conditionSchema = (types: object) =>
   z.object({
     type: z.string().max(64).describe(`One of ${Object.keys(types).join(", ")}.`),
     status: z.enum(["True", "False", "Unknown"]).describe("Whether the condition holds."),
-    reason: z.string().max(64).describe("Why, in one word of a closed set."),
-    message: z.string().max(MAX_MESSAGE_LENGTH).describe("Why, for people, with what to do."),
-    lastTransitionTime: time("When the status last changed."),
-    observedGeneration: z.int().describe("metadata.generation that this is about.").optional(),
-  }).describe("One aspect of the object.");
+    reason: z.string().max(64).describe("Machine-readable cause of the status."),
+    message: z.string().max(MAX_MESSAGE_LENGTH).describe(
+      "Human-readable details, with any remedy.",
+    ),
+    lastTransitionTime: timestamp("When the status last changed."),
+    observedGeneration: z.int().describe("The metadata.generation that it refers to.").optional(),
+  }).describe("One status condition.");
 
 export type Condition = z.infer<ReturnType<typeof conditionSchema>>;
 
 /** The field `status.observedGeneration` of every kind. */
 export const observedGenerationSchema = z.int()
-  .describe("metadata.generation that the operator last acted on; -1 until it has seen the object.")
+  .describe("The last reconciled metadata.generation; -1 before the first reconcile.")
   .optional();
 
 /** The field `status.conditions` of a kind. */
 export const conditionsSchema = (types: object) =>
   z.array(conditionSchema(types)).max(16).meta({
-    description: "The aspects of the object's state; types and reasons are in src/api/README.md.",
+    description: "Status conditions; see deploy/docs/reference/status.md.",
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["type"],
   }).optional();
 
-/** The reasons that the operator itself gives. */
+/** The reasons that the operator sets itself. The others come from the agents' reports. */
 const OPERATOR_REASONS = {
   AllMembersOnline: "every desired member is ONLINE",
-  PrimaryOnline: "a primary with a quorum accepts writes",
-  Stable: "nothing is under way",
+  PrimaryOnline: "a primary with quorum accepts writes",
+  Stable: "no operation is in progress",
   AsExpected: "nothing to report",
-  Creating: "objects and Pods are being made; there is no group yet",
-  Joining: "the group runs; members that were never in it are joining",
-  Rejoining: "the group runs; a member is coming back into it",
-  Updating: "a change of the spec is being tested, or rolled out to the members",
-  Leaving: "the spec asks for fewer members than there are; they leave one after the other",
-  MembersNotOnline: "fewer members are ONLINE than the spec asks for",
+  Creating: "objects and Pods are being created; there is no group yet",
+  Joining: "new members are joining the group",
+  Rejoining: "a member is rejoining the group",
+  Updating: "a spec change is in its preflight check or being rolled out",
+  Leaving: "scale-down: surplus members are removed one at a time",
+  MembersNotOnline: "fewer members are ONLINE than spec.members",
   MemberDown: "a member that belongs to the group is not ONLINE",
   NoGroup: "the group has not been created yet",
-  NoPrimary: "the group has no ONLINE primary that takes writes",
-  NoReport: "no agent has reported yet, or the reports are too old to judge by",
-  PodPending: "a Pod cannot be scheduled or started; the message repeats Kubernetes' reason",
+  NoPrimary: "the group has no writable ONLINE primary",
+  NoReport: "no agent has reported yet, or the reports are stale",
+  PodPending: "a Pod cannot be scheduled or started",
   PodOutdated:
-    "a Pod that does not start was made before the last change; the message says whether it is made anew",
-  InvalidSpec:
-    "the spec is refused; the message lists path, problem and remedy; nothing was changed",
-  ChangeRefused:
-    "this change of a running Cluster is not possible; the message says what is instead",
-  ResourceExists: "an object with a name we need exists and is not ours; it is left alone",
-  ReferenceMissing: "a Secret or ConfigMap that the spec names, or a key in it, is not there",
-  InvalidConfig:
-    "no server would start with the my.cnf that spec.config names; the message has line and reason",
-  SettingIgnored: "a server setting of the user does not count; the message says which and why",
-  RestartNeeded:
-    "a change waits for the restart of a member; the message says which, and how to restart it",
-  ResizePending: "a Pod's new CPU or memory waits for its node; the message quotes the kubelet",
-  VolumeExpansionPending: "a volume has not reached its requested size; the message says why",
+    "a Pod that does not start has an outdated spec; the message says whether it will be recreated",
+  InvalidSpec: "the spec is invalid, so nothing was changed",
+  ChangeRefused: "a running Cluster does not support this change; the message gives an alternative",
+  ResourceExists: "an object with a required name exists and is not owned by this Cluster",
+  ReferenceMissing: "a referenced Secret, ConfigMap or key does not exist",
+  InvalidConfig: "mysqld would not start with the my.cnf in spec.config",
+  SettingIgnored: "a server setting in the spec or my.cnf is ignored",
+  RestartNeeded: "a change takes effect only after a member restarts",
+  ResizePending: "an in-place CPU or memory resize is waiting for the node",
+  VolumeExpansionPending: "a volume has not reached its requested size",
   SidecarNotReady: "a container other than mysqld and the agent keeps a member's Pod unready",
   BackupsDisabled: "the operator is installed without its Backup CRD, and the spec needs a Backup",
-  ReconcileFailed: "a request to the API server failed; it is tried again",
-  Paused: "spec.paused is set: nothing is changed, the status is still kept",
-  Stopped: "spec.stopped is set: the members stop, or none runs any more",
+  ReconcileFailed: "an API server request failed and is retried",
+  Paused: "spec.paused is set: the operator only updates the status",
+  Stopped: "spec.stopped is set: the members are stopping or stopped",
   Deleting: "the Cluster is being deleted",
-  Restoring:
-    "the data of a backup is brought to the first member's volume, for which the others stop; the message says how",
-  RestoreFailed:
-    "the backup could not be restored, and nothing more is tried until the spec is corrected; the message says why and what to do",
+  Restoring: "a backup is being restored to the first member's volume; all members stop for it",
+  RestoreFailed: "the restore failed and is not retried until the spec is corrected",
   Archived: "point-in-time recovery is possible; status.recoveryWindow has the times",
   NoArchive: "spec.archive is not set",
   ArchiveUnconfirmed:
-    "the primary's agent has not reported a recovery window: it has just started, or is of an older version",
+    "the primary's agent has not reported a recovery window: it just started, or is an older " +
+    "version",
   NoBackup:
-    "writes are archived, but the archive's storage has no backup from which they can be replayed; create a Backup there",
-  ArchiveLate:
-    "binary logs are not archived, so that a restore would not go until now; the message says why",
-  RestartObstacle:
-    "after a complete outage MySQL Shell could not start the group again; the message says why and what to do",
-  UpgradeObstacle:
-    "the next series of servers would not do something that is in use; the message says what to do",
-  EvenMembers: "an even number of members tolerates no more failures than one member less",
-  SingleMember: "one member tolerates no failure",
+    "binary logs are archived, but their storage has no backup to replay them from; create a " +
+    "Backup there",
+  ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
+  RestartObstacle: "MySQL Shell would be unable to reboot the group after a complete outage",
+  UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
+  EvenMembers: "an even member count tolerates no more failures than the odd count below it",
+  SingleMember: "a single member tolerates no failure",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
   MixedVersions: "the members run different versions",
 } as const;
@@ -164,14 +155,14 @@ export type Reason = keyof typeof REASONS;
 
 /** Every reason that a condition of a Backup can have, with its meaning. */
 export const BACKUP_REASONS = {
-  ClusterNotReady: "the Cluster does not exist, or none of its members can be copied yet",
-  ReferenceMissing: "a Secret or volume claim that the spec names, or a key in it, is not there",
-  Running: "a Job makes the copy; the message says which",
-  Retrying: "a try has failed, and the Job tries again; the message has the cause",
-  Stored: "the copy is stored whole",
-  InvalidSpec: "the spec is refused; the message lists path, problem and remedy",
-  JobFailed: "every try has failed; the message has the cause of the last one",
-  ReconcileFailed: "a request to the API server failed; it is tried again",
+  ClusterNotReady: "the Cluster does not exist, or no member can be backed up yet",
+  ReferenceMissing: "a referenced Secret, volume claim or key does not exist",
+  Running: "a Job is taking the backup",
+  Retrying: "an attempt failed, and the Job is retrying",
+  Stored: "the backup is complete",
+  InvalidSpec: "the spec is invalid",
+  JobFailed: "all attempts failed; the message gives the last error",
+  ReconcileFailed: "an API server request failed and is retried",
 } as const;
 
 export type BackupReason = keyof typeof BACKUP_REASONS;
@@ -179,18 +170,18 @@ export type BackupReason = keyof typeof BACKUP_REASONS;
 /** Every reason that a condition of a Restore can have, with its meaning. */
 export const RESTORE_REASONS = {
   ClusterNotReady:
-    "the Cluster does not exist, is paused, has no ONLINE member to load the dump into, or does not start on the restored data; the message has the cause",
+    "the Cluster is missing, is paused, has no ONLINE member for a dump, or does not start " +
+    "on the restored data",
   BackupsDisabled: "the operator is installed without its Backup CRD",
   BackupNotReady: "the Backup does not exist, or is not complete yet",
-  ReferenceMissing: "a Secret or volume claim that the Backup names, or a key in it, is not there",
-  Running: "it is under way; the message says how far",
-  Loaded: "all of the dump is loaded",
-  Restored:
-    "the Cluster runs with the data of the backup; the message says where that of before is",
-  Refused: "nothing was done; the message says why and what to do",
-  JobFailed:
-    "a dump was not loaded, or only in part, or a physical backup was not restored; the message has the cause and says whether the previous data is kept",
-  ReconcileFailed: "a request to the API server failed; it is tried again",
+  ReferenceMissing: "a Secret, volume claim or key that the Backup references does not exist",
+  Running: "the restore is in progress",
+  Loaded: "the dump is fully loaded",
+  Restored: "the Cluster runs on the restored data; the message says where the previous data is",
+  Refused: "the Restore was rejected, and nothing was changed",
+  JobFailed: "the restore failed, and a dump may be partly loaded; the message says whether the " +
+    "previous data is kept",
+  ReconcileFailed: "an API server request failed and is retried",
 } as const;
 
 export type RestoreReason = keyof typeof RESTORE_REASONS;
@@ -198,21 +189,19 @@ export type RestoreReason = keyof typeof RESTORE_REASONS;
 /** Every reason that a condition of a BackupSchedule can have, with its meaning. */
 export const SCHEDULE_REASONS = {
   Stored: "the last backup is complete",
-  Running: "the first backup, or a drill, is under way",
-  BackupFailed: "the last backup has failed; the message says which and why",
-  BackupLate: "a backup cannot begin, or begins too late; the message says why",
+  Running: "the first backup or a restore test is in progress",
+  BackupFailed: "the last backup failed",
+  BackupLate: "a backup cannot start, or missed its starting deadline",
   BackupsDisabled: "the operator is installed without its Backup CRD",
   Suspended: "spec.suspend is set",
-  InvalidSpec: "the spec is refused; the message lists path, problem and remedy",
-  DrillPassed: "a server ran with the backup; the message has the time that a replay reached",
-  DrillFailed: "no server ran with the backup, or the replay was refused; the message says why",
-  NoDrill: "spec.drill is not set, or no drill has been due yet",
+  InvalidSpec: "the spec is invalid",
+  DrillPassed: "the restore test passed; the message gives the time that any replay reached",
+  DrillFailed: "the restore test or its binary log replay failed",
+  NoDrill: "spec.drill is not set, or no restore test has been due yet",
   AsExpected: "nothing to report",
-  HistoryKept:
-    "backups of an earlier history are kept beyond spec.retention; the message says until when",
-  RemovalDeferred: "expired backups stay for now; the message says what their removal waits for",
-  RemovalFailed:
-    "an expired backup could not be removed, which is retried; the message has the cause",
+  HistoryKept: "backups from an earlier epoch are kept beyond spec.retention for a limited time",
+  RemovalDeferred: "the deletion of expired backups is postponed",
+  RemovalFailed: "deleting an expired backup failed and is retried",
   NoArchive: "the Cluster has no spec.archive, or the backups are dumps",
   ArchiveElsewhere:
     "the archive is in another storage, so point-in-time recovery cannot start from these backups",
@@ -230,9 +219,9 @@ export type NewCondition<T = ConditionType, R = Reason> = {
 };
 
 /**
- * The conditions with `next` in place of the one of its type, in the order of CONDITION_TYPES.
- * `now` (milliseconds since 1970) becomes the transition time only if the status changes. The API's limit on a
- * message's length is kept by cutting.
+ * Replaces the condition of the same type, or adds it, and sorts the list by type. `now` (Unix
+ * milliseconds) becomes the transition time only if the status changes. An overlong message is
+ * truncated.
  */
 export function setCondition(
   conditions: readonly Condition[],
@@ -243,7 +232,7 @@ export function setCondition(
   const lastTransitionTime = before?.status === next.status
     ? before.lastTransitionTime
     : formatTime(now);
-  const message = cut(next.message);
+  const message = truncate(next.message);
   const others = conditions.filter((condition) => condition.type !== next.type);
   return [...others, { ...next, message, lastTransitionTime }].sort(byType);
 }
@@ -262,19 +251,19 @@ export function isTrue(
   return findCondition(conditions, type)?.status === "True";
 }
 
-function cut(message: string): string {
+function truncate(message: string): string {
   return message.length <= MAX_MESSAGE_LENGTH
     ? message
     : `${message.slice(0, MAX_MESSAGE_LENGTH - 1)}…`;
 }
 
-const FOR_TOOLS = ["Reconciling", "Stalled"];
-const ORDER = [
+const DEPLOYMENT_TOOL_TYPES = ["Reconciling", "Stalled"];
+const TYPE_ORDER = [
   ...Object.keys({ ...CONDITION_TYPES, ...BACKUP_CONDITION_TYPES, ...SCHEDULE_CONDITION_TYPES })
-    .filter((type) => !FOR_TOOLS.includes(type)),
-  ...FOR_TOOLS,
+    .filter((type) => !DEPLOYMENT_TOOL_TYPES.includes(type)),
+  ...DEPLOYMENT_TOOL_TYPES,
 ];
 
 function byType(a: Condition, b: Condition): number {
-  return ORDER.indexOf(a.type) - ORDER.indexOf(b.type);
+  return TYPE_ORDER.indexOf(a.type) - TYPE_ORDER.indexOf(b.type);
 }

@@ -1,6 +1,6 @@
-// The CustomResourceDefinitions: how each kind is named, which columns kubectl shows, and its schema.
+// The CustomResourceDefinitions: names, printer columns and schema of each kind.
 //
-// Data only; scripts/generate-crds.ts turns it into deploy/crds/*.yaml. A further kind is a further entry.
+// Data only. scripts/generate-crds.ts generates deploy/crds/*.yaml from it.
 
 import type { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
@@ -38,13 +38,13 @@ export type Definition = {
   description: string;
   columns: readonly Column[];
   scale?: ScalePaths;
-  /** CEL rules on the whole object: only metadata.name can be seen beside spec and status. */
+  /** CEL rules on the root object. They can read spec, status and metadata.name. */
   rules: readonly { cel: string; message: string; remedy: string }[];
   spec: z.ZodType;
   status: z.ZodType;
 };
 
-/** All kinds are in it: `kubectl get mysql`. */
+/** The category of all four kinds, so that `kubectl get mysql` lists them. */
 export const CATEGORY = "mysql";
 
 const column = (name: string, jsonPath: string, description: string): Column => (
@@ -52,14 +52,14 @@ const column = (name: string, jsonPath: string, description: string): Column => 
 );
 
 const clusterColumns: readonly Column[] = [
-  column("Members", ".status.membersSummary", "Members that are ONLINE, of those that are wanted."),
+  column("Members", ".status.membersSummary", "ONLINE members / desired members."),
   column(
     "Status",
     '.status.conditions[?(@.type=="Ready")].reason',
     "Reason of the condition Ready.",
   ),
   column("Primary", ".status.primary", "The Pod that accepts writes."),
-  column("Version", ".status.version", "The MySQL version that runs."),
+  column("Version", ".status.version", "The running MySQL version."),
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
   { ...column("Image", ".status.image", "The server image."), priority: 1 },
   { ...column("Group", ".status.bootstrap.groupName", "The name of the group."), priority: 1 },
@@ -99,23 +99,23 @@ export const clusterDefinition: Definition = {
 };
 
 const backupColumns: readonly Column[] = [
-  column("Cluster", ".spec.cluster.name", "The Cluster whose data it is."),
+  column("Cluster", ".spec.cluster.name", "The Cluster that is backed up."),
   column(
     "Status",
     '.status.conditions[?(@.type=="Complete")].reason',
     "Reason of the condition Complete.",
   ),
-  column("Size", ".status.size", "Of the data."),
-  { ...column("Completed", ".status.timeCompleted", "Time since it was stored."), type: "date" },
+  column("Size", "Size of the data.", "Of the data."),
+  { ...column("Completed", ".status.timeCompleted", "Time since completion."), type: "date" },
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
-  { ...column("Location", ".status.outcome.location", "Its path in the storage."), priority: 1 },
+  { ...column("Location", "Path in the backup storage.", "Its path in the storage."), priority: 1 },
 ];
 
 const backupDefinition: Definition = {
   type: backups,
   singular: "mysqlbackup",
   shortNames: ["myb"],
-  description: "A copy of the data of a Cluster, from which another Cluster can start.",
+  description: "A physical backup or a logical dump of a Cluster.",
   columns: backupColumns,
   rules: [],
   spec: backupSpecSchema,
@@ -130,7 +130,10 @@ const scheduleColumns: readonly Column[] = [
     "Reason of the condition Healthy.",
   ),
   { ...column("Last good", ".status.lastComplete", "Age of the newest backup."), type: "date" },
-  { ...column("Verified", ".status.lastVerified", "Time since a drill passed."), type: "date" },
+  {
+    ...column("Verified", ".status.lastVerified", "Age of the last passed restore test."),
+    type: "date",
+  },
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
 ];
 
@@ -138,7 +141,7 @@ const scheduleDefinition: Definition = {
   type: backupSchedules,
   singular: "mysqlbackupschedule",
   shortNames: ["mybs"],
-  description: "Backups of a Cluster made again and again, tried, and removed when they are old.",
+  description: "Periodic Backups of a Cluster, with restore tests and retention.",
   columns: scheduleColumns,
   rules: [],
   spec: scheduleSpecSchema,
@@ -149,10 +152,10 @@ const restoreDefinition: Definition = {
   type: restores,
   singular: "mysqlrestore",
   shortNames: ["myr"],
-  description: "A dump of some databases, loaded into a Cluster that runs.",
+  description: "Restores a dump or a physical backup into an existing Cluster.",
   columns: [
-    column("Cluster", ".spec.cluster.name", "The Cluster that gets the data."),
-    column("Backup", ".spec.backup.name", "The Backup that is loaded."),
+    column("Cluster", ".spec.cluster.name", "The target Cluster."),
+    column("Backup", ".spec.backup.name", "The Backup to restore."),
     column(
       "Status",
       '.status.conditions[?(@.type=="Complete")].reason',

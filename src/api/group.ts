@@ -1,7 +1,7 @@
-// The API group and its resource types: what the Kubernetes client needs to address our objects.
+// The API group and its resource types, which the Kubernetes client needs to address our objects.
 //
-// Knows group, version, kinds and plurals (the ones of the original operator, so that its manifests
-// apply unchanged). Does not know fields: those are in cluster/cluster.ts.
+// Group, version, kinds and plurals are those of oracle/mysql-operator, so that its manifests apply
+// unchanged. The fields are defined in cluster/ and backup/.
 
 import type { ResourceType } from "../kube/resource.ts";
 import type { Backup } from "./backup/backup.ts";

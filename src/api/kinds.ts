@@ -1,5 +1,5 @@
-// The kinds of Kubernetes that we make, watch or read, and where each lives in the API. Their shapes are Kubernetes' own
-// (the package kubernetes-types: types only, nothing of it runs).
+// The built-in Kubernetes kinds that we create, watch or read, with their API paths. The types come
+// from the package kubernetes-types, which has no run-time code.
 
 import type * as apps from "kubernetes-types/apps/v1.js";
 import type * as batch from "kubernetes-types/batch/v1.js";
@@ -21,13 +21,13 @@ export type {
   Volume,
 } from "kubernetes-types/core/v1.js";
 
-/** As the API server gives it and takes it: with a name, and with the parts that this kind always has. */
+/** A Kubernetes type whose metadata.name and fields K are required instead of optional. */
 export type Kind<T, K extends keyof T = never> =
   & Omit<T, "apiVersion" | "kind" | "metadata">
   & { [P in K]-?: NonNullable<T[P]> }
   & KubeObject;
 
-/** A workload's template always says what its Pods are made of. */
+/** A Pod template whose `spec` is required. */
 export type PodTemplateSpec = core.PodTemplateSpec & { spec: core.PodSpec };
 
 export type Event = Kind<core.Event, "type" | "reason" | "message">;
@@ -74,7 +74,7 @@ export const networkPolicies = resourceType<NetworkPolicy>(
   "NetworkPolicy",
   "networkpolicies",
 );
-/** Of Prometheus Operator: hardly any Kubernetes has it. */
+/** A kind of Prometheus Operator. Its CRD may not be installed. */
 export type ServiceMonitor = KubeObject & { spec: Readonly<Record<string, unknown>> };
 export const serviceMonitors = resourceType<ServiceMonitor>(
   "monitoring.coreos.com/v1",

@@ -1,9 +1,9 @@
-// Label and annotation keys, and the label sets built of them.
+// Label and annotation keys, and the standard label sets.
 //
-// Invariants: a Pod's cluster label never changes; the role label is present only on a member that
-// is ONLINE in the majority partition (agents write it). The selector of a StatefulSet, a Service or
-// a watch is always `selectorLabels`: it must never gain a label that an upgrade would change,
-// because a StatefulSet's selector is immutable.
+// A Pod's cluster label never changes. Agents write the role label, and only on a member that is
+// ONLINE in the majority partition. StatefulSets, Services and watches select by `selectorLabels`.
+// It must never gain a label that an upgrade would change, because a StatefulSet's selector is
+// immutable.
 
 /** Name of the Cluster that an object belongs to. */
 export const CLUSTER_LABEL = "v1alpha1.mysql.oracle.com/cluster";
@@ -12,46 +12,55 @@ export const VERSION_LABEL = "v1alpha1.mysql.oracle.com/version";
 /** `primary` or `secondary`; absent unless the member is ONLINE in the majority partition. */
 export const ROLE_LABEL = "v1alpha1.mysql.oracle.com/role";
 
-/** On Pods that are no members and may connect to them whatever spec.ipAllowlist says: name of the Cluster. */
+/** On a client Pod: the name of the Cluster that it may connect to despite spec.ipAllowlist. */
 export const CLIENT_LABEL = "mysql.oracle.com/client-of";
-/** On a Backup: the BackupSchedule that made it. The original operator's key. */
+/** On a Backup: the BackupSchedule that created it. The key is that of oracle/mysql-operator. */
 export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
 export const INSTANCE_ANNOTATION = "mysql.oracle.com/instance";
 /** On a Pod with an unready sidecar: the time at which its agent was last alive (cluster/sidecars.ts). */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
-/** On a Pod: stands for the parts of the spec from which it was made. */
-export const ASKED_ANNOTATION = "mysql.oracle.com/asked";
-/** On a Pod: the same without the resources, which Kubernetes may change in place. */
-export const BESIDES_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
-/** On a Pod: the container of its agent that was exchanged last. */
-export const EXCHANGED_ANNOTATION = "mysql.oracle.com/exchanged-agent";
-/** On a Pod: that container's id and the image in the Pod's spec before the exchange. */
-export const EXCHANGED_FROM_ANNOTATION = "mysql.oracle.com/exchanged-from";
-/** On a Pod and its template: the agent's image as the operator named it. Admission may rewrite the container's. */
+/** On a Pod: hash of the Cluster spec fields that the Pod was created from. */
+export const POD_SPEC_HASH_ANNOTATION = "mysql.oracle.com/asked";
+/** On a Pod: the pod spec hash without CPU and memory, which can be resized in place. */
+export const HASH_WITHOUT_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
+/** On a Pod: the id of the agent container that the last in-place agent upgrade replaced. */
+export const UPGRADED_AGENT_ANNOTATION = "mysql.oracle.com/exchanged-agent";
+/** On a Pod: the agent's container id and spec image before the last in-place agent upgrade. */
+export const UPGRADED_FROM_ANNOTATION = "mysql.oracle.com/exchanged-from";
+/**
+ * On a Pod and its template: the agent image that the operator requested. An admission webhook may
+ * rewrite the container's image.
+ */
 export const AGENT_IMAGE_ANNOTATION = "mysql.oracle.com/agent-image";
-/** On a Pod and its template: the same for the server's image. */
+/** On a Pod and its template: the server image that the operator requested. */
 export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
-/** On a Cluster, written by a person: the hash of the recovery plan that may be carried out. */
+/** On a Cluster, set by the user: the hash of the approved recovery plan. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
-/** On the Pod that tries a change: stands for what it tries. */
-export const TRIED_ANNOTATION = "mysql.oracle.com/tried";
-/** On a Cluster, written by a person: the Pod that is to be the primary; removed when it is. */
+/** On the preflight Pod: the hash of the change that it checks. */
+export const PREFLIGHT_HASH_ANNOTATION = "mysql.oracle.com/tried";
+/** On a Cluster, set by the user: requests a switchover to this Pod. Removed on completion. */
 export const SET_PRIMARY_ANNOTATION = "mysql.oracle.com/set-primary";
-/** On a Cluster, written by the operator: the Pod whose agent is to make it the primary, because the primary's is replaced next. */
-export const TAKE_OVER_ANNOTATION = "mysql.oracle.com/take-over";
-/** Set by the user beside `set-primary`, to the same Pod: the switchover waits for nothing. */
+/**
+ * On a Cluster, set by the operator: requests a switchover to this Pod, because the current
+ * primary's agent is upgraded next.
+ */
+export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
+/** On a Cluster, set by the user to the same Pod as `set-primary`: skips the switchover checks. */
 export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
-/** Set by the operator to the primary that a rolling restart evicts next; its report answers. */
+/**
+ * On a Cluster, set by the operator: the primary that a rolling restart evicts next. Its agent
+ * answers in the `switchover` field of its report.
+ */
 export const RESTART_NEXT_ANNOTATION = "mysql.oracle.com/restart-next";
 /** On a Cluster, written by the operator: the Restore for which its members are stopped. */
 export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
 /** On the first member's volume claim: hash of the `spec.initFrom` that was restored to it. */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
-/** On the primary Service: the group view after which its selector was last moved. */
+/** On the primary Service: the group view ID at the last change of its selector. */
 export const PRIMARY_VIEW_ANNOTATION = "mysql.oracle.com/primary-view";
-/** On the agents' Lease: the action that its holder is carrying out. */
+/** On the agents' Lease: the action that the holder is performing. */
 export const ACTION_ANNOTATION = "mysql.oracle.com/action";
 
 export const APP_NAME_LABEL = "app.kubernetes.io/name";
@@ -75,12 +84,12 @@ export const RESERVED_LABEL_PREFIXES = [
   "pod-template-hash",
 ] as const;
 
-/** The labels by which everything of one Cluster is found, in its namespace. */
+/** The labels that select all objects of one Cluster within its namespace. */
 export function selectorLabels(clusterName: string): Record<string, string> {
   return { [CLUSTER_LABEL]: clusterName };
 }
 
-/** All labels of an object that the operator makes; `version` is the operator's own. */
+/** The labels of every object that the operator creates. `version` is the operator's version. */
 export function clusterLabels(clusterName: string, version: string): Record<string, string> {
   return {
     ...selectorLabels(clusterName),

@@ -1,8 +1,6 @@
-// Every name derived from a Cluster, and the limit on the Cluster's own name that follows from them.
+// All names derived from a Cluster's name. No other file builds them.
 //
-// No other file builds one of these names from a template string.
-//
-// What limits the name N (the longest derived value must still be legal):
+// They limit the length N of the Cluster's name, because each derived value must be valid:
 //   controller-revision-hash label   N-<hash of at most 10>   label value, 63      N <= 52   <- binding
 //   Service N-replicas               N + 9                    DNS-1035 label, 63   N <= 54
 //   Pod N-8, its host name and label N + 2                    DNS label, 63        N <= 61
@@ -56,14 +54,14 @@ export const agentRoleBindingName = (clusterName: string): string => `${clusterN
 export const leaseName = (clusterName: string): string => `${clusterName}-agent`;
 export const disruptionBudgetName = (clusterName: string): string => clusterName;
 export const networkPolicyName = (clusterName: string): string => `${clusterName}-members`;
-/** Runs for some seconds before members are restarted for a change. */
-export const trialPodName = (clusterName: string): string => `${clusterName}-trial`;
-/** Brings a backup to the first member's volume before there are members. */
+/** The short-lived Pod that runs the preflight check before a rolling restart. */
+export const preflightPodName = (clusterName: string): string => `${clusterName}-trial`;
+/** The Job that restores spec.initFrom to the first member's volume before any member starts. */
 export const restoreJobName = (clusterName: string): string => `${clusterName}-restore`;
 export const podName = (clusterName: string, ordinal: number): string =>
   `${clusterName}-${ordinal}`;
 
-/** The Secret with root's password: the user's if the spec names one, else the one we generate. */
+/** The Secret with root's password: spec.rootPasswordSecret if set, otherwise the generated one. */
 export function rootPasswordSecretName(
   clusterName: string,
   spec: { readonly rootPasswordSecret?: { name: string } | undefined } = {},
@@ -86,34 +84,34 @@ export function instanceHost(address: InstanceAddress): string {
   return `${pod}.${headlessServiceName(clusterName)}.${namespace}.svc.${domain}`;
 }
 
-/** The PersistentVolumeClaim that the StatefulSet makes for a Pod; `volume` is the template's name. */
+/** The PersistentVolumeClaim that the StatefulSet creates for a Pod from the template `volume`. */
 export function dataClaimName(volume: string | undefined, pod: string): string {
   return `${volume ?? DEFAULT_DATA_VOLUME}-${pod}`;
 }
 
-/** Longest name of a Job: its Pods carry it in a label. */
+/** Job names are limited to 63 characters because their Pods carry the name in a label. */
 const MAX_JOB_NAME_LENGTH = 63;
 
 type Named = { readonly name: string; readonly uid?: string | undefined };
 
-/** Of an object whose own name may be longer than a Job's: then its UID tells it from others. */
+/** Appends `end` to the owner's name. A long name is truncated and made unique with the UID. */
 function jobName({ name, uid = "" }: Named, end: string): string {
   if (name.length + end.length <= MAX_JOB_NAME_LENGTH) return name + end;
   const short = `-${uid.slice(0, 8)}${end}`;
   return name.slice(0, MAX_JOB_NAME_LENGTH - short.length).replace(/[.-]+$/, "") + short;
 }
 
-/** The Job that makes a Backup; a further one if the first said nothing. */
+/** The Job that takes a Backup. `number` counts up when a Job's result was lost. */
 export const backupJobName = (backup: Named, number: number): string =>
   jobName(backup, number === 0 ? "-backup" : `-backup-${number}`);
 /** The Job of a Restore. */
 export const loadJobName = (restore: Named): string => jobName(restore, "-load");
-/** The Job that removes what a Backup has stored. */
+/** The Job that deletes a Backup's data from the storage. */
 export const removalJobName = (backup: Named): string => jobName(backup, "-removal");
 
 const digitsOf = (time: string): string => time.replace(/\D/g, "");
 
-/** What a schedule makes at a time (RFC 3339). */
+/** The name of the Backup that a schedule creates for `time` (RFC 3339). */
 export const scheduledBackupName = (schedule: string, time: string): string =>
   `${schedule}-${digitsOf(time)}`;
 export const drillJobName = (schedule: Named, time: string): string =>
@@ -126,7 +124,7 @@ export function ordinalOf(pod: string): number | undefined {
   return match === null ? undefined : Number(match[1]);
 }
 
-/** `REPOSITORY:VERSION`; a digest given with the repository stays at the end, where it belongs. */
+/** Returns `REPOSITORY:VERSION`. A digest in the repository moves after the tag. */
 export function serverImage(repository: string, version: string): string {
   const [name, digest] = repository.split("@");
   return digest === undefined ? `${name}:${version}` : `${name}:${version}@${digest}`;

@@ -1,8 +1,8 @@
-// Pure: controller owner references, the only proof that an object is ours to change.
+// Controller owner references, the only proof that the operator may change an object. Pure.
 
 import type { KubeObject, OwnerReference } from "../kube/object.ts";
 
-/** The reference that makes `owner` the controller of an object. The owner must come from the server. */
+/** The reference that makes `owner` an object's controller. `owner` must have a UID. */
 export function controllerRef(owner: KubeObject): OwnerReference {
   const { name, uid } = owner.metadata;
   if (uid === undefined) {
@@ -18,7 +18,7 @@ export function controllerRef(owner: KubeObject): OwnerReference {
   };
 }
 
-/** By uid: an object of an earlier owner of the same name does not count. */
+/** Compares UIDs, so an object left by a deleted owner of the same name does not match. */
 export function isControlledBy(object: KubeObject, owner: KubeObject): boolean {
   const controller = object.metadata.ownerReferences?.find((reference) => reference.controller);
   return controller !== undefined && controller.uid === owner.metadata.uid;

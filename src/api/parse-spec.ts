@@ -1,14 +1,17 @@
-// From a stored spec to one that may be relied on, for every kind: an object may have been stored under an older, looser
-// schema, and what does not pass becomes a condition, never a crash.
+// Validates the stored spec of any kind and applies its defaults. An object may have been stored
+// under an older, looser schema, so an invalid spec must become a condition, never a crash.
 
 import type { z } from "zod";
 
-/** One thing wrong with an object: where (`spec.members`), what, and what to do. */
+/** One validation error: the field path (`spec.members`), the problem and the remedy. */
 export type SpecIssue = { path: string; message: string; remedy: string };
 
 export type Parsed<T> = { ok: true; spec: T } | { ok: false; issues: SpecIssue[] };
 
-/** The spec as stored (absent is the same as empty), with its defaults. `resource` is what `kubectl explain` takes. Never throws. */
+/**
+ * Validates a stored spec and applies defaults. An absent spec is treated as empty. `resource` is
+ * the name to suggest for `kubectl explain`. Never throws.
+ */
 export function parseSpec<S extends z.ZodType>(
   schema: S,
   spec: unknown,
@@ -32,9 +35,7 @@ function toIssue(issue: z.core.$ZodIssue, resource: string): SpecIssue {
   return {
     path,
     message: messageOf(issue),
-    remedy: typeof remedy === "string"
-      ? remedy
-      : `kubectl explain ${resource}.${explained} says what it may be`,
+    remedy: typeof remedy === "string" ? remedy : `see kubectl explain ${resource}.${explained}`,
   };
 }
 
@@ -43,12 +44,12 @@ function messageOf(issue: z.core.$ZodIssue): string {
   return issue.errors.flat().at(-1)?.message ?? issue.message;
 }
 
-/** Steps as the API server writes them: `.tolerations[0].key`. */
+/** Formats a path segment as the API server does: `.tolerations[0].key`. */
 function renderStep(step: PropertyKey): string {
   return typeof step === "number" ? `[${step}]` : `.${String(step)}`;
 }
 
-/** Null means absent, as the API server has it; objects of an older schema may still hold it. */
+/** Treats null as absent, like the API server. Objects stored under an older schema may have it. */
 function dropNulls(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(dropNulls);
   if (typeof value !== "object" || value === null) return value ?? undefined;

@@ -1,9 +1,9 @@
-// Kubernetes quantities ("500m", "10Gi", 2) as far as we must understand them: the schema of one, and
-// its value for comparing. Nothing is ever rendered from the number: what the user wrote is passed on.
+// Kubernetes quantities ("500m", "10Gi", 2): their schema, and their numeric value for comparisons.
+// Rendered objects always use the user's text, never the number.
 
 import { z } from "zod";
 
-/** A non-negative quantity; Kubernetes also knows signs, which make no sense for what we ask. */
+/** A non-negative quantity. Kubernetes also accepts a sign, which none of our fields needs. */
 export const QUANTITY_PATTERN =
   "^([0-9]+(\\.[0-9]*)?|\\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$";
 
@@ -27,7 +27,7 @@ const DECIMAL: Record<string, number> = {
 };
 const BINARY = ["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
 
-/** The value as a plain number (cores, bytes); undefined if it is no quantity. */
+/** The value as a plain number (cores, bytes), or undefined if it is not a valid quantity. */
 export function quantityValue(quantity: string | number): number | undefined {
   if (typeof quantity === "number") return quantity;
   const match = new RegExp(QUANTITY_PATTERN).exec(quantity);

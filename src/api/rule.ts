@@ -1,28 +1,28 @@
-// A validation rule written once and enforced twice: as CEL by the API server, when an object is written,
-// and as a predicate by us, when an object that was stored under an older schema is read.
+// A validation rule that is defined once and enforced twice: as CEL by the API server when an
+// object is written, and as a predicate by the operator when it reads a stored object.
 //
-// Both halves stand side by side here and in the tables that use it, so that they are reviewed together;
-// the contract test sends every bad value to both. A message says what is wrong, a remedy what to do.
+// The two forms are defined side by side so that they are reviewed together. The contract test
+// sends every invalid value to both. `message` states the problem and `remedy` the fix.
 
 import { z } from "zod";
 
 export type Rule<T> = {
   /** CEL expression over `self`, defaults already filled in. */
   cel: string;
-  /** The same question in TypeScript: true means the value is fine. */
+  /** The same rule in TypeScript. Returns true if the value is valid. */
   check: (value: T) => boolean;
-  /** Field that is named in the answer, relative to the value; the value itself if absent. */
+  /** The field that the error names, relative to the value. Default: the value itself. */
   at?: string;
   message: string;
   remedy: string;
 };
 
-/** A rule about a change (`self` against `oldSelf`): only the API server sees both sides. */
+/** A transition rule (`self` against `oldSelf`). Only the API server can enforce it. */
 export type Transition = Omit<Rule<never>, "check">;
 
 type CelRule = { rule: string; message: string; fieldPath?: string; reason?: string };
 
-/** The schema with its rules attached for both enforcers. Descriptions and defaults go around it. */
+/** Attaches the rules as CEL and as zod checks. Add descriptions and defaults to the result. */
 export function withRules<S extends z.ZodType>(
   schema: S,
   rules: readonly Rule<z.output<S>>[],

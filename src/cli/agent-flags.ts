@@ -1,9 +1,9 @@
-// The agent's settings: the original agent's flags under their names, and where its files are.
+// The agent's flags, including those of oracle/mysql-operator's agent. flags.ts parses them.
 //
-// A table only; how a flag is read is in flags.ts. What depends on the Cluster is not here: the agent
-// reads that from its ConfigMap. Passwords come from mounted files, so only their paths are settings.
+// Settings that depend on the Cluster come from its ConfigMap instead. Passwords come from mounted
+// files, so only their paths are flags.
 
-import { AGENT_PORT, MYSQL_PORT, PLACES as at } from "../api/agent/pod-paths.ts";
+import { AGENT_PORT, MYSQL_PORT, POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { PREVIOUS_DATA } from "../api/backup/restore.ts";
 import { anyText, durationMs, oneOf, path, text, wholeNumber } from "./flags.ts";
 import { processTable } from "./process-flags.ts";
@@ -35,7 +35,7 @@ export const agentTable = {
     type: "uid",
     env: "POD_UID",
     default: "",
-    description: "UID of this Pod; tells one incarnation of it from the next.",
+    description: "UID of this Pod, to distinguish it from earlier Pods of the same name.",
     schema: anyText,
   },
   restoreUid: {
@@ -43,7 +43,7 @@ export const agentTable = {
     type: "uid",
     env: "MYSQL_RESTORE_UID",
     default: "",
-    description: "init: the Restore whose data the group began with.",
+    description: "init: UID of the Restore that supplied the group's data.",
     schema: anyText,
   },
   endedGroup: {
@@ -51,7 +51,7 @@ export const agentTable = {
     type: "uuid",
     env: "MYSQL_ENDED_GROUP",
     default: "",
-    description: "init: the group before that; its data is set aside.",
+    description: "init: the group that the Restore replaced; its data is moved aside.",
     schema: anyText,
   },
   previousData: {
@@ -59,7 +59,7 @@ export const agentTable = {
     type: "Keep|Delete",
     env: "MYSQL_PREVIOUS_DATA",
     default: "Keep",
-    description: "What becomes of the data before a Restore.",
+    description: "What happens to the existing data in a Restore.",
     schema: oneOf(PREVIOUS_DATA),
   },
   healthAddress: {
@@ -67,7 +67,7 @@ export const agentTable = {
     type: "address",
     default: "::",
     description:
-      "Address that the probes and /metrics are served on; :: is every one, of IPv4 too.",
+      "Listen address for the probes and /metrics; :: means all IPv4 and IPv6 addresses.",
     schema: text,
   },
   healthPort: {
@@ -88,31 +88,31 @@ export const agentTable = {
   agentDirectory: path(
     "agent-directory",
     at.agent,
-    "The memory volume that mysqld does not mount; if it is missing, the shared one is used.",
+    "The memory volume that mysqld does not mount; falls back to the shared one.",
   ),
   volumeDirectory: path(
     "volume-directory",
     at.volume,
-    "Where the data volume is mounted; mysqld's own directory is below it.",
+    "Mount point of the data volume, which contains mysqld's data directory.",
   ),
-  configDirectory: path("config-directory", at.config, "What the operator's ConfigMap says."),
+  configDirectory: path("config-directory", at.config, "Mount point of the operator's ConfigMap."),
   userConfigFile: path(
     "user-config-file",
     `${at.userConfig}/my.cnf`,
-    "The user's own server settings; may be missing.",
+    "The user's my.cnf, if any.",
   ),
   rootPasswordFile: path("root-password-file", `${at.rootPassword}/password`, "Root's password."),
   agentPasswordFile: path(
     "agent-password-file",
     `${at.agentPassword}/password`,
-    "Password of the agent's own account.",
+    "Password of the agent's MySQL account.",
   ),
   exporterPasswordFile: path(
     "exporter-password-file",
     `${at.exporter}/password`,
-    "Password of a metrics exporter's account; missing: there is none.",
+    "Password of the metrics exporter's account, if any.",
   ),
-  tlsDirectory: path("tls-directory", at.tls, "The files of spec.sslSecret; may be missing."),
+  tlsDirectory: path("tls-directory", at.tls, "Mount point of spec.sslSecret, if any."),
   shellFile: path("mysqlsh", "mysqlsh", "MySQL Shell, looked up on the PATH."),
   adminFile: path("mysqladmin", "mysqladmin", "The mysqladmin program, looked up on the PATH."),
   minResyncPeriodMs: {
@@ -120,8 +120,7 @@ export const agentTable = {
     type: "duration",
     default: "10m",
     unit: "ms",
-    description:
-      "Accepted for the original's manifests; the agent looks at everything each second.",
+    description: "Ignored; accepted for oracle/mysql-operator manifests.",
     schema: durationMs,
   },
   ...processTable,

@@ -1,21 +1,21 @@
-// The settings of `backup create` and its like, which run in Jobs that the operator makes. Keys and passwords come
-// from mounted files, so only their paths are settings.
+// The flags of the `backup` subcommands that run in Jobs. Credentials and passwords come from
+// mounted files, so only their paths are flags.
 
 import { z } from "zod";
 import { agentTable } from "./agent-flags.ts";
-import { PLACES as at } from "../api/agent/pod-paths.ts";
+import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
 import { anyText, oneOf, path, text } from "./flags.ts";
 import { processTable } from "./process-flags.ts";
 
-/** What a spec has there, as JSON. */
+/** The schema of a flag whose value is JSON that matches `schema`. */
 const json = <S extends z.ZodType>(schema: S, message: string) =>
   text.transform((given, context): z.output<S> => {
     try {
       const parsed = schema.safeParse(JSON.parse(given));
       if (parsed.success) return parsed.data;
     } catch {
-      // Said below, as for any other text.
+      // Invalid JSON is reported below, like a schema mismatch.
     }
     context.addIssue({ code: "custom", message });
     return z.NEVER;
@@ -25,14 +25,15 @@ export const backupTable = {
   storage: {
     name: "storage",
     type: "JSON",
-    description: "Where backups are kept: spec.storageProvider of a Backup.",
+    description: "The backup storage: spec.storageProvider of a Backup.",
     schema: json(storageProviderSchema, "a storageProvider of a Backup as JSON"),
   },
   path: {
     name: "path",
     type: "path",
     description:
-      "create, remove: what the folder of each try begins with; restore: the backup's folder; dump, load: the dump.",
+      "create, remove: path prefix of all attempts; restore: the backup's folder; dump, " +
+      "load: the dump.",
     schema: text,
   },
   databases: {
@@ -53,7 +54,7 @@ export const backupTable = {
     name: "epoch",
     type: "text",
     default: "",
-    description: "create: of the archive of binary logs that goes on from the backup.",
+    description: "create: epoch of the binary log archive that continues the backup.",
     schema: anyText,
   },
   sha256: {
@@ -67,14 +68,14 @@ export const backupTable = {
     name: "until",
     type: "time|GTID",
     default: "",
-    description: "restore, replay: the last moment, or the first transaction that is left out.",
+    description: "restore, replay: the last time to restore, or the transaction to stop before.",
     schema: anyText,
   },
   beside: {
     name: "beside",
     type: "uid",
     default: "",
-    description: "restore, replay: the Restore for which other data may be on the volume.",
+    description: "restore, replay: UID of an in-place Restore; the volume may hold other data.",
     schema: anyText,
   },
   previousData: agentTable.previousData,
@@ -89,25 +90,29 @@ export const backupTable = {
     name: "verify",
     type: "Start|Check",
     default: "Check",
-    description: "create: what the copy has to pass.",
+    description: "create: how to verify the copy.",
     schema: oneOf(["Start", "Check"]),
   },
-  keysDirectory: path("keys-directory", at.storageKeys, "The Secret with the storage's keys."),
-  backupsDirectory: path("backups-directory", at.storageVolume, "The volume for backups."),
+  keysDirectory: path("keys-directory", at.storageKeys, "Mount point of the storage credentials."),
+  backupsDirectory: path(
+    "backups-directory",
+    at.storageVolume,
+    "Mount point of the backup volume.",
+  ),
   encryptionDirectory: path(
     "encryption-directory",
     at.encryptionKey,
-    "The Secret with the key for encryption; may be missing.",
+    "Mount point of the encryption key, if any.",
   ),
   archiveKeyDirectory: path(
     "archive-key-directory",
     at.archiveKey,
-    "The Secret with further keys for the archived binary logs; may be missing.",
+    "Mount point of additional keys for the archive, if any.",
   ),
   resultFile: path(
     "result-file",
     "/dev/termination-log",
-    "Where the result is written, or why there is none; Kubernetes shows it in the Pod's status.",
+    "File for the result or error, which Kubernetes shows in the Pod's status.",
   ),
   clusterName: agentTable.clusterName,
   podNamespace: agentTable.podNamespace,

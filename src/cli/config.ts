@@ -1,14 +1,14 @@
-// What a command line asks for: the role, and its settings as typed values.
+// Parses the command line into a command and its typed settings.
 //
-// With main.ts this is the only place that knows argument lists and environment variables; everything
-// below gets typed values. Precedence: flag, environment, configuration file, default. The tables of
-// flags (operator-flags.ts, agent-flags.ts) are data, from which --help and the README's tables are made.
-// Nothing secret may ever become a flag: an argument list is readable by every process of the Pod.
+// Only this folder and main.ts read arguments and environment variables. Precedence: flag,
+// environment, configuration file, default. --help and the flag reference are generated from the
+// tables in *-flags.ts. A secret must never be a flag, because every process in the Pod can read
+// the arguments.
 
+import { parse as parseYaml } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
 import { agentTable } from "./agent-flags.ts";
 import { backupTable } from "./backup-flags.ts";
-import { load } from "../base/load.ts";
 import { describeFlags, type Flag, type FlagValues, readFlags, UsageError } from "./flags.ts";
 import {
   assertStorage,
@@ -31,7 +31,7 @@ export const backupFlags: readonly Flag[] = Object.values(backupTable);
 
 export type OperatorConfig = FlagValues<typeof operatorTable> & {
   readonly clusterDomain: string;
-  /** Whose image the agents get where none is told. */
+  /** The operator's Pod, whose image the agents use if --mysql-agent-image is not set. */
   readonly ownPod?: { readonly name: string; readonly namespace: string };
 };
 export type AgentConfig = FlagValues<typeof agentTable>;
@@ -42,7 +42,7 @@ export type OfflineCommand =
   | { readonly type: "backupList"; readonly config: ListConfig }
   | { readonly type: "backupExtract"; readonly config: ExtractConfig };
 
-/** What a command line asks for. */
+/** A parsed command line. */
 export type Command =
   | { readonly type: "operator"; readonly config: OperatorConfig }
   | { readonly type: "agentInit" | "agentRun"; readonly config: AgentConfig }
@@ -57,21 +57,21 @@ export type Command =
 export type CommandLine = {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Content of a file, undefined if there is none; only the operator reads any. */
+  /** Returns a file's content, or undefined if it is missing. Only the operator reads files. */
   readonly readFile: (path: string) => string | undefined;
 };
 
 export const USAGE = `Usage:
-  operator [flags]     reconcile Clusters; run is another name for it
+  operator [flags]     reconcile Clusters (alias: run)
   agent init [flags]   prepare one instance's files, then exit
   agent run [flags]    manage one instance
   backup list          show the backups and recovery windows in a bucket or folder
   backup extract       turn a backup into a data directory and binary logs
-  backup check         whether a storage can be used
-  backup create        copy a member and store the copy
-  backup restore       bring a backup to an empty volume
-  backup replay        go on from a restored backup to a later moment
-  backup remove        remove what a Backup has stored
+  backup check         check access to a backup storage
+  backup create        take a physical backup of a member and upload it
+  backup restore       download a backup to a volume
+  backup replay        replay binary logs on a restored backup (point-in-time recovery)
+  backup remove        delete a Backup's data from the storage
   version              print the version
 Each takes --help.`;
 
@@ -126,21 +126,21 @@ function agentImage(
   if (name && namespace) return { mysqlAgentImage: undefined, ownPod: { name, namespace } };
   const { type, env } = operatorTable.mysqlAgentImage;
   throw new UsageError(
-    `Flag --mysql-agent-image is wrong: outside of a Pod it is required: ${type}, also read from ${env}`,
+    `Flag --mysql-agent-image is invalid: outside a Pod it is required: ${type}, also read from ${env}`,
   );
 }
 
-/** Kubernetes tells each Pod the domain of its Services. */
+/** Extracts the cluster's DNS domain from the search list in a Pod's /etc/resolv.conf. */
 export function domainOf(resolver: string | undefined): string | undefined {
   return /^search\s(?:.*\s)?svc\.(\S+?)\.?(?:\s|$)/m.exec(resolver ?? "")?.[1];
 }
 
 function agentCommand({ env }: CommandLine, given: readonly string[]): Command {
   const verbs = { init: "agentInit", run: "agentRun" } as const;
-  const asked = readVerb("agent", { verbs, flags: agentFlags, given });
-  if ("text" in asked) return asked;
-  const config = withVerbosity(readFlags(agentTable, { args: asked.args, env }));
-  return { type: asked.verb, config };
+  const parsed = readVerb("agent", { verbs, flags: agentFlags, given });
+  if ("text" in parsed) return parsed;
+  const config = withVerbosity(readFlags(agentTable, { args: parsed.args, env }));
+  return { type: parsed.verb, config };
 }
 
 function backupCommand({ env }: CommandLine, given: readonly string[]): Command {
@@ -155,15 +155,15 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): Command 
     dump: "dump",
     load: "load",
   } as const;
-  const asked = readVerb("backup", {
+  const parsed = readVerb("backup", {
     verbs,
     flags: backupFlags,
     given,
     others: ["list", "extract"],
   });
-  if ("text" in asked) return asked;
-  const config = withVerbosity(readFlags(backupTable, { args: asked.args, env }));
-  return { type: "backup", verb: asked.verb, config };
+  if ("text" in parsed) return parsed;
+  const config = withVerbosity(readFlags(backupTable, { args: parsed.args, env }));
+  return { type: "backup", verb: parsed.verb, config };
 }
 
 function offlineCommand(
@@ -174,7 +174,7 @@ function offlineCommand(
     const flags = Object.values(verb === "list" ? listTable : extractTable);
     return { type: "print", text: `backup ${verb} [flags]\n${describeFlags(flags)}` };
   }
-  // Otherwise only the last one would count.
+  // Otherwise the second --key-file would silently replace the first.
   if (sources.args.filter((argument) => /^--?key[-_]file(=|$)/.test(argument)).length > 1) {
     throw new UsageError("Flag --key-file is given twice: separate several files with commas");
   }
@@ -188,7 +188,7 @@ function offlineCommand(
 type Verbs<T> = {
   readonly verbs: Readonly<Record<string, T>>;
   readonly flags: readonly Flag[];
-  /** What follows the role: a verb and its flags. */
+  /** The arguments after the role: a verb and its flags. */
   readonly given: readonly string[];
   /** Verbs of the same role that have their own flags. */
   readonly others?: readonly string[];
@@ -210,7 +210,7 @@ function readVerb<T>(
   const known = verbs[verb];
   if (known === undefined) {
     const allowed = [...names, ...others].join(", ");
-    throw new UsageError(`Unknown ${role} command "${verb}": allowed are ${allowed}`);
+    throw new UsageError(`Unknown ${role} command "${verb}": expected one of ${allowed}`);
   }
   return { verb: known, args };
 }
@@ -222,9 +222,7 @@ function wantsHelp(args: readonly string[]): boolean {
 function parseFile(content: string | undefined): unknown {
   if (content === undefined) return undefined;
   try {
-    // Loaded when there is a file: most processes need no YAML.
-    const yaml = load("yaml") as typeof import("yaml");
-    return yaml.parse(content);
+    return parseYaml(content);
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw new UsageError(`Cannot read ${CONFIG_FILE} as YAML: ${why}`, { cause });
@@ -235,7 +233,10 @@ function withVerbosity<T extends { verbosity: number; logLevel: string }>(config
   return config.verbosity >= 4 ? { ...config, logLevel: "debug" } : config;
 }
 
-/** The original names the agent's image without its tag and gives the tag by MYSQL_AGENT_VERSION. */
+/**
+ * oracle/mysql-operator takes the agent's image without a tag, and the tag from
+ * MYSQL_AGENT_VERSION.
+ */
 function withTag(image: string, tag: string | undefined): string {
   const hasTag = image.includes("@") || image.slice(image.lastIndexOf("/")).includes(":");
   return tag && !hasTag ? `${image}:${tag}` : image;

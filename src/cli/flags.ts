@@ -1,18 +1,17 @@
-// How settings given as text become values: what a flag is, how an argument list is read, and the
-// zod schemas for the notations that flags use (durations, addresses, lists, booleans).
+// Flag parsing: the flag type, the argument parser, and zod schemas for durations, addresses, lists
+// and booleans. Pure. The flags themselves are defined in the *-flags.ts files.
 //
-// It knows nothing of the two programs: their tables are in config.ts. Everything here is a pure
-// function of its arguments. A problem always names the flag and says what would be allowed.
+// Every error names the flag and the values that it accepts.
 
 import { z } from "zod";
 import { parseDurationMs } from "../base/duration.ts";
 
-/** One setting: how it is written, what it means, and the schema that reads its text. */
+/** The definition of one flag, with the schema that parses its value. */
 export type Flag<T extends z.ZodType = z.ZodType> = {
   readonly name: string;
-  /** What is accepted, for people: `duration`, `host:port`, `true|false` … */
+  /** The value's type as shown by --help, such as `duration`, `host:port` or `true|false`. */
   readonly type: string;
-  /** The text that is read when nothing is given; undefined means unset. */
+  /** The default, as text to parse. Undefined means unset. */
   readonly default?: string;
   /** Environment variable that is read when the flag is not given. */
   readonly env?: string;
@@ -28,14 +27,14 @@ export type FlagValues<T extends FlagTable> = {
   readonly [K in keyof T]: z.output<T[K]["schema"]>;
 };
 
-/** Where texts come from; the first source that has one wins: arguments, environment, file, default. */
+/** Sources of flag values. Precedence: arguments, environment, file, default. */
 export type FlagSources = {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly file?: { readonly name: string; readonly content: unknown };
 };
 
-/** Something the caller typed is wrong; the program ends with exit code 2. */
+/** An invalid command line or configuration. The program exits with code 2. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
   readonly code = "USAGE";
@@ -50,7 +49,7 @@ export const durationMs = z.string().transform((text, context) => {
   return value;
 });
 
-export const text = z.string().min(1, "a text that is not empty");
+export const text = z.string().min(1, "a non-empty string");
 
 export const anyText = z.string();
 
@@ -58,24 +57,24 @@ export const flagBoolean = z.enum(["true", "false"], "true or false").transform(
   v === "true"
 );
 
-/** A whole number within its limits. */
+/** An integer from `min` to `max`, inclusive. */
 export function wholeNumber(min: number, max: number) {
   const allowed = `a whole number from ${min} to ${max}`;
   return z.string().regex(/^\d+$/, allowed).transform(Number)
     .refine((value) => value >= min && value <= max, allowed);
 }
 
-/** One of a few words. */
+/** One of the given words. */
 export function oneOf<const T extends readonly [string, ...string[]]>(words: T) {
   return z.enum(words, `one of ${words.join(", ")}`);
 }
 
-/** A list separated by commas; blanks around the items do not count, an empty text is an empty list. */
+/** A comma-separated list. Items are trimmed, deduplicated and sorted; "" is the empty list. */
 export const list = z.string().transform((value) =>
   [...new Set(value.split(",").map((item) => item.trim()).filter((item) => item !== ""))].sort()
 );
 
-/** Where a server listens: `host:port`, `[v6]:port` or `:port` (every address). Port 0 lets the system choose. */
+/** A listen address: `host:port`, `[v6]:port` or `:port` (all addresses). Port 0 picks a port. */
 export const listenAddress = z.string().transform((value, context) => {
   const match = /^(?:\[([0-9a-fA-F:]+)\]|([^:[\]]*)):(\d{1,5})$/.exec(value);
   const port = Number(match?.[3]);
@@ -86,7 +85,7 @@ export const listenAddress = z.string().transform((value, context) => {
   return { address: match[1] ?? (match[2] || "::"), port };
 });
 
-/** A flag for where something is. */
+/** Defines a flag whose value is a file system path. */
 export function path<const N extends string>(name: N, value: string, description: string) {
   return { name, type: "path", default: value, description, schema: text } as const;
 }
@@ -95,7 +94,7 @@ function flagName(argument: string): string {
   return argument.replace(/^--?/, "").replaceAll("_", "-");
 }
 
-/** Splits an argument list into flag texts; `--name value`, `--name=value` and bare `--boolean` are read. */
+/** Maps flag names to values. Accepts `--name value`, `--name=value` and bare `--boolean`. */
 function readArguments(table: FlagTable, args: readonly string[]): Map<string, string> {
   const given = new Map<string, string>();
   const known = new Map(Object.values(table).map((flag) => [flag.name, flag]));
@@ -107,7 +106,7 @@ function readArguments(table: FlagTable, args: readonly string[]): Map<string, s
     if (flag === undefined) {
       const what = argument.startsWith("-") ? `flag --${name}` : `argument "${argument}"`;
       throw new UsageError(
-        `Unknown ${what}: allowed are ${[...known.keys()].map((n) => `--${n}`).join(", ")}`,
+        `Unknown ${what}: expected one of ${[...known.keys()].map((n) => `--${n}`).join(", ")}`,
       );
     }
     if (equals >= 0) given.set(name, argument.slice(equals + 1));
@@ -150,7 +149,7 @@ export function readFlags<T extends FlagTable>(table: T, sources: FlagSources): 
       const allowed = value === undefined
         ? `it is required: ${flag.type}${flag.env ? `, also read from ${flag.env}` : ""}`
         : `"${value}" is not ${parsed.error.issues[0]?.message ?? flag.type}`;
-      throw new UsageError(`Flag ${origin ?? `--${flag.name}`} is wrong: ${allowed}`);
+      throw new UsageError(`Flag ${origin ?? `--${flag.name}`} is invalid: ${allowed}`);
     }
     values[key] = parsed.data;
   }

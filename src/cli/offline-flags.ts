@@ -5,12 +5,12 @@ import { storagePath, storageProviderSchema } from "../api/backup/storage-provid
 import { anyText, flagBoolean, type FlagValues, list, text, UsageError } from "./flags.ts";
 import { processTable } from "./process-flags.ts";
 
-/** As users paste it: also with a slash at either end, or with the manifest's name. */
+/** A path in the storage. Tolerates leading and trailing slashes and a final /manifest.json. */
 const objectPath = anyText
   .transform((given) => given.replace(/^\/+|\/+$|\/manifest\.json$/g, ""))
   .refine(
     (given) => given === "" || storagePath("").safeParse(given).success,
-    "a path in the storage: letters, digits and ._- with / between them",
+    "a storage path of letters, digits and ._- separated by /",
   );
 
 const storageTable = {
@@ -30,13 +30,13 @@ const storageTable = {
     name: "prefix",
     type: "path",
     default: "",
-    description: "Only what is stored below this path.",
+    description: "Consider only objects under this path.",
     schema: objectPath,
   },
   endpoint: {
     name: "endpoint",
     type: "URL",
-    description: "Address of the S3 service; https unless it says http://. Without it: AWS.",
+    description: "Address of the S3 service; HTTPS unless it starts with http://. Default: AWS.",
     schema: text.optional(),
   },
   region: {
@@ -51,7 +51,7 @@ const storageTable = {
     name: "force-path-style",
     type: "true|false",
     default: "false",
-    description: "Put the bucket's name in the path, as MinIO and most other services need it.",
+    description: "Use path-style URLs, which MinIO and most S3-compatible services need.",
     schema: flagBoolean,
   },
   caFile: {
@@ -115,7 +115,8 @@ export const extractTable = {
     type: "time|GTID|latest",
     default: "",
     description:
-      "Also write the binary logs up to this time, up to but without this transaction, or all.",
+      "Also extract the binary logs up to this time, up to but excluding this GTID, or all " +
+      "(latest).",
     schema: anyText,
   },
   ...storageTable,
@@ -124,13 +125,13 @@ export const extractTable = {
 export type ListConfig = FlagValues<typeof listTable>;
 export type ExtractConfig = FlagValues<typeof extractTable>;
 
-const S3_FORMS: Readonly<Record<string, string>> = {
+const EXPECTED_S3_VALUES: Readonly<Record<string, string>> = {
   bucket: "only the bucket's name; a path in it goes to --prefix",
   endpoint: "an address such as https://s3.example.com:9000, without credentials",
   region: "a name such as eu-central-1",
 };
 
-/** The rules that span flags, and those of a Backup's storageProvider. @throws UsageError */
+/** Validates the storage flags together, by the rules of storageProvider. @throws UsageError */
 export function assertStorage({ bucket, caFile, endpoint, folder, region }: ListConfig): void {
   if ((bucket === undefined) === (folder === undefined)) {
     throw new UsageError("Give either --bucket or --folder");
@@ -143,6 +144,6 @@ export function assertStorage({ bucket, caFile, endpoint, folder, region }: List
   const name = error === undefined ? undefined : String(error.issues[0]?.path[1]);
   // The value is not quoted, because a URL may hold a password.
   if (name !== undefined) {
-    throw new UsageError(`Flag --${name} is wrong: it takes ${S3_FORMS[name]}`);
+    throw new UsageError(`Flag --${name} is invalid: it takes ${EXPECTED_S3_VALUES[name]}`);
   }
 }

@@ -1,7 +1,6 @@
-// The operator's settings: the original operator's flags under their names, and ours.
+// The operator's flags, including those of oracle/mysql-operator. flags.ts parses them.
 //
-// A table only; how a flag is read is in flags.ts. The key is the field of OperatorConfig, with the
-// unit in its name. Nothing here is a secret.
+// Each key is a field of OperatorConfig and includes its unit. No flag holds a secret.
 
 import { DEFAULT_REPOSITORY } from "../api/cluster/repositories.ts";
 import { durationMs, flagBoolean, list, listenAddress, oneOf, text, wholeNumber } from "./flags.ts";
@@ -13,7 +12,7 @@ export const operatorTable = {
     type: "name",
     default: "",
     file: "namespace",
-    description: "Watch this one namespace, as in the original; empty means all of them.",
+    description: "Watch only this namespace; empty means all.",
     schema: list,
   },
   watchNamespaces: {
@@ -21,7 +20,7 @@ export const operatorTable = {
     type: "name,name…",
     default: "",
     file: "watchNamespaces",
-    description: "Watch these namespaces only; empty means all of them.",
+    description: "Watch only these namespaces; empty means all.",
     schema: list,
   },
   mysqlServerImage: {
@@ -29,7 +28,8 @@ export const operatorTable = {
     type: "repository",
     file: "images.defaultMysqlServer",
     description:
-      `Server image, without a tag, of Clusters that have no spec.repository; otherwise ${DEFAULT_REPOSITORY} for new Clusters.`,
+      "Server image repository for Clusters without spec.repository. If unset, new Clusters " +
+      `use ${DEFAULT_REPOSITORY}.`,
     schema: text.optional(),
   },
   mysqlAgentImage: {
@@ -37,7 +37,7 @@ export const operatorTable = {
     type: "image",
     env: "OPERATOR_IMAGE",
     file: "images.mysqlAgent",
-    description: "Image of the agent; in a Pod the operator's own, unless it is told.",
+    description: "Image of the agent. In a Pod it defaults to the operator's image.",
     schema: text.optional(),
   },
   imagePullPolicy: {
@@ -53,7 +53,7 @@ export const operatorTable = {
     default: "10m",
     unit: "ms",
     file: "minResyncPeriod",
-    description: "How often a Cluster is looked at although nothing that is watched has changed.",
+    description: "How often an unchanged Cluster is reconciled.",
     schema: durationMs,
   },
   workers: {
@@ -67,7 +67,7 @@ export const operatorTable = {
     name: "leader-elect",
     type: "true|false",
     default: "true",
-    description: "Only the replica that holds the Lease acts; needed with more than one replica.",
+    description: "Enables leader election, which is required with more than one replica.",
     schema: flagBoolean,
   },
   leaderElectionNamespace: {
@@ -104,7 +104,7 @@ export const operatorTable = {
     type: "duration",
     default: "20s",
     unit: "ms",
-    description: "How long reconciles that are under way may take to finish after SIGTERM.",
+    description: "How long running reconciles may take to finish after SIGTERM.",
     schema: durationMs,
   },
   ...processTable,
@@ -112,8 +112,8 @@ export const operatorTable = {
     name: "cluster-domain",
     type: "domain",
     env: "CLUSTER_DOMAIN",
-    description:
-      "DNS domain in which the members of new Clusters call each other; otherwise the Pod's own, or cluster.local.",
+    description: "DNS domain in the host names of new Clusters. Defaults to the Pod's domain, or " +
+      "cluster.local.",
     schema: domain.optional(),
   },
 } as const;

@@ -1,4 +1,4 @@
-// Settings that both programs have: logging and how the Kubernetes API server is found.
+// Flags that the operator and the agent share: logging and access to the API server.
 
 import { oneOf, text, wholeNumber } from "./flags.ts";
 
@@ -12,7 +12,7 @@ export const processTable = {
     name: "log-level",
     type: "debug|info|warn|error",
     default: "info",
-    description: "The least important lines that are logged.",
+    description: "Minimum level of logged messages.",
     schema: oneOf(["debug", "info", "warn", "error"]),
   },
   logFormat: {
@@ -26,8 +26,7 @@ export const processTable = {
     name: "v",
     type: "0..10",
     default: "0",
-    description:
-      "Verbosity as the original's manifests give it: 4 and above means --log-level debug.",
+    description: "Verbosity, as in oracle/mysql-operator; 4 or more means --log-level debug.",
     schema: wholeNumber(0, 10),
   },
   kubeconfig: {
@@ -50,7 +49,7 @@ export const processTable = {
     type: "domain",
     default: "cluster.local",
     env: "CLUSTER_DOMAIN",
-    description: "DNS domain of the Kubernetes cluster; members call each other by names in it.",
+    description: "DNS domain of the Kubernetes cluster, used in the members' host names.",
     schema: domain,
   },
 } as const;

@@ -1,4 +1,4 @@
-// What every controller is given.
+// The dependencies that all controllers share.
 
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
@@ -15,9 +15,9 @@ export type ControllerOptions = {
   readonly log: Logger;
   readonly metrics: MetricRegistry;
   readonly workers: number;
-  /** What the watches of all controllers name. */
+  /** The caches of all watched kinds. */
   readonly stores: Stores;
   readonly availability: Pick<BackupAvailability, "isDisabled" | "onChange">;
-  /** Resolves when this process may act; until then the stores are filled and nothing else happens. */
+  /** Resolves when this process may reconcile. Until then it only fills its caches. */
   readonly mayBegin: Promise<void>;
 };

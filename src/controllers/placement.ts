@@ -1,4 +1,5 @@
-// Where the Pods of Jobs and the trial Pod run, and which metadata of the members they share. Pure.
+// Scheduling rules and metadata for Job Pods and the preflight Pod, derived from the members' Pod
+// template. Pure.
 
 import type { PodSpec, PodTemplateSpec } from "../api/kinds.ts";
 import { RESERVED_LABEL_PREFIXES } from "../api/labels.ts";
@@ -12,7 +13,7 @@ type Selector = Term["labelSelector"];
 type SharedMetadata = Record<"labels" | "annotations", Record<string, string>>;
 
 /** Annotations that describe a member's ports, volumes and restarts. */
-const MEMBERS_ONLY = [
+const MEMBER_ONLY_PREFIXES = [
   "prometheus.io/",
   "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes",
   "kubectl.kubernetes.io/",
@@ -22,11 +23,11 @@ const MEMBERS_ONLY = [
 const NEVER_READY = [{ conditionType: "mysql.oracle.com/member" }];
 
 /** The members' Pod spec without containers, volumes and the rules about other Pods. */
-export function placeOf(template: PodTemplateSpec): PodSpec {
+export function basePodSpec(template: PodTemplateSpec): PodSpec {
   const {
     affinity: { nodeAffinity } = {},
     topologySpreadConstraints: _spread,
-    initContainers: _first,
+    initContainers: _init,
     volumes: _volumes,
     ...place
   } = template.spec;
@@ -42,8 +43,9 @@ export function placeOf(template: PodTemplateSpec): PodSpec {
 }
 
 /**
- * `spec.podMetadata`, which meshes and policies read. A label by which the members keep apart or
- * together is left out: the scheduler would take this Pod for a member.
+ * The labels and annotations of `spec.podMetadata`, which service meshes and policies read. Labels
+ * used by the members' affinity or spread rules are omitted, or the scheduler would count this Pod
+ * as a member.
  */
 export function sharedMetadata({ metadata, spec }: PodTemplateSpec): SharedMetadata {
   const { podAffinity, podAntiAffinity } = spec.affinity ?? {};
@@ -52,7 +54,7 @@ export function sharedMetadata({ metadata, spec }: PodTemplateSpec): SharedMetad
     ...termsOf(podAntiAffinity),
     ...spec.topologySpreadConstraints ?? [],
   ];
-  const placing = new Set(rules.flatMap(({ labelSelector }) => keysOf(labelSelector)));
+  const schedulingKeys = new Set(rules.flatMap(({ labelSelector }) => keysOf(labelSelector)));
   const hasPrefix = (key: string, prefixes: readonly string[]) =>
     prefixes.some((prefix) => key.startsWith(prefix));
   const without = (map: Record<string, string> | undefined, omit: (key: string) => boolean) =>
@@ -61,16 +63,16 @@ export function sharedMetadata({ metadata, spec }: PodTemplateSpec): SharedMetad
         .filter(([key]) => !hasPrefix(key, RESERVED_LABEL_PREFIXES) && !omit(key)),
     );
   return {
-    labels: without(metadata?.labels, (key) => placing.has(key)),
-    annotations: without(metadata?.annotations, (key) => hasPrefix(key, MEMBERS_ONLY)),
+    labels: without(metadata?.labels, (key) => schedulingKeys.has(key)),
+    annotations: without(metadata?.annotations, (key) => hasPrefix(key, MEMBER_ONLY_PREFIXES)),
   };
 }
 
 /**
- * For the first Pod on a member's claim, which decides where the volume is created. An affinity that
- * may mean the members themselves is left out: none of them runs yet.
+ * Affinity for the first Pod that mounts a member's claim, which decides where the volume is
+ * provisioned. Pod affinity terms that may select the members are omitted, because none runs yet.
  */
-export function firstUserAffinity({ metadata, spec }: PodTemplateSpec): Affinity {
+export function provisioningAffinity({ metadata, spec }: PodTemplateSpec): Affinity {
   const { podAffinity, ...rest } = spec.affinity ?? {};
   const required = podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
   const toOthers = required.filter(({ labelSelector }) =>

@@ -1,64 +1,66 @@
-// Why a Pod does not run, in the words of whoever knows: the scheduler, the kubelet, or the program that ended. Pure. Knows
-// Pods, knows nothing of groups.
+// Explains why a Pod is not running, by quoting the scheduler, the kubelet or the failed container.
+// Pure.
 
 import type { Container, ContainerStatus, Pod, PodSpec } from "../api/kinds.ts";
 
-/** What a container waits for on its way up; anything else is a problem. */
-const USUAL = new Set(["PodInitializing", "ContainerCreating"]);
+/** Waiting reasons of a normal container start. Any other reason is a problem. */
+const NORMAL_WAITING_REASONS = new Set(["PodInitializing", "ContainerCreating"]);
 
-/** Undefined while nothing stands in the way, as far as the Pod itself tells. */
+/** Describes why the Pod is not running, or returns undefined if its status shows no problem. */
 export function podProblem(pod: Pod): string | undefined {
   const scheduled = pod.status?.conditions?.find(({ type }) => type === "PodScheduled");
-  if (scheduled?.status === "False") return says("cannot be scheduled", scheduled);
+  if (scheduled?.status === "False") return describeProblem("cannot be scheduled", scheduled);
   for (const status of containersOf(pod)) {
-    const ended = endOf(status);
+    const ended = describeExit(status);
     if (ended !== undefined) return ended;
     const { waiting } = status.state ?? {};
-    if (waiting && !USUAL.has(waiting.reason ?? "")) {
-      return says(`container ${status.name} waits`, waiting);
+    if (waiting && !NORMAL_WAITING_REASONS.has(waiting.reason ?? "")) {
+      return describeProblem(`container ${status.name} is waiting`, waiting);
     }
   }
-  return pod.status?.phase === "Failed" ? says("has failed", pod.status) : undefined;
+  return pod.status?.phase === "Failed" ? describeProblem("has failed", pod.status) : undefined;
 }
 
-/** Whether all its containers have been started, and so nothing more is to be found out. */
+/** True once the mysql container has started, which implies that the init containers succeeded. */
 export function hasStarted(pod: Pod): boolean {
   return containerOf(pod, "mysql")?.started === true;
 }
 
-/** How a container ended that has not come up since: between two tries it runs, or waits. */
-function endOf({ name, started, state = {}, lastState = {} }: ContainerStatus): string | undefined {
+/** Describes a container's last failure, unless it has started successfully since. */
+function describeExit(
+  { name, started, state = {}, lastState = {} }: ContainerStatus,
+): string | undefined {
   const { terminated: now, running } = state;
   const ended = now ?? (running && started ? undefined : lastState.terminated);
   if (ended === undefined || ended.exitCode === 0) return undefined;
   if (ended.reason === "OOMKilled") {
-    return `its Pod's container ${name} was killed, because it used more memory than its limit`;
+    return `its Pod's container ${name} was killed because it exceeded its memory limit`;
   }
   const cause = causeOf(ended.message ?? "");
-  return `its Pod's container ${name} ended with exit code ${ended.exitCode}` +
+  return `its Pod's container ${name} exited with code ${ended.exitCode}` +
     (cause === "" ? "" : `: ${cause}`);
 }
 
-/** What mysqld says after every error. */
-const ALWAYS = /MY-010119|MY-013236|MY-010020|MY-010946/;
-const LONGEST = 500;
+/** Generic errors that mysqld logs after any fatal error, and that do not name the cause. */
+const GENERIC_ERRORS = /MY-010119|MY-013236|MY-010020|MY-010946/;
+const MAX_CAUSE_LENGTH = 500;
 
-/** The line of a log's end that says why: mysqld's first error, or else the last line. */
+/** Picks the cause from the end of a log: mysqld's first specific error, or else the last line. */
 export function causeOf(log: string): string {
   const lines = log.split("\n").map((line) => line.trim()).filter((line) => line !== "");
   const errors = lines.filter((line) => line.includes("[ERROR]"));
-  const line = errors.find((line) => !ALWAYS.test(line)) ?? errors[0] ?? lines.at(-1) ?? "";
-  // Without the time, the thread and the severity.
+  const line = errors.find((line) => !GENERIC_ERRORS.test(line)) ?? errors[0] ?? lines.at(-1) ?? "";
+  // Strip the timestamp, thread and severity.
   const text = line.replace(/^.*?\[ERROR\] */, "").replace(/^\[(MY-\d+)\] *\[\w+\] */, "$1 ");
-  return text.length <= LONGEST ? text : `${text.slice(0, LONGEST - 1)}…`;
+  return text.length <= MAX_CAUSE_LENGTH ? text : `${text.slice(0, MAX_CAUSE_LENGTH - 1)}…`;
 }
 
-/** Init containers that go on beside the others. */
+/** The native sidecars: init containers that keep running alongside the main containers. */
 export function sidecarsOf({ initContainers = [] }: PodSpec): Container[] {
   return initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
 }
 
-/** What the kubelet last said of a container. */
+/** The status of the named container or init container. */
 export function containerOf(pod: Pod, container: string): ContainerStatus | undefined {
   return containersOf(pod).find(({ name }) => name === container);
 }
@@ -72,8 +74,8 @@ export function readyCondition(pod: Pod) {
 }
 
 /**
- * The kubelet's last word on every container was ready: then it is not a probe that says otherwise. Sidecars
- * count, because the Pod waits for them too; an init container that has succeeded is called ready.
+ * True if the kubelet last reported every container as ready, so an unready Pod is not caused by a
+ * probe. This includes sidecars. An init container that has succeeded is reported as ready.
  */
 export function containersWereReady(pod: Pod): boolean {
   const statuses = containersOf(pod);
@@ -84,9 +86,9 @@ function containersOf(pod: Pod): ContainerStatus[] {
   return [...pod.status?.initContainerStatuses ?? [], ...pod.status?.containerStatuses ?? []];
 }
 
-type Why = { readonly reason?: string | undefined; readonly message?: string | undefined };
+type Cause = { readonly reason?: string | undefined; readonly message?: string | undefined };
 
-function says(what: string, { reason, message }: Why): string {
+function describeProblem(what: string, { reason, message }: Cause): string {
   const why = [reason, message].filter((part) => part !== undefined && part !== "").join(": ");
   return why === "" ? `its Pod ${what}` : `its Pod ${what}: ${why}`;
 }

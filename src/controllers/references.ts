@@ -1,5 +1,5 @@
-// Objects of users that a spec names, looked at before anything is made that needs them: a Pod whose Secret is missing would
-// wait in silence.
+// Checks that the Secrets, ConfigMaps and claims that a spec references exist, before any Pod needs
+// them. A Pod with a missing Secret would stay pending with no explanation in our status.
 
 import {
   type ConfigMap,
@@ -21,30 +21,33 @@ export type Reference = {
     | ResourceType<ConfigMap>
     | ResourceType<PersistentVolumeClaim>;
   readonly name: string;
-  /** What it must have. */
+  /** The keys that the object must have. */
   readonly keys: readonly string[];
 };
 
 type Found = Partial<Pick<ConfigMap, "data" | "binaryData">>;
 
-/** What is missing, as sentences. `seen` is given each object that is there; values of Secrets must not be kept. */
+/**
+ * Returns one message for each missing object or key. `seen` is called with each object that
+ * exists, and must not keep the values of a Secret.
+ */
 export async function missingReferences(
   client: KubeClient,
   { getSecret, namespace = "", references, seen }: {
     readonly namespace: string | undefined;
     readonly references: readonly Reference[];
-    /** In place of a request. */
+    /** Reads a Secret from a cache instead of the API server. */
     readonly getSecret?: (name: string) => Promise<Secret | undefined>;
     readonly seen?: (reference: Reference, object: Found) => void;
   },
   signal: AbortSignal,
 ): Promise<string[]> {
-  const sentences = references.map(async (reference) => {
+  const messages = references.map(async (reference) => {
     const { field, type, name, keys } = reference;
     const object: Partial<ConfigMap> | undefined = type === secrets && getSecret !== undefined
       ? await getSecret(name)
       : await client.of(type as ResourceType<ConfigMap>).get({ name, namespace }, signal);
-    const what = `${type.kind} ${namespace}/${name}, which ${field} names,`;
+    const what = `${type.kind} ${namespace}/${name}, referenced by ${field},`;
     if (object === undefined) {
       const how = keys.length === 0 ? "create it" : `create it with ${keys.join(", ")}`;
       return [`${what} does not exist: ${how}, or remove ${field}`];
@@ -55,17 +58,17 @@ export async function missingReferences(
     seen?.(reference, object);
     return missing.length === 0 ? [] : [`${what} has no key ${missing.join(", ")}: add it`];
   });
-  return (await Promise.all(sentences)).flat();
+  return (await Promise.all(messages)).flat();
 }
 
-/** The Secret with the archive's keys, whose entries may have any name; `at` is the path of its field's parent. */
+/** The Secret with the archive's keys, under any entry names. `at` is the path of `until`. */
 export function archiveKeyReferences(until: UntilSpec | undefined, at: string): Reference[] {
   const name = until?.encryptionKeySecret?.name;
   if (name === undefined) return [];
   return [{ field: `${at}.encryptionKeySecret`, type: secrets, name, keys: [] }];
 }
 
-/** What a storage needs; `at` is its path in the spec. */
+/** The Secrets and claim that a backup storage references. `at` is the parent field's path. */
 export function storageReferences(
   { encryptionKeySecret, storageProvider: { persistentVolumeClaim, s3 } }: Storage,
   at: string,

@@ -1,5 +1,6 @@
-// Which Secrets are there and what keys they have. They are not watched, so that no process holds them all; of one that was
-// looked at, names are remembered for a while and never a value, so that not every pass has to ask for it.
+// A short-lived cache of which Secrets exist and which keys they have, so that not every reconcile
+// has to fetch them. It never holds values. Secrets are not watched, because a watch would keep all
+// of them in memory.
 
 import { type Secret, secrets } from "../api/kinds.ts";
 import type { Clock } from "../base/clock.ts";
@@ -11,7 +12,7 @@ type Seen = { readonly secret: Secret; readonly at: number };
 export class SeenSecrets {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #keepMs: number;
-  /** The oldest first. */
+  /** Oldest entry first. */
   readonly #seen = new Map<string, Seen>();
 
   constructor(clock: Pick<Clock, "monotonic">, keepMs: number) {
@@ -19,10 +20,10 @@ export class SeenSecrets {
     this.#keepMs = keepMs;
   }
 
-  /** With "" for every value. Unless it `mustBeNew`, it may have changed or gone since it was looked at. */
+  /** Returns the Secret with every value replaced by "". It may be stale unless `bypassCache`. */
   async get(
     client: KubeClient,
-    { mustBeNew, ...ref }: ObjectRef & { readonly mustBeNew: boolean },
+    { bypassCache, ...ref }: ObjectRef & { readonly bypassCache: boolean },
     signal: AbortSignal,
   ): Promise<Secret | undefined> {
     const key = describeRef(secrets, ref);
@@ -32,7 +33,7 @@ export class SeenSecrets {
       this.#seen.delete(old);
     }
     const known = this.#seen.get(key);
-    if (known !== undefined && !mustBeNew) return known.secret;
+    if (known !== undefined && !bypassCache) return known.secret;
     const found = await client.of(secrets).get(ref, signal);
     this.#seen.delete(key);
     if (found === undefined) return undefined;
@@ -42,11 +43,13 @@ export class SeenSecrets {
   }
 }
 
-/** Annotations go too: `kubectl apply` writes the values into one of them. */
+/** Also drops the annotations, because `kubectl apply` copies the values into one of them. */
 function withoutValues({ apiVersion, data = {}, kind, metadata }: Secret): Secret {
   const { labels = {}, name, namespace = "", ownerReferences = [], uid = "" } = metadata;
   return {
-    ...{ apiVersion, kind, metadata: { name, namespace, uid, labels, ownerReferences } },
+    apiVersion,
+    kind,
+    metadata: { name, namespace, uid, labels, ownerReferences },
     data: Object.fromEntries(Object.keys(data).map((key) => [key, ""])),
   };
 }

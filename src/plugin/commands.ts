@@ -1,4 +1,4 @@
-// What `kubectl mysql` does, each with the user's own rights.
+// The subcommands of `kubectl mysql`. Each runs with the user's own permissions.
 
 import process from "node:process";
 import type { Backup } from "../api/backup/backup.ts";
@@ -9,7 +9,7 @@ import { APPROVE_PLAN_ANNOTATION, CLUSTER_LABEL, SET_PRIMARY_ANNOTATION } from "
 import { rootPasswordSecretName } from "../api/names.ts";
 import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import type { KubeObject } from "../kube/object.ts";
-import { passwordIn, renderOptionFile } from "../mysql/accounts/accounts.ts";
+import { passwordFromSecret, renderOptionFile } from "../mysql/accounts/accounts.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 import { type EventLine, renderPlan, renderStatus } from "./status-text.ts";
 
@@ -20,37 +20,43 @@ export type Options = {
 };
 export type Outcome = { readonly text: string; readonly code?: number };
 type Run = (kubectl: Kubectl, names: readonly string[], options: Options) => Outcome;
-type Command = { readonly names: string; readonly does: string; readonly run: Run };
+type Command = { readonly names: string; readonly summary: string; readonly run: Run };
 
-/** By the words that call them. */
+/** The subcommands, keyed by their name on the command line. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "status": {
     names: "CLUSTER",
-    does: "members with role and lag, what is waited for, the last events",
+    summary: "show members with role and lag, problems and recent Events",
     run: status,
   },
   "connect": {
     names: "CLUSTER",
-    does: "a mysql prompt on the primary, or with --replica on another member",
+    summary: "open a mysql prompt on the primary, or on a secondary with --replica",
     run: connect,
   },
-  "primary": { names: "POD", does: "makes this member the primary", run: setPrimary },
+  "primary": { names: "POD", summary: "switch over to this member", run: setPrimary },
   "plan approve": {
     names: "CLUSTER HASH",
-    does: "has a recovery plan carried out; status shows it",
+    summary: "approve a recovery plan that status shows",
     run: approve,
   },
   "backup now": {
     names: "CLUSTER",
-    does: "a Backup as its BackupSchedule makes them; --schedule NAME if it has several",
+    summary: "create a Backup from the BackupSchedule; choose one with --schedule NAME",
     run: backUp,
   },
   "logs": {
     names: "POD",
-    does: "of a member's server and agent; --follow goes on",
+    summary: "print a member's server and agent logs; --follow streams them",
     run: (kubectl, [pod = ""], { follow }) => ({
       text: "",
-      code: kubectl.hand(["logs", pod, "--all-containers", "--prefix", `--follow=${follow}`]),
+      code: kubectl.runInteractive([
+        "logs",
+        pod,
+        "--all-containers",
+        "--prefix",
+        `--follow=${follow}`,
+      ]),
     }),
   },
 };
@@ -58,7 +64,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
 const getCluster = (kubectl: Kubectl, name: string): Cluster =>
   kubectl.get<Cluster>("mysqlclusters.mysql.oracle.com", name);
 
-const MOST_EVENTS = 10;
+const MAX_EVENTS = 10;
 
 function status(kubectl: Kubectl, [name = ""]: readonly string[]): Outcome {
   const cluster = getCluster(kubectl, name);
@@ -81,82 +87,108 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): Outcome {
       return [name, Number(/^mysql_agent_applier_lag_seconds\S* (\S+)$/m.exec(text)?.[1] ?? 0)];
     })));
   const events = optional<EventLine[]>("Events", [], () => {
-    const of = `--field-selector=involvedObject.kind=Cluster,involvedObject.name=${name}`;
-    return kubectl.get<{ items: Event[] }>("events", of).items
+    const selector = `--field-selector=involvedObject.kind=Cluster,involvedObject.name=${name}`;
+    return kubectl.get<{ items: Event[] }>("events", selector).items
       .map(({ eventTime, lastTimestamp, message, reason }) => ({
-        ...{ message, reason, at: lastTimestamp ?? eventTime ?? "" },
+        message,
+        reason,
+        at: lastTimestamp ?? eventTime ?? "",
       }))
-      .toSorted((a, b) => a.at < b.at ? -1 : 1).slice(-MOST_EVENTS);
+      .toSorted((a, b) => a.at < b.at ? -1 : 1).slice(-MAX_EVENTS);
   });
   return { text: renderStatus(cluster, { lag, events, missing }) };
 }
 
-/** A file that only this login reads and that is gone when the prompt is there: arguments are readable by everybody. */
-const KEEP = "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
-const PROMPT = 'exec 3<"$1"; rm "$1"; exec mysql --defaults-extra-file=/dev/fd/3 --host="$2"';
+/**
+ * Stores the credentials in a private file, because every process can read command-line arguments.
+ * PROMPT_SCRIPT opens and deletes the file before it starts mysql.
+ */
+const STORE_LOGIN_SCRIPT =
+  "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
+const PROMPT_SCRIPT =
+  'exec 3<"$1"; rm "$1"; exec mysql --defaults-extra-file=/dev/fd/3 --host="$2"';
 
 function connect(kubectl: Kubectl, [name = ""]: readonly string[], { replica }: Options): Outcome {
   const { spec, status } = getCluster(kubectl, name);
   const pod = status?.instances?.find(({ state }) => state === "Online")?.name;
   if (pod === undefined) {
-    return { text: `no member of ${name} is ONLINE: kubectl mysql status ${name}\n`, code: 1 };
+    return { text: `no member of ${name} is ONLINE; run kubectl mysql status ${name}\n`, code: 1 };
   }
   const secret = kubectl.get<{ data: Record<string, string> }>(
-    ...["secret", rootPasswordSecretName(name, spec)],
+    "secret",
+    rootPasswordSecretName(name, spec),
   );
-  const password = passwordIn(Buffer.from(secret.data["password"] ?? "", "base64").toString());
-  const inServer = ["exec", "--stdin", pod, "--container=mysql"];
+  const password = passwordFromSecret(
+    Buffer.from(secret.data["password"] ?? "", "base64").toString(),
+  );
+  const execInServer = ["exec", "--stdin", pod, "--container=mysql"];
   const login = renderOptionFile({ user: "root", password });
-  const file = kubectl.run([...inServer, "--", "sh", "-c", KEEP], login).trim();
+  const file = kubectl.run([...execInServer, "--", "sh", "-c", STORE_LOGIN_SCRIPT], login).trim();
   const host = `${name}-${replica ? "replicas" : "primary"}`;
   const terminal = process.stdin.isTTY ? ["--tty"] : [];
-  const code = kubectl.hand([...inServer, ...terminal, "--", "sh", "-c", PROMPT, "sh", file, host]);
+  const code = kubectl.runInteractive([
+    ...execInServer,
+    ...terminal,
+    "--",
+    "sh",
+    "-c",
+    PROMPT_SCRIPT,
+    "sh",
+    file,
+    host,
+  ]);
   return { text: "", code };
 }
 
 function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): Outcome {
   const name = kubectl.get<KubeObject>("pod", pod).metadata.labels?.[CLUSTER_LABEL];
-  if (name === undefined) return { text: `Pod ${pod} is no member of a Cluster\n`, code: 1 };
+  if (name === undefined) return { text: `Pod ${pod} is not a member of a Cluster\n`, code: 1 };
   annotate(kubectl, name, `${SET_PRIMARY_ANNOTATION}=${pod}`);
-  return { text: `asked for; kubectl mysql status ${name} says when it is, or why not\n` };
+  return { text: `switchover requested; follow it with kubectl mysql status ${name}\n` };
 }
 
 function annotate(kubectl: Kubectl, cluster: string, annotation: string): void {
   kubectl.run(["annotate", "--overwrite", "mysqlclusters.mysql.oracle.com", cluster, annotation]);
 }
 
-/** Only one that waits: a hash that was typed wrongly would wait for ever. */
+/** Approves only a pending plan, because a mistyped hash would silently have no effect. */
 function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): Outcome {
   const plans = getCluster(kubectl, name).status?.plans ?? [];
   if (!plans.some((plan) => plan.hash === hash)) {
-    const waiting = plans.map((plan) => renderPlan(name, plan)).join("\n\n") || "none waits";
+    const waiting = plans.map((plan) => renderPlan(name, plan)).join("\n\n") ||
+      "no plan is awaiting approval";
     return { text: `there is no plan ${hash}: ${waiting}\n`, code: 1 };
   }
   annotate(kubectl, name, `${APPROVE_PLAN_ANNOTATION}=${hash}`);
-  return { text: `approved; kubectl mysql status ${name} says how far it is\n` };
+  return { text: `approved; follow the recovery with kubectl mysql status ${name}\n` };
 }
 
 function backUp(kubectl: Kubectl, [name = ""]: readonly string[], options: Options): Outcome {
   const kind = "mysqlbackupschedules.mysql.oracle.com";
   const all = kubectl.get<{ items: BackupSchedule[] }>(kind).items;
-  const own = all.filter(({ metadata, spec }) =>
+  const matching = all.filter(({ metadata, spec }) =>
     spec?.backupTemplate.cluster.name === name &&
     metadata.name === (options.schedule ?? metadata.name)
   );
-  const [schedule] = own;
-  if (schedule === undefined || own.length > 1) {
-    const names = own.map(({ metadata }) => metadata.name).join(", ");
+  const [schedule] = matching;
+  if (schedule === undefined || matching.length > 1) {
+    const names = matching.map(({ metadata }) => metadata.name).join(", ");
     const why = schedule === undefined
-      ? `no BackupSchedule of ${name} says where to: make one, or a Backup (deploy/backups.md)`
-      : `${name} has several: choose with --schedule one of ${names}`;
+      ? `${name} has no BackupSchedule: create one, or create a Backup ` +
+        "(deploy/docs/backup-restore.md)"
+      : `${name} has several BackupSchedules: use --schedule with one of ${names}`;
     return { text: `${why}\n`, code: 1 };
   }
   const { apiVersion, metadata: { namespace } } = schedule;
   const backup = {
-    ...{ apiVersion, kind: "Backup", metadata: { generateName: `${name}-`, namespace } },
+    apiVersion,
+    kind: "Backup",
+    metadata: { generateName: `${name}-`, namespace },
     spec: schedule.spec?.backupTemplate,
   };
   const args = ["create", "--filename=-", "--output=json"];
-  const made: Backup = JSON.parse(kubectl.run(args, JSON.stringify(backup)));
-  return { text: `kubectl get mysqlbackup ${made.metadata.name} says how far it is\n` };
+  const created: Backup = JSON.parse(kubectl.run(args, JSON.stringify(backup)));
+  return {
+    text: `Backup created; follow it with kubectl get mysqlbackup ${created.metadata.name}\n`,
+  };
 }

@@ -1,27 +1,30 @@
-// The door to the user's own kubectl, with its contexts and rights. What it refuses, it says: the missing right by name.
+// Runs the user's kubectl, with its contexts and permissions. Its errors are passed on unchanged,
+// so the user sees which permission is missing.
 
 import { spawnSync } from "node:child_process";
 
-/** kubectl did not do it; the message is its own. */
+/** kubectl failed. The message is kubectl's error output. */
 export class KubectlError extends Error {
   override readonly name = "KubectlError";
   readonly code = "KUBECTL";
 }
 
-const MOST_BYTES = 64 << 20;
+const MAX_OUTPUT_BYTES = 64 << 20;
 
 export class Kubectl {
   readonly #flags: readonly string[];
 
-  /** Such as --namespace and --context: they go with every call. */
+  /** `flags`, such as --namespace and --context, are passed to every call. */
   constructor(flags: readonly string[]) {
     this.#flags = flags;
   }
 
-  /** Its output. @throws KubectlError */
+  /** Runs kubectl and returns its standard output. @throws KubectlError */
   run(args: readonly string[], input = ""): string {
     const { error, status, stderr, stdout } = spawnSync("kubectl", [...this.#flags, ...args], {
-      ...{ input, encoding: "utf8", maxBuffer: MOST_BYTES },
+      input,
+      encoding: "utf8",
+      maxBuffer: MAX_OUTPUT_BYTES,
     });
     if (error !== undefined) throw new KubectlError(`cannot start kubectl: ${error.message}`);
     if (status !== 0) {
@@ -35,8 +38,8 @@ export class Kubectl {
     return JSON.parse(this.run(["get", ...args, "--output=json"]));
   }
 
-  /** Has the terminal until it ends; its exit code. */
-  hand(args: readonly string[]): number {
+  /** Runs kubectl attached to the terminal and returns its exit code. */
+  runInteractive(args: readonly string[]): number {
     return spawnSync("kubectl", [...this.#flags, ...args], { stdio: "inherit" }).status ?? 1;
   }
 }

@@ -1,4 +1,4 @@
-// Pure: what `kubectl mysql status` prints of a Cluster.
+// Renders the output of `kubectl mysql status`. Pure.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
 import type { ConditionType } from "../api/conditions.ts";
@@ -12,16 +12,16 @@ export type EventLine = {
   readonly message: string;
 };
 export type Extras = {
-  /** Seconds by Pod; absent where nobody could be asked. */
+  /** Replication lag in seconds, by Pod. A Pod whose agent was not queried has no entry. */
   readonly lag: ReadonlyMap<string, number>;
-  /** The last ones, oldest first. */
+  /** The most recent Events, oldest first. */
   readonly events: readonly EventLine[];
-  /** What could not be read, and why. */
+  /** One line for each section that could not be read, with the error. */
   readonly missing: readonly string[];
 };
 
-/** What each condition says when all is well. */
-const GOOD: Readonly<Partial<Record<ConditionType, string>>> = {
+/** The status that each condition has in a healthy Cluster. */
+const HEALTHY_STATUS: Readonly<Partial<Record<ConditionType, string>>> = {
   Ready: "True",
   Available: "True",
   Progressing: "False",
@@ -37,16 +37,17 @@ export function renderStatus({ metadata, status }: Cluster, extras: Extras): str
     const lag = extras.lag.get(name);
     return [name, state, role, version, lag === undefined ? "" : `${lag.toFixed(0)} s`, message];
   });
-  const wrong = conditions.filter(({ reason, status, type }) =>
-    type !== "Ready" && reason !== "NoArchive" && (GOOD[type as ConditionType] ?? status) !== status
+  const unhealthy = conditions.filter(({ reason, status, type }) =>
+    type !== "Ready" && reason !== "NoArchive" &&
+    (HEALTHY_STATUS[type as ConditionType] ?? status) !== status
   );
   const parts = [
-    `${metadata.namespace}/${metadata.name}: ${ready?.message ?? "no operator has seen it yet"}`,
+    `${metadata.namespace}/${metadata.name}: ${ready?.message ?? "not reconciled yet"}`,
     instances.length === 0
       ? ""
-      : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "IT SAYS"], ...rows]),
+      : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...rows]),
     renderWindow(status?.recoveryWindow),
-    columns(wrong.map(({ message, reason, type }) => [type, reason, message])),
+    columns(unhealthy.map(({ message, reason, type }) => [type, reason, message])),
     ...plans.map((plan) => renderPlan(metadata.name, plan)),
     columns(extras.events.map(({ at, message, reason }) => [at, reason, message])),
     extras.missing.join("\n"),
@@ -64,8 +65,10 @@ function renderWindow(window: RecoveryWindow | undefined): string {
 
 export function renderPlan(cluster: string, { action, hash, members, seed }: RecoveryPlan): string {
   const rows = members.map(({ beyond = "", fate, name }) => [
-    ...["", name, fate],
-    beyond === "" ? "" : `only it has ${beyond}`,
+    "",
+    name,
+    fate,
+    beyond === "" ? "" : `the group would lack ${beyond}`,
   ]);
   return [
     `A plan waits for approval: ${action}${seed === "" ? "" : ` from ${seed}`}`,
@@ -74,7 +77,7 @@ export function renderPlan(cluster: string, { action, hash, members, seed }: Rec
   ].join("\n");
 }
 
-/** The last column is as wide as it likes. */
+/** Aligns rows in columns. The last column is not padded. */
 function columns(rows: readonly (readonly string[])[]): string {
   const widths = rows[0]?.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
   const line = (row: readonly string[]) =>

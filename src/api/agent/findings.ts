@@ -1,5 +1,5 @@
-// Findings: problems that an agent sees on a running server. Unlike a wait, of which a report has one,
-// a member can have several at once. Each appears in a condition and in a Warning Event.
+// Findings: problems that an agent detects on a running server. A report has at most one wait
+// reason, but can have several findings. Each appears in a condition and in a Warning Event.
 
 import { z } from "zod";
 
@@ -9,13 +9,13 @@ export const FINDING_REASONS = {
     "members with the same transactions have different databases or tables, usually after writes with sql_log_bin off",
   AccountsDamaged: "an account that the Cluster needs was dropped, locked or overwritten",
   MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
-  ActionFailing: "an action of an agent keeps failing; the message has the cause",
+  ActionFailing: "an agent action keeps failing",
   ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
   SettingOverridden:
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
   RootPasswordDiffers: "root's password on the server is not the one in its Secret",
   SwitchoverBlocked:
-    "a switchover waits for a long statement, a lagging member or differing schemas; the message names it",
+    "a switchover is blocked by a long statement, a lagging member or differing schemas",
   BinaryLogsPurged:
     "binary logs that the archive or an absent member still needed were purged to protect the volume",
   BinaryLogsRetained:

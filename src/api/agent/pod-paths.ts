@@ -1,8 +1,7 @@
-// Where things are in the Pod of an instance: the operator mounts and asks for them there, the agent opens and
-// serves them.
+// Paths and ports in a member's Pod. The operator renders Pods with them, and the agent uses them.
 
-/** Folders. */
-export const PLACES = {
+/** Mount points. */
+export const POD_PATHS = {
   /** The data volume; mysqld's own directory is below it. */
   volume: "/var/lib/mysql",
   /** A memory volume that the containers share. */
@@ -13,49 +12,49 @@ export const PLACES = {
   userConfig: "/etc/mysql-operator/user",
   rootPassword: "/etc/mysql-operator/root",
   agentPassword: "/etc/mysql-operator/agent",
-  /** A metrics exporter's login; its home, where it looks for an option file. */
+  /** The metrics exporter's home directory, with its credentials in an option file. */
   exporter: "/etc/mysql-operator/exporter",
   tls: "/etc/ssl/mysql",
-  /** Of a Pod that makes or restores a backup: the storage's keys, its volume, the key for encryption. */
+  /** In backup and restore Pods: the storage credentials, backup volume and encryption key. */
   storageKeys: "/etc/mysql-operator/storage",
   storageVolume: "/var/lib/mysql-backups",
   encryptionKey: "/etc/mysql-operator/encryption",
-  /** Of a Pod that replays archived binary logs: the keys of the archive, if they differ from the backup's. */
+  /** In Pods that replay binary logs: the archive's encryption keys, if not the backup's. */
   archiveKey: "/etc/mysql-operator/archive-encryption",
 } as const;
 
-/** On a member's volume: mysqld's own directory. */
+/** mysqld's data directory on a member's volume. */
 export const dataDirectoryOn = (volume: string): string => `${volume}/data`;
 
-/** On the volume of a member that starts from a backup: what was restored, for the agent (JSON). */
-export const RESTORED = "restored.json";
+/** A JSON file on the member's volume that tells the agent which backup was restored. */
+export const RESTORED_FILE = "restored.json";
 
-/** Beside it: the backup and the recovery target that were last downloaded (JSON). */
+/** A JSON file on the member's volume: the backup and recovery target last downloaded. */
 export const RESTORE_REQUEST = "restore-request.json";
 
-/** The data of a backup while it is downloaded. */
+/** Holds a backup's data during the download. */
 export const unpackingDirectory = (volume: string): string => `${volume}/data.restoring`;
 
-/** There the data of a backup is until the member takes it up. */
+/** Holds the restored data until the member starts and moves it into place. */
 export const restoredDirectory = (volume: string): string => `${volume}/data.restored`;
 
-/** There the data stays that a member had before the Restore with this uid. */
+/** Keeps the data that a member had before the Restore with this UID. */
 export const previousDirectory = (volume: string, restoreUid: string): string =>
   `${volume}/data.before-${restoreUid.slice(0, 8)}`;
 
-/** And there until a server has brought it to a later moment. */
+/** Holds the restored data while a temporary server replays binary logs on it. */
 export const replayingDirectory = (volume: string): string => `${volume}/data.replaying`;
 
-/** In the folder `run` of a Pod that makes a backup: the exit code of its throw-away server. */
-export const SCRATCH_ENDED = "scratch-ended";
-/** Beside it: the first errors that this server logged. */
-export const SCRATCH_ERRORS = "scratch-errors";
+/** A file in a backup Pod's `run` volume: the exit code of the temporary server. */
+export const SCRATCH_EXIT_FILE = "scratch-ended";
+/** A file in a backup Pod's `run` volume: the first errors that the temporary server logged. */
+export const SCRATCH_ERRORS_FILE = "scratch-errors";
 
 /** Exit code of a backup command whose failure is permanent, so that its Job does not retry. */
 export const PERMANENT_FAILURE = 3;
 
 export const MYSQL_PORT = 3306;
-/** Probes, metrics and the hook before mysqld stops. */
+/** The agent serves probes, metrics and the preStop hook on this port. */
 export const AGENT_PORT = 10_512;
-/** Prometheus' own exporter for MySQL serves /metrics there. */
+/** Prometheus' mysqld_exporter serves /metrics on this port. */
 export const EXPORTER_PORT = 9104;

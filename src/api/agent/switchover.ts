@@ -1,4 +1,4 @@
-// What a Cluster object tells its agents about a switchover that can wait.
+// The inputs to a planned switchover that agents read from the Cluster object.
 
 import type { Cluster } from "../cluster/cluster.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, RESTART_NEXT_ANNOTATION } from "../labels.ts";

@@ -1,33 +1,34 @@
 // The reasons for which an agent waits.
 
 /**
- * Why an agent waits or refuses. The agent reports them (instance-report.ts), the operator copies the
- * gravest into the Cluster's conditions with the agent's message, which says what unblocks it.
+ * Why an agent is blocked. The agent reports the reason (instance-report.ts), and the operator
+ * copies the most serious one into the Cluster's conditions. The message gives the remedy.
  */
 export const WAIT_REASONS = {
-  ServerDown: "mysqld does not answer; the kubelet or the restart loop starts it again",
+  ServerDown: "mysqld does not answer; it is restarted automatically",
   ServerStarting: "mysqld is starting or initialising its data directory",
   ServerSlow: "mysqld runs but does not answer the agent in time",
   TooManyConnections: "mysqld has no free connection for the agent",
-  WaitingForLease: "another member is being created, added or moved; one such action at a time",
+  WaitingForLease: "another member holds the Lease for a group operation",
   WaitingForPrimary: "the group has no primary that could admit this member yet",
   WaitingForPeers: "other members must report or answer before it is safe to act",
   WaitingForView:
-    "the group still holds this member's previous incarnation, or went on without it and its server does not know yet",
+    "the group still lists this member's previous incarnation, or has expelled it without " +
+    "its server noticing yet",
   Recovering: "the member is catching up with the group: incremental recovery or clone",
-  NoQuorum: "the reachable members are no majority; nothing is acknowledged until one is back",
-  CompleteOutage: "no member is in a group any more; the one that holds everything starts it again",
+  NoQuorum: "a majority of members is unreachable, so writes are blocked",
+  CompleteOutage: "all members are out of the group; the most up-to-date one reboots it",
   Diverged:
-    "the member holds transactions that the group does not, or other rows; nothing is discarded unasked",
+    "the member has errant transactions or different rows; they are discarded only with approval",
   DataLost:
-    "the group was created once and no volume holds its data; restore, or allow a new group",
-  ForeignData: "the volume holds data that this Cluster did not make",
-  Replaced: "another server answers under this instance's name; this one must not act any more",
-  SplitBrain: "several groups with a quorum claim this Cluster; a person must choose one",
-  DiskFull: "the volume of the data has no room left: commits wait until it has",
-  DiskStalled: "the disk of the data takes no writes: commits wait until it does",
+    "no volume holds the Cluster's data; restore a backup, or recreate the Cluster to start empty",
+  ForeignData: "the volume holds data that does not belong to this Cluster",
+  Replaced: "another server answers under this instance's name, so this one stops acting",
+  SplitBrain: "several groups with quorum claim this Cluster; an administrator must choose one",
+  DiskFull: "the data volume is full, so commits are blocked",
+  DiskStalled: "writes to the data volume hang, so commits are blocked",
   ApiUnavailable: "the agent cannot reach the Kubernetes API server",
-  ActionFailed: "an action failed and is tried again later; the message has the cause",
+  ActionFailed: "an agent action failed and is retried",
   IncompatibleServer: "the server's version or configuration cannot join this group",
 } as const;
 

@@ -1,4 +1,4 @@
-// The Backup object: one copy of a Cluster's data, made once. The original operator's fields keep their names.
+// The Backup kind: a single backup of a Cluster. Fields of oracle/mysql-operator keep their names.
 
 import { z } from "zod";
 import type { KubeObject } from "../../kube/object.ts";
@@ -6,7 +6,7 @@ import {
   BACKUP_CONDITION_TYPES,
   conditionsSchema,
   observedGenerationSchema,
-  time,
+  timestamp,
 } from "../conditions.ts";
 import { type Parsed, parseSpec } from "../parse-spec.ts";
 import { localReference } from "../cluster/pod-fields.ts";
@@ -15,102 +15,105 @@ import { storageProviderSchema } from "./storage-provider.ts";
 
 type Executor = { physical?: unknown; mysqldump?: unknown };
 
-const oneOfThem: Rule<Executor> = {
+const exactlyOneMethod: Rule<Executor> = {
   cel: "has(self.physical) != has(self.mysqldump)",
   check: (value) => (value.physical === undefined) !== (value.mysqldump === undefined),
-  message: "a backup is made in exactly one way",
+  message: "exactly one backup method is required",
   remedy: "set either physical or mysqldump",
 };
 
-const SERVERS_OWN = ["mysql", "sys", "information_schema", "performance_schema"];
+const SYSTEM_DATABASES = ["mysql", "sys", "information_schema", "performance_schema"];
 
-const notTheServers: Rule<string> = {
-  cel: `!(self in [${SERVERS_OWN.map((name) => `'${name}'`).join(", ")}])`,
-  check: (name) => !SERVERS_OWN.includes(name),
-  message: "this database is the server's own",
-  remedy: "leave it out; a physical backup has accounts and all else",
+const notSystemDatabase: Rule<string> = {
+  cel: `!(self in [${SYSTEM_DATABASES.map((name) => `'${name}'`).join(", ")}])`,
+  check: (name) => !SYSTEM_DATABASES.includes(name),
+  message: "system databases cannot be dumped",
+  remedy: "remove it, or take a physical backup, which includes accounts",
 };
 
 const executorSchema = withRules(
   z.object({
     physical: z.object({
       verify: z.enum(["Start", "Check"]).describe(
-        "What the copy has to pass before it is stored. Start: a server starts with it. Check: and CHECK TABLE finds nothing in any table. Default: Check.",
+        "Verification before upload. Start: a server must start on the copy. Check: all " +
+          "tables must also pass CHECK TABLE. Default: Check.",
       ).default("Check"),
-    }).describe("A copy of the files of one member, with everything that is in the server.")
+    }).describe("A physical backup: a copy of all data files of one member.")
       .optional(),
     mysqldump: z.object({
       databases: z.array(
         z.object({
-          name: withRules(z.string().min(1).max(64), [notTheServers])
+          name: withRules(z.string().min(1).max(64), [notSystemDatabase])
             .describe("Name of the database."),
         }).describe("One database."),
       ).min(1).max(256).meta({
-        description: "The databases that are dumped.",
+        description: "The databases to dump.",
         "x-kubernetes-list-type": "atomic",
       }),
     }).describe(
-      "SQL of some databases, which a Restore brings back into a Cluster that runs; slow for large ones.",
+      "A logical dump, which a Restore loads into a running Cluster. Slow for large databases.",
     ).optional(),
   }),
-  [oneOfThem],
-).describe("How the copy is made. Default: physical.");
+  [exactlyOneMethod],
+).describe("The backup method. Default: physical.");
 
-const notEncrypted: Rule<{ executor?: Executor | undefined; encryptionKeySecret?: unknown }> = {
-  cel: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)",
-  check: (value) =>
-    value.encryptionKeySecret === undefined || value.executor?.mysqldump === undefined,
-  message: "a dump is not encrypted",
-  remedy: "leave out encryptionKeySecret, or make a physical backup",
-};
+const dumpIsNotEncrypted: Rule<{ executor?: Executor | undefined; encryptionKeySecret?: unknown }> =
+  {
+    cel: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)",
+    check: (value) =>
+      value.encryptionKeySecret === undefined || value.executor?.mysqldump === undefined,
+    message: "dumps cannot be encrypted",
+    remedy: "remove encryptionKeySecret, or take a physical backup",
+  };
 
 const template = z.object({
-  cluster: localReference("The Cluster whose data is copied."),
+  cluster: localReference("The Cluster to back up."),
   executor: executorSchema.optional(),
   storageProvider: storageProviderSchema,
   encryptionKeySecret: localReference(
-    "Secret with a text of at least 32 characters under the key key: by it everything is encrypted before it is sent. Without that text no one can restore. Default: not encrypted.",
+    'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. A ' +
+      "restore is impossible without it. Default: not encrypted.",
   ).optional(),
   scheduledMember: z.string().max(253).describe(
-    "Ignored; the original operator wrote here who makes the backup.",
+    "Ignored; accepted for oracle/mysql-operator manifests.",
   ).optional(),
 });
 
-/** As a BackupSchedule has it. */
-export const backupTemplateSchema = withRules(template, [notEncrypted])
-  .describe("What is copied, how and where to.");
+/** A Backup's spec as a BackupSchedule embeds it: without the immutability rule. */
+export const backupTemplateSchema = withRules(template, [dumpIsNotEncrypted])
+  .describe("The spec of each scheduled Backup.");
 
 export const backupSpecSchema = withRules(
   template,
-  [notEncrypted],
-  [immutable("a backup is made only once", "put the old value back, or make another Backup")],
-).describe("What is copied, how and where to.");
+  [dumpIsNotEncrypted],
+  [immutable("a Backup's spec is immutable", "revert the change, or create another Backup")],
+).describe("What to back up, how, and where to store it.");
 
 export const backupStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(BACKUP_CONDITION_TYPES),
   outcome: z.object({
     location: z.string().describe(
-      "Path of the backup in its storage: initFrom.location takes that of a physical one.",
+      "Path of the backup in its storage, as used by initFrom.location.",
     ),
-  }).describe("What came of it; absent until it is complete.").optional(),
-  path: z.string().describe("What the path of each try begins with, or the path of a dump.")
+  }).describe("The result; absent until the backup is complete.").optional(),
+  path: z.string().describe("Path prefix of all attempts, or the path of a dump.")
     .optional(),
-  timeStarted: time("When the first try began.").optional(),
-  timeCompleted: time("When it was stored whole.").optional(),
-  instance: z.string().describe("Pod whose data was copied.").optional(),
-  version: z.string().describe("Version of the server: it or a newer one can restore it.")
+  timeStarted: timestamp("When the first attempt started.").optional(),
+  timeCompleted: timestamp("When the backup completed.").optional(),
+  instance: z.string().describe("The Pod that was backed up.").optional(),
+  version: z.string().describe("MySQL version; a restore needs this or a newer one.")
     .optional(),
   gtidExecuted: z.string().describe(
-    "The transactions that are in it; absent if there are too many ranges to be listed here.",
+    "The backup's GTID set; absent if too long.",
   ).optional(),
-  size: z.string().describe("Of the data, such as 12.3 GiB.").optional(),
-  storedSize: z.string().describe("Of what is stored.").optional(),
-  sha256: z.string().describe("Of a stored dump. A Restore loads no object with another one.")
+  size: z.string().describe("Size of the data, such as 12.3 GiB.").optional(),
+  storedSize: z.string().describe("Size in the storage.").optional(),
+  sha256: z.string().describe("Checksum of a stored dump, verified by a Restore.")
     .optional(),
-}).describe("What was observed. Never written by users.");
+}).describe("Observed state. Read-only.");
 
-/** What the program of a Job says at its end, where the operator reads it: the termination message of its container. */
+/** The result of a backup Job, passed to the operator as the container's termination message. */
 const resultSchema = z.object({
   location: z.string(),
   instance: z.string(),
@@ -120,21 +123,21 @@ const resultSchema = z.object({
   storedBytes: z.number(),
   sha256: z.string().optional(),
   completedAt: z.string(),
-  /** Views that nobody can read. */
+  /** Views that the dump omits because they cannot be read. */
   leftOut: z.array(z.string()).optional(),
 });
 
 export type BackupResult = z.infer<typeof resultSchema>;
 
-/** Kubernetes keeps 4096 bytes. */
-const LONGEST_SET = 3_000;
-const MOST_VIEWS = 20;
+/** Kubernetes truncates a termination message at 4096 bytes. */
+const MAX_GTID_SET_LENGTH = 3_000;
+const MAX_LISTED_VIEWS = 20;
 
 export function renderBackupResult({ gtidExecuted, leftOut, ...result }: BackupResult): string {
   return JSON.stringify({
     ...result,
-    ...(gtidExecuted && gtidExecuted.length <= LONGEST_SET && { gtidExecuted }),
-    ...(leftOut && { leftOut: leftOut.slice(0, MOST_VIEWS) }),
+    ...(gtidExecuted && gtidExecuted.length <= MAX_GTID_SET_LENGTH && { gtidExecuted }),
+    ...(leftOut && { leftOut: leftOut.slice(0, MAX_LISTED_VIEWS) }),
   });
 }
 
@@ -160,6 +163,6 @@ export function parseBackupSpec(spec: unknown): Parsed<BackupSpec> {
   return parseSpec(backupSpecSchema, spec, "mysqlbackup");
 }
 
-/** Made by mysqldump. */
+/** True for a mysqldump backup. */
 export const isDump = ({ executor }: { readonly executor?: Executor | undefined }): boolean =>
   executor?.mysqldump !== undefined;

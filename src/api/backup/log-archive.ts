@@ -1,27 +1,27 @@
-// The layout and the records of a Cluster's binary log archive. The primary's agent writes it, and point-in-time
-// recovery reads it. deploy/backup-format.md describes the format for users.
+// The layout and records of a Cluster's binary log archive. The primary's agent writes it, and
+// point-in-time recovery reads it. See deploy/docs/reference/backup-format.md.
 //
 //   PREFIX/NAMESPACE.CLUSTER.UID/
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup
 //     logs/EPOCH/
 //       alive                       the newest checkpoint; rewritten as the archive grows
-//       gap                         the newest break: only a backup that contains its GTID set can be replayed past it
+//       gap                         the newest gap; a replay past it needs a backup with its GTID set
 //       pruned                      the GTID set up to which retention has removed logs
-//       backup                      the time of the newest backup, for agents that do not read the catalog
+//       backup                      the newest backup's time, for agents that ignore the catalog
 //       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
 //         begin.json                the GTID set before it, and the newest checkpoint at that time
 //         000000000000-000000004711 a range of its bytes, sealed
 //         end.json                  the GTID set after it; only for a closed log
 //
-// EPOCH changes with a Restore, and with a recovery plan that gives up transactions, whose GTIDs are then reused.
-// Optional fields are absent from archives of release 696730c.
+// EPOCH changes with a Restore, and with a recovery plan that discards transactions, whose GTIDs
+// are then reused. Optional fields are absent from archives written by release 696730c.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
 
 const FORMAT = 1;
 
-/** Everything of a Cluster in its storage is below it. */
+/** The path under which all backups and archived logs of a Cluster are stored. */
 export function archiveRoot(
   prefix: string,
   cluster: {
@@ -33,7 +33,7 @@ export function archiveRoot(
   return `${prefix}${cluster.namespace}.${cluster.name}.${cluster.uid?.slice(0, 8)}`;
 }
 
-/** Of a Cluster, by what is written down of its group. */
+/** The parts of a Cluster's status that determine its epoch. */
 export type History = {
   readonly bootstrap?:
     | { readonly at?: string | undefined; readonly groupName?: string | undefined }
@@ -41,13 +41,13 @@ export type History = {
   readonly restarts?: readonly unknown[] | undefined;
 };
 
-/** Undefined until there is a group. */
+/** The epoch identifies one unbroken transaction history. Undefined until the group exists. */
 export function epochOf({ bootstrap, restarts = [] }: History = {}): string | undefined {
   const group = bootstrap?.at && bootstrap.groupName?.slice(0, 8);
   return group ? `${group}-${restarts.length}` : undefined;
 }
 
-/** The root of the physical backup in this folder. The user's prefix may contain "backups" too. */
+/** The archive root of a physical backup's folder. The user's prefix may contain "backups" too. */
 export const rootOf = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
 
 export const logsFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
@@ -84,7 +84,7 @@ const beginSchema = z.object({
 const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
 const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 
-/** `gap`, `pruned`, `backup`, and `alive` as release 696730c wrote it. */
+/** The records `gap`, `pruned` and `backup`, and `alive` as release 696730c wrote it. */
 export type Marker = z.infer<typeof markerSchema>;
 /**
  * `gtids` holds every transaction that was acknowledged up to `until`. It is the source's full executed set when `log` had
@@ -96,7 +96,7 @@ export type LogEnd = z.infer<typeof endSchema>;
 export type CatalogEntry = z.infer<typeof catalogSchema>;
 export type ArchiveRecord = Marker | Checkpoint | LogBegin | LogEnd | CatalogEntry;
 
-export const beginOf = (fields: Omit<LogBegin, "format">): LogBegin => (
+export const buildLogBegin = (fields: Omit<LogBegin, "format">): LogBegin => (
   { format: FORMAT, ...fields }
 );
 
@@ -118,12 +118,12 @@ export function parseBegin(text: string | undefined): LogBegin | undefined {
   );
 }
 
-/** One archived log; `time` is RFC 3339, `number` that of the file. */
+/** Identifies an archived log. `time` is RFC 3339, and `number` is the binary log file's number. */
 export type LogName = { readonly time: string; readonly server: string; readonly number: number };
 
 const digits = (value: number, length: number): string => String(value).padStart(length, "0");
 
-/** In the order in which they were begun. */
+/** The folder name of an archived log. Names sort by the time at which the upload started. */
 export function logName({ time, server, number }: LogName): string {
   return `${time.replace(/\D/g, "")}-${server.slice(0, 8)}.${digits(number, 6)}`;
 }
@@ -133,15 +133,15 @@ export const chunkName = (from: number, to: number): string =>
 
 export type ArchivedLog = {
   readonly folder: string;
-  /** First eight digits of its server_uuid. */
+  /** The first eight characters of the source's server_uuid. */
   readonly server: string;
   readonly number: number;
-  /** In their order. */
+  /** Sorted by byte offset. */
   readonly chunks: readonly { readonly from: number; readonly to: number; readonly key: string }[];
   readonly isClosed: boolean;
 };
 
-/** What a listing of the folder of an epoch says, in the order in which the logs were begun. */
+/** Groups the object keys of an epoch's folder into logs, oldest upload first. */
 export function readListing(folder: string, keys: readonly string[]): ArchivedLog[] {
   const logs = new Map<string, { chunks: ArchivedLog["chunks"][number][]; isClosed: boolean }>();
   for (const key of keys.toSorted()) {

@@ -2,11 +2,12 @@
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
-import { time } from "../conditions.ts";
+import { timestamp } from "../conditions.ts";
 
 export const recoveryPointSchema = z.object({
-  time: time(
-    "The data includes every write that was acknowledged up to this time. A backup of an earlier release that is restored without until gives the end of its copy instead, and may lack its last seconds.",
+  time: timestamp(
+    "The data includes every write acknowledged up to this time. For a backup by an earlier " +
+      "release restored without until: the end of the copy, whose last seconds may be missing.",
   ),
   gtidExecuted: z.string().describe(
     "gtid_executed of the restored server; absent if it is longer than 1900 characters.",
@@ -17,17 +18,18 @@ export type RecoveryPoint = z.infer<typeof recoveryPointSchema>;
 
 export const recoveryWindowSchema = z.object({
   epoch: z.string().describe(
-    "The history that the window belongs to. A Restore or an approved recovery plan starts a new one.",
+    "The transaction history that the window covers. A Restore or an approved recovery plan " +
+      "starts a new epoch.",
   ),
-  earliest: time(
+  earliest: timestamp(
     "Time of the oldest backup from which the archive is unbroken; absent if there is none.",
   ).optional(),
-  latest: time("Time of the archive's newest checkpoint; updated about once a minute."),
+  latest: timestamp("Time of the archive's newest checkpoint; updated about once a minute."),
 }).describe("The times that point-in-time recovery can restore.");
 
 export type RecoveryWindow = z.infer<typeof recoveryWindowSchema>;
 
-/** The kubelet divides 12 KiB of termination messages among the containers of a Pod, which may have six. */
+/** The kubelet divides 12 KiB of termination messages among a Pod's containers, here up to six. */
 const MAX_SET_LENGTH = 1_900;
 
 /** The termination message of a restore Job. */

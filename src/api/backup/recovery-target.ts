@@ -1,4 +1,4 @@
-// The moment at which a restore ends, by the archive of binary logs.
+// The target of a point-in-time recovery: the `until` field.
 
 import { z } from "zod";
 import { parseTime } from "../../base/clock.ts";
@@ -32,16 +32,17 @@ export const untilSchema = withRules(
     time: z.string().max(40).regex(
       /^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$/,
     )
-      .describe("The last moment that is restored, such as 2026-01-02T03:04:05Z.").optional(),
+      .describe("The last time to restore, such as 2026-01-02T03:04:05Z.").optional(),
     gtid: z.string().max(96).regex(
       /^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$/,
     )
       .describe(
-        "The first transaction that is left out, as mysqlbinlog shows it: UUID:5, or UUID:tag:5.",
+        "Stop before this transaction: UUID:5 or UUID:tag:5.",
       ).optional(),
-    latest: z.boolean().describe("Everything that was archived.").optional(),
+    latest: z.boolean().describe("Replay the entire archive.").optional(),
     encryptionKeySecret: localReference(
-      "Secret with the key of the archive, if that is not the key of the backup. Every entry is tried. Default for a Restore: that of the Cluster's spec.archive.",
+      "Secret with the archive's key, if it differs from the backup's. Every entry is tried. " +
+        "Default for a Restore: the Secret in spec.archive.",
     ).optional(),
   }),
   [{
@@ -49,21 +50,21 @@ export const untilSchema = withRules(
       "[has(self.time), has(self.gtid), has(self.latest) && self.latest].filter(x, x).size() == 1",
     check: ({ time, gtid, latest }) =>
       [time !== undefined, gtid !== undefined, latest === true].filter(Boolean).length === 1,
-    message: "a restore ends at exactly one moment",
+    message: "exactly one recovery target is required",
     remedy: "set one of time, gtid and latest: true",
   }],
   [TIME_EXISTS],
 ).describe(
-  "Goes on after the backup, by the archive of its Cluster (archive). Default: the moment of the backup.",
+  "Point-in-time recovery: replays archived binary logs up to this target. Default: no replay.",
 );
 
-/** Why a stored value cannot be restored to; `at` is its path in the object. */
+/** Returns why a stored recovery target is invalid, if it is. `at` is its field path. */
 export function describeUntilProblem(until: UntilSpec | undefined, at: string): string | undefined {
   if (until?.time === undefined || parseTime(until.time) !== undefined) return undefined;
   return `${at}.time ${until.time}: ${TIME_EXISTS.message}; ${TIME_EXISTS.remedy}`;
 }
 
-/** For the programs that restore: "" is the moment of the backup. */
+/** The value of the --until flag. "" means no replay. */
 export function renderUntil({ gtid, latest, time }: UntilSpec = {}): string {
   return time ?? gtid ?? (latest ? LATEST : "");
 }

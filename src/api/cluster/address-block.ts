@@ -1,10 +1,10 @@
 // Addresses and CIDR blocks of a spec, in the canonical form that Kubernetes demands from 1.36 on.
 
 /**
- * An address becomes a block of one, and a block loses the bits after its prefix: 10.1.2.3/16 is
- * 10.1.0.0/16. Text that is neither is returned as it is, for the API server to refuse.
+ * Normalises an address or block: 10.1.2.3 becomes 10.1.2.3/32, and 10.1.2.3/16 becomes
+ * 10.1.0.0/16. Invalid text is returned unchanged, for the API server to reject.
  */
-export function asBlock(text: string): string {
+export function toCidrBlock(text: string): string {
   const [address = "", prefix] = text.split("/");
   const isV6 = address.includes(":");
   const groups = isV6 ? parseV6(address) : parseV4(address);
@@ -40,7 +40,7 @@ function parseV6(address: string): number[] | undefined {
   return [...head, ...Array<number>(8 - head.length - tail.length).fill(0), ...tail];
 }
 
-/** URLs write an IPv6 host in the shortest form, in hexadecimal throughout. */
+/** Uses the URL parser to get the shortest, all-hexadecimal form of an IPv6 address. */
 function compress(address: string): string | undefined {
   return URL.parse(`http://[${address}]/`)?.hostname.slice(1, -1);
 }

@@ -1,7 +1,7 @@
-// The Cluster object, and the one way from its stored spec to a spec that the rest may rely on.
+// The Cluster kind, and `parseClusterSpec`, which validates a stored spec and applies defaults.
 //
-// An object may have been stored under an older, looser schema: nothing else in the operator reads
-// `cluster.spec` directly, and what does not pass here becomes a condition, never a crash.
+// An object may have been stored under an older, looser schema. So the operator always reads
+// `cluster.spec` through this parser, and an invalid spec becomes a condition, never a crash.
 
 import type { z } from "zod";
 import type { KubeObject } from "../../kube/object.ts";
@@ -28,7 +28,7 @@ export interface Cluster extends KubeObject {
 
 type Parsed = z.output<typeof clusterSpecSchema>;
 
-/** A valid spec: defaults applied, and of two names for one thing only the modern one, always set. */
+/** A valid spec with defaults applied and legacy field names mapped to the current ones. */
 export type ClusterSpec = Omit<Parsed, "multiMaster" | "imagePullSecret"> & {
   multiPrimary: boolean;
   imagePullSecrets: { name: string }[];
@@ -36,32 +36,33 @@ export type ClusterSpec = Omit<Parsed, "multiMaster" | "imagePullSecret"> & {
 
 export type ParsedSpec = ParsedOf<ClusterSpec>;
 
-/** Fields of the API whose behaviour does not exist yet: refused, because ignoring them would deceive. */
+/** Fields that are not implemented yet. They are rejected, because ignoring them would mislead. */
 export const UNAVAILABLE_FIELDS: Readonly<Record<string, string>> = {
   "initFrom.clone": "copying another Cluster is not available in this version; restore a Backup",
 };
 
-/** The spec as stored (absent is the same as empty), checked and with its defaults. Never throws. */
+/** Validates a stored spec and applies defaults. An absent spec counts as empty. Never throws. */
 export function parseClusterSpec(spec: unknown): ParsedSpec {
   const parsed = parseSpec(clusterSpecSchema, withEmptiedMaps(spec), "mysqlcluster");
   if (!parsed.ok) return parsed;
-  const issues = unavailable(parsed.spec);
-  return issues.length > 0 ? { ok: false, issues } : { ok: true, spec: modernise(parsed.spec) };
+  const issues = findUnavailableFields(parsed.spec);
+  return issues.length > 0
+    ? { ok: false, issues }
+    : { ok: true, spec: mapLegacyFields(parsed.spec) };
 }
 
-/** What is wrong with a Cluster's name; names.ts says where the limit comes from. */
+/** Validates a Cluster's name. names.ts explains the length limit. */
 export function clusterNameIssues(name: string): SpecIssue[] {
   return NAME_RULES.filter((rule) => !rule.check(name))
     .map(({ message, remedy }) => ({ path: "metadata.name", message, remedy }));
 }
 
-/** The rules on metadata.name, for the API server (CEL on the whole object) and for us. */
+/** The rules on metadata.name, enforced by the API server (CEL) and by the operator. */
 export const NAME_RULES = [{
   cel: `self.metadata.name.size() <= ${MAX_CLUSTER_NAME_LENGTH}`,
   check: (name: string): boolean => name.length <= MAX_CLUSTER_NAME_LENGTH,
-  message:
-    `metadata.name has more than ${MAX_CLUSTER_NAME_LENGTH} characters, and Pods carry it in a ` +
-    "label of 63 together with the hash of their revision",
+  message: `metadata.name has more than ${MAX_CLUSTER_NAME_LENGTH} characters, so the Pods' ` +
+    "controller-revision-hash label would exceed 63",
   remedy: "choose a shorter name",
 }, {
   cel: `self.metadata.name.matches('${CLUSTER_NAME_PATTERN}')`,
@@ -70,16 +71,16 @@ export const NAME_RULES = [{
   remedy: "start with a letter and use only a-z, 0-9 and -",
 }];
 
-/** On the whole object, because it depends on the status. */
+/** This rule is on the root object because it depends on the status. */
 export const INIT_FROM_RULE = {
   cel: "!has(self.spec) || !has(self.spec.initFrom) || !has(oldSelf.spec) || " +
     "!has(oldSelf.spec.initFrom) || self.spec.initFrom == oldSelf.spec.initFrom || " +
     "!has(oldSelf.status) || !(has(oldSelf.status.restoredTo) || has(oldSelf.status.bootstrap))",
-  message: "spec.initFrom cannot change, because the Cluster has its data already",
-  remedy: "put the old value back or remove the field; a Restore replaces the data",
+  message: "spec.initFrom cannot change, because the Cluster already has its data",
+  remedy: "revert the change or remove the field; use a Restore to replace the data",
 };
 
-function modernise(spec: Parsed): ClusterSpec {
+function mapLegacyFields(spec: Parsed): ClusterSpec {
   const { multiMaster, imagePullSecret, ...rest } = spec;
   return {
     ...rest,
@@ -88,7 +89,7 @@ function modernise(spec: Parsed): ClusterSpec {
   };
 }
 
-function unavailable(spec: Parsed): SpecIssue[] {
+function findUnavailableFields(spec: Parsed): SpecIssue[] {
   return Object.entries(UNAVAILABLE_FIELDS)
     .filter(([field]) => isSet(spec, field.split(".")))
     .map(([field, message]) => ({

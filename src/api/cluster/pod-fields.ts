@@ -1,8 +1,8 @@
-// The parts of Cluster.spec that are Kubernetes' own types and end up in the Pod template.
+// The fields of Cluster.spec that have Kubernetes' own types and are copied to the Pod template.
 //
-// Typed as far as a mistake can be named early or we rely on it; the rest passes through unchanged
-// (loose objects become x-kubernetes-preserve-unknown-fields), because the full types would be thousands
-// of lines of schema and the API server checks them again when the StatefulSet is applied.
+// Only the parts that we rely on or can usefully validate have a schema. The rest passes through as
+// x-kubernetes-preserve-unknown-fields: the full types would take thousands of lines, and the API
+// server validates them when the StatefulSet is applied.
 
 import { z } from "zod";
 import { RESERVED_LABEL_PREFIXES } from "../labels.ts";
@@ -27,12 +27,11 @@ export const nodeSelectorSchema = stringMap({ maxEntries: 64, maxLength: 63 }).m
 });
 
 export const affinitySchema = z.object({
-  nodeAffinity: passedThrough("Rules about nodes, as in a Pod.").optional(),
-  podAffinity: passedThrough("Rules about Pods to be near to, as in a Pod.").optional(),
-  podAntiAffinity: passedThrough("Rules about Pods to keep away from, as in a Pod.").optional(),
+  nodeAffinity: passedThrough("Node affinity, as in a Pod.").optional(),
+  podAffinity: passedThrough("Pod affinity, as in a Pod.").optional(),
+  podAntiAffinity: passedThrough("Pod anti-affinity, as in a Pod.").optional(),
 }).describe(
-  "Affinity of the Pods. Default: members of one Cluster prefer different nodes; a value given here " +
-    "replaces that.",
+  "Affinity of the Pods. Replaces the default, under which members prefer different nodes.",
 );
 
 const tolerationSchema = withRules(
@@ -47,7 +46,7 @@ const tolerationSchema = withRules(
     effect: z.enum(["NoSchedule", "PreferNoSchedule", "NoExecute"])
       .describe("Taint effect; absent means all.").optional(),
     tolerationSeconds: z.int().min(0)
-      .describe("Seconds that a NoExecute taint is tolerated; absent means for ever.").optional(),
+      .describe("Seconds that a NoExecute taint is tolerated; absent means forever.").optional(),
   }),
   [{
     cel: "has(self.key) && self.key != '' || has(self.operator) && self.operator == 'Exists'",
@@ -59,7 +58,7 @@ const tolerationSchema = withRules(
     cel: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''",
     check: (value) => value.operator !== "Exists" || (value.value ?? "") === "",
     at: "value",
-    message: "operator Exists does not look at a value",
+    message: "operator Exists does not take a value",
     remedy: "remove value, or use operator: Equal",
   }],
 );
@@ -74,11 +73,11 @@ export const tolerationsSchema = z.array(
 
 export const topologySpreadSchema = z.array(
   z.looseObject({
-    maxSkew: z.int().min(1).max(9).describe("How uneven the spread may be, in Pods."),
+    maxSkew: z.int().min(1).max(9).describe("Largest allowed difference in Pod count."),
     topologyKey: z.string().min(1).max(316).describe("Node label whose values are the zones."),
     whenUnsatisfiable: z.enum(["DoNotSchedule", "ScheduleAnyway"])
-      .describe("Whether a Pod waits or is placed anyway."),
-    labelSelector: passedThrough("Pods that count. Default: the members of this Cluster.")
+      .describe("What to do if the constraint cannot be met."),
+    labelSelector: passedThrough("The Pods to count. Default: the members of this Cluster.")
       .optional(),
   }).describe("One constraint, as in a Pod."),
 ).max(8).meta({
@@ -94,16 +93,21 @@ type Resources = {
   limits?: Record<string, string | number> | undefined;
 };
 
-/** The API server limits what a rule may cost by the longest map; it compares the others itself when Pods are made. */
-const COMPARED = ["cpu", "memory", "ephemeral-storage"];
+/**
+ * The API server limits the cost of a CEL rule, so only these resources are compared here. It
+ * checks the others itself when Pods are created.
+ */
+const COMPARED_RESOURCES = ["cpu", "memory", "ephemeral-storage"];
 
 const requestsWithinLimits: Rule<Resources> = {
-  cel: `!has(self.requests) || !has(self.limits) || ['${COMPARED.join("', '")}'].all(k, ` +
+  cel:
+    `!has(self.requests) || !has(self.limits) || ['${COMPARED_RESOURCES.join("', '")}'].all(k, ` +
     "!(k in self.requests) || !(k in self.limits) || " +
     "quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)",
   check: ({ requests = {}, limits = {} }) =>
-    COMPARED.every((key) => {
-      const [request, limit] = [requests[key], limits[key]];
+    COMPARED_RESOURCES.every((key) => {
+      const request = requests[key];
+      const limit = limits[key];
       return request === undefined || limit === undefined ||
         (quantityValue(request) ?? 0) <= (quantityValue(limit) ?? 0);
     }),
@@ -115,23 +119,24 @@ const requestsWithinLimits: Rule<Resources> = {
 const containerResources = (description: string) =>
   withRules(
     z.object({
-      requests: amounts("What the scheduler reserves, by resource name.").optional(),
-      limits: amounts("What the container may use at most, by resource name.").optional(),
+      requests: amounts("Reserved amounts, by resource name.").optional(),
+      limits: amounts("Maximum amounts, by resource name.").optional(),
     }),
     [requestsWithinLimits],
   ).describe(description);
 
 export const resourcesSchema = z.object({
   server: containerResources(
-    "Of the MySQL server. Default: 100m CPU and 640Mi of memory requested, no limits. An idle member needs that " +
-      "much; a limit below it has the server killed.",
+    "Resources of mysqld. Default: requests of 100m CPU and 640Mi memory, no limits. With a " +
+      "lower memory limit, even an idle server is OOM-killed.",
   )
     .optional(),
   agent: containerResources(
-    "Of the agent. Default: 20m CPU and 128Mi of memory requested, no limits.",
+    "Resources of the agent. Default: requests of 20m CPU and 128Mi memory, no limits.",
   ).optional(),
 }).describe(
-  "Compute resources by container. Changed while the members run; where Kubernetes refuses that, they are restarted one after the other.",
+  "Compute resources by container. Changes are applied in place, or by a rolling restart if " +
+    "Kubernetes refuses that.",
 );
 
 export const securityContextSchema = z.looseObject({
@@ -141,11 +146,11 @@ export const securityContextSchema = z.looseObject({
   fsGroup: z.int().min(1).describe("Group that owns the volumes. Default: 27.").optional(),
   seccompProfile: z.looseObject({
     type: z.enum(["RuntimeDefault", "Localhost"]).describe("Kind of profile; never Unconfined."),
-  }).describe("Filter of system calls, as in a Pod. Default: RuntimeDefault.").optional(),
+  }).describe("Seccomp profile, as in a Pod. Default: RuntimeDefault.").optional(),
   runAsNonRoot: z.literal(true).describe("May only be true, which is the default.").optional(),
 }).describe(
-  "Pod security context, merged over ours, which fulfils the restricted Pod Security Standard. " +
-    "Containers keep theirs: no capabilities, read-only root file system.",
+  "Pod security context, merged over defaults that meet the restricted Pod Security " +
+    "Standard. Containers always drop all capabilities and have a read-only root file system.",
 );
 
 const isReserved = (key: string): boolean =>
@@ -154,10 +159,10 @@ const reservedCel = RESERVED_LABEL_PREFIXES.map((prefix) => `k.startsWith('${pre
   " || ",
 );
 
-const userKeys = (kind: "label" | "annotation"): Rule<Record<string, string>> => ({
+const noReservedKeys = (kind: "label" | "annotation"): Rule<Record<string, string>> => ({
   cel: `self.all(k, !(${reservedCel}))`,
   check: (map) => !Object.keys(map).some(isReserved),
-  message: `the key of one ${kind} is reserved for the operator or Kubernetes`,
+  message: `one ${kind} key is reserved for the operator or Kubernetes`,
   remedy: "use a key with a prefix of your own",
 });
 
@@ -168,10 +173,12 @@ export const podMetadataSchema = z.object({
       maxLength: 63,
       pattern: "^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$",
     }),
-    [userKeys("label")],
-  ).describe("Labels added to the Pods; not those of the operator or of Kubernetes.").optional(),
-  annotations: withRules(stringMap({ maxEntries: 32, maxLength: 4096 }), [userKeys("annotation")])
-    .describe("Annotations added to the Pods; not those of the operator.").optional(),
+    [noReservedKeys("label")],
+  ).describe("Extra Pod labels. Keys of the operator and Kubernetes are reserved.").optional(),
+  annotations: withRules(stringMap({ maxEntries: 32, maxLength: 4096 }), [
+    noReservedKeys("annotation"),
+  ])
+    .describe("Extra Pod annotations. The same keys are reserved.").optional(),
 }).describe(
-  "Labels and annotations added to the Pods. Default: none. For a change the members are restarted one after the other.",
+  "Labels and annotations added to the Pods. A change causes a rolling restart. Default: none.",
 );

@@ -1,30 +1,38 @@
-// Containers of a member's Pod other than mysqld and the agent: the metrics exporter, and whatever
-// admission injects. Kubernetes calls the Pod unready if any of them is, although the member serves.
+// Sidecars are the containers of a member's Pod other than mysqld and the agent: the metrics
+// exporter, and any that a webhook injects. One unready sidecar makes the Pod unready, although the
+// member still serves.
 //
-// NAME-primary then gets the readiness override: `publishNotReadyAddresses`, with the role label in
-// its selector. Agents and operator judge by the same rules here when it has to end.
+// The Service NAME-primary then gets the readiness override: `publishNotReadyAddresses`, plus the
+// role label in its selector. Agents and operator share the rules here for when the override ends.
 
 import { parseTime } from "../../base/clock.ts";
 import type { Pod, Service } from "../kinds.ts";
 import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../labels.ts";
 
-const ESSENTIAL = ["mysql", "agent"];
+const ESSENTIAL_CONTAINERS = ["mysql", "agent"];
 
-/** The status of an unready Pod does not change when its node is lost. Kubernetes takes 40 s or more. */
+/**
+ * An unready Pod's status does not show the loss of its node for 40 s or more, so the agent's
+ * heartbeat is used instead.
+ */
 const HEARTBEAT_TIMEOUT_MS = 30_000;
 /** Longer than the kubelet's longest backoff: a crashing sidecar is ready for a moment each time. */
 const SETTLED_MS = 600_000;
 
 export function hasSidecars({ spec: { containers, initContainers = [] } }: Pod): boolean {
-  const lasting = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
-  return [...containers, ...lasting].some(({ name }) => !ESSENTIAL.includes(name));
+  const nativeSidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
+  return [...containers, ...nativeSidecars].some(({ name }) =>
+    !ESSENTIAL_CONTAINERS.includes(name)
+  );
 }
 
-/** The sidecars that are not ready. Empty unless the kubelet calls mysqld and the agent ready. */
+/** The sidecars that are not ready. Empty unless both mysqld and the agent are ready. */
 export function unreadySidecars({ status }: Pod): string[] {
   // An init container that has succeeded is reported as ready.
   const all = [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []];
-  const isServing = ESSENTIAL.every((name) => all.some((one) => one.name === name && one.ready));
+  const isServing = ESSENTIAL_CONTAINERS.every((name) =>
+    all.some((one) => one.name === name && one.ready)
+  );
   return isServing ? all.filter(({ ready }) => !ready).map(({ name }) => name) : [];
 }
 
@@ -40,7 +48,7 @@ export function hasOverride({ spec }: Service): boolean {
   return spec.publishNotReadyAddresses === true && spec.selector?.[ROLE_LABEL] !== undefined;
 }
 
-/** The Pods that the Service leads to while it has the override. */
+/** The Pods that the Service routes to while it has the override. */
 export function selectedPrimaries({ spec: { selector } }: Service, pods: readonly Pod[]): Pod[] {
   if (selector === undefined) return [];
   const wanted = Object.entries({ ...selector, [ROLE_LABEL]: "primary" });

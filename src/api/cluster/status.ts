@@ -1,17 +1,17 @@
-// What the operator reports about a Cluster, and the one field that agents write: `status.bootstrap`.
+// The schema of Cluster.status.
 //
-// Invariants: everything but `bootstrap` and `recovery` is derived anew by the operator and may be deleted without
-// loss. The agent that carries out an approved plan writes `recovery`.
-// `bootstrap` is the durable proof that the group was created: the agent of ordinal 0 writes `instance`,
-// `serverUuid` and `intentAt` before it creates the group, `groupName` and `at` after. While `at` is set
-// nobody creates a second group.
+// The operator derives most fields on every reconcile, so they can be deleted without loss. Agents
+// write two. `recovery` is written by the agent that executes an approved plan. `bootstrap` is the
+// durable proof that the group was created: the agent of ordinal 0 writes `instance`, `serverUuid`
+// and `intentAt` before it creates the group, and `groupName` and `at` afterwards. While `at` is
+// set, no agent creates a second group.
 
 import { z } from "zod";
 import {
   CONDITION_TYPES,
   conditionsSchema,
   observedGenerationSchema,
-  time,
+  timestamp,
 } from "../conditions.ts";
 import { INSTANCE_STATES, waitReasons } from "../agent/instance-report.ts";
 import { recoveryPlanSchema } from "../agent/recovery-plan.ts";
@@ -20,44 +20,45 @@ import { PREVIOUS_DATA } from "../backup/restore.ts";
 
 const bootstrapSchema = z.object({
   instance: z.string().describe("Pod that created the group, or is about to.").optional(),
-  serverUuid: z.string().describe("server_uuid of that instance, fixed before the group is made.")
+  serverUuid: z.string().describe("server_uuid of that instance.")
     .optional(),
-  intentAt: time("When that instance announced that it will create the group.").optional(),
+  intentAt: timestamp("When that instance announced the bootstrap.").optional(),
   groupName: z.string().describe("Name (UUID) of the group.").optional(),
-  at: time("When the group had been created. While this is set, no second group is ever made.")
+  at: timestamp("When the group was created. While set, no second group is created.")
     .optional(),
   restore: z.object({
     uid: z.string().describe("metadata.uid of the Restore."),
-    previousData: z.enum(PREVIOUS_DATA).describe("What becomes of the members' data before it."),
-    endedGroup: z.string().describe("Name of the group whose data that is.").optional(),
+    previousData: z.enum(PREVIOUS_DATA).describe("What happens to the members' previous data."),
+    endedGroup: z.string().describe("Name of the group that the Restore replaced.").optional(),
   }).describe(
-    "The Restore whose data the group begins with. By it the operator ends the group before.",
+    "The Restore that supplied this group's data. Setting it retires the previous group.",
   ).optional(),
 }).describe(
-  "How the group came to be. Written by the agent of the first member, once for each group.",
+  "Record of the group's creation, written once by the first member's agent.",
 );
 
 const restartSchema = z.object({
-  at: time("When it was about to happen."),
+  at: timestamp("When the reboot started."),
   serverUuid: z.string().describe("server_uuid of the seed."),
-  gtids: z.string().describe("All transactions that the seed held."),
+  gtids: z.string().describe("The seed's GTID set."),
   without: z.array(z.string()).max(32).meta({
-    description: "server_uuids of the members left out: what they held beyond was given up.",
+    description: "server_uuids of the excluded members, whose extra transactions were given up.",
     "x-kubernetes-list-type": "atomic",
   }),
-}).describe("One restart of the group by an approved plan.");
+}).describe("One reboot of the group under an approved plan.");
 
 const recoverySchema = z.object({
   plan: z.string().describe("Hash of the plan."),
-  instance: z.string().describe("Pod whose agent carries it out."),
-  at: time("When it began."),
-  completedAt: time("When it had been carried out; it is never carried out again.").optional(),
+  instance: z.string().describe("The Pod whose agent executes the plan."),
+  at: timestamp("When execution started."),
+  completedAt: timestamp("When execution finished. A plan runs only once.").optional(),
   restarts: z.array(restartSchema).max(32).meta({
     description:
-      "How members are known that come back with what such a restart gave up, oldest first.",
+      "Past reboots, oldest first. Used to detect returning members that hold discarded " +
+      "transactions.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
-}).describe("The approved plan that was begun last. Written by the agent that carries it out.");
+}).describe("The most recently started recovery plan, written by the agent that executes it.");
 
 const instanceSchema = z.object({
   name: z.string().describe("Name of the Pod."),
@@ -66,34 +67,34 @@ const instanceSchema = z.object({
   role: z.enum(["primary", "secondary"]).describe("Role in the group; absent unless ONLINE.")
     .optional(),
   version: z.string().describe("Version that the server reports.").optional(),
-  since: time("When the state was first seen.").optional(),
-  message: z.string().describe("What it is doing or waiting for.").optional(),
-  waiting: z.enum(waitReasons).describe("Why it waits, in one word; absent while it does not.")
+  since: timestamp("When the state was first seen.").optional(),
+  message: z.string().describe("The instance's current activity or blocking reason.").optional(),
+  waiting: z.enum(waitReasons).describe("Why the instance is blocked; absent if it is not.")
     .optional(),
   stopped: z.string().describe(
-    "How it is known that its mysqld does not run, although nobody can ask it: a plan may then leave it behind.",
+    "Evidence that an unreachable mysqld has stopped, which lets a recovery plan exclude it.",
   ).optional(),
-  restarts: z.int().describe("How often mysqld was started again inside the Pod.").optional(),
+  restarts: z.int().describe("Restarts of mysqld within the Pod.").optional(),
 }).describe("One instance: mysqld in one Pod.");
 
 const trialSchema = z.object({
   of: z.string().describe(
-    "Stands for what is tried: the Pod, the operator's settings, the my.cnf.",
+    "Hash of the Pod spec, operator settings and my.cnf being checked.",
   ),
   state: z.enum(["Running", "Passed", "Failed"]).describe(
-    "Members are restarted once it has passed.",
+    "The rolling restart starts after Passed.",
   ),
-  message: z.string().describe("What stood in the way.").optional(),
+  message: z.string().describe("Why the check has not passed.").optional(),
 }).describe(
-  "The last change that was tried before members are restarted for it; absent when none is under way.",
+  "The preflight check before a rolling restart; absent when no change is in progress.",
 );
 
 const stateChangeSchema = z.object({
-  at: time("When it was seen."),
+  at: timestamp("When the change was observed."),
   name: z.string().describe("Name of the Pod."),
-  from: z.string().describe("State and role before; absent when it was new.").optional(),
-  to: z.string().describe("State and role since."),
-  message: z.string().describe("What it was doing or waiting for then.").optional(),
+  from: z.string().describe("Previous state and role; absent for a new instance.").optional(),
+  to: z.string().describe("New state and role."),
+  message: z.string().describe("The instance's message at that time.").optional(),
 }).describe("One change of an instance's state or role.");
 
 const warningSchema = z.object({
@@ -103,22 +104,22 @@ const warningSchema = z.object({
 
 export const clusterStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
-  members: z.int().describe("Members that the operator wants, as last seen in the spec.")
+  members: z.int().describe("Desired number of members.")
     .optional(),
   onlineMembers: z.int().describe("Members that are ONLINE in the partition with quorum.")
     .optional(),
   membersSummary: z.string().describe("onlineMembers/members, for the MEMBERS column.").optional(),
   primary: z.string().describe("Pod that accepts writes; several are separated by commas.")
     .optional(),
-  version: z.string().describe("Version that the members run, or mixed.").optional(),
-  image: z.string().describe("Server image that the spec leads to.").optional(),
+  version: z.string().describe('The running MySQL version, or "mixed".').optional(),
+  image: z.string().describe("The desired server image.").optional(),
   labelSelector: z.string().describe("Selects the Pods; for the scale subresource.").optional(),
   bootstrap: bootstrapSchema.optional(),
   recovery: recoverySchema.optional(),
   recoveryWindow: recoveryWindowSchema.optional(),
   restoredTo: recoveryPointSchema.optional(),
   plans: z.array(recoveryPlanSchema).max(32).meta({
-    description: "Plans that wait for approval, one for each failure.",
+    description: "Recovery plans awaiting approval, one per failure.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
   instances: z.array(instanceSchema).max(32).meta({
@@ -130,7 +131,9 @@ export const clusterStatusSchema = z.object({
     description: "Every known problem other than a missing member, the most serious first.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
-  stopped: time("Since when no member runs, by spec.stopped; there until all are ONLINE again.")
+  stopped: timestamp(
+    "When spec.stopped took full effect; cleared once all members are ONLINE again.",
+  )
     .optional(),
   trial: trialSchema.optional(),
   history: z.array(stateChangeSchema).max(32).meta({
@@ -138,7 +141,7 @@ export const clusterStatusSchema = z.object({
     "x-kubernetes-list-type": "atomic",
   }).optional(),
   conditions: conditionsSchema(CONDITION_TYPES),
-}).describe("What was observed. Never written by users.");
+}).describe("Observed state. Read-only.");
 
 export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
 export type InstanceStatus = z.infer<typeof instanceSchema>;

@@ -1,7 +1,7 @@
-// MySQL versions as users write them in `spec.version`: which are accepted, and how two compare.
+// Parses, validates and compares the MySQL versions in `spec.version`.
 //
-// Knows the supported series and the oldest patch of 8.0 that can form a group over MySQL's own protocol
-// with the AdminAPI of today. Does not know what an upgrade does: only which of two versions is newer.
+// The oldest supported 8.0 patch is the first that can form a group over the MySQL communication
+// stack with the current AdminAPI.
 
 /** Default of `spec.version`: the newest LTS that the tests run. */
 export const DEFAULT_VERSION = "9.7.4";
@@ -10,9 +10,9 @@ export const SUPPORTED_SERIES = ["8.0", "8.4", "9.7"] as const;
 /** Oldest patch of 8.0 that is accepted. */
 export const MIN_PATCH_OF_8_0 = 34;
 
-/** What an image tag of MySQL looks like: series, patch and package revision, the last two optional. */
+/** The form of a MySQL image tag: series, optional patch and optional package revision. */
 export const VERSION_PATTERN = "^[0-9]+\\.[0-9]+(\\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$";
-/** The same, of a supported series and patch. */
+/** Matches only the tags of supported versions. */
 export const SUPPORTED_VERSION_PATTERN =
   "^(8[.]0([.](3[4-9]|[4-9][0-9]))?|8[.]4([.][0-9]+)?|9[.]7([.][0-9]+)?)(-.*)?$";
 
@@ -25,7 +25,7 @@ export type MysqlVersion = {
   revision?: string;
 };
 
-/** The parts of a version; undefined if the text is none. Accepts what a server calls itself, too. */
+/** Parses an image tag or a server's @@version. Returns undefined for any other text. */
 export function parseVersion(text: string): MysqlVersion | undefined {
   const match = /^(\d+)\.(\d+)(?:\.(\d+))?(?:-(.+))?$/.exec(text);
   if (match === null) return undefined;
@@ -38,7 +38,7 @@ export function parseVersion(text: string): MysqlVersion | undefined {
   };
 }
 
-/** `8.4` of `8.4.5-2`. */
+/** The release series: `8.4` for `8.4.5-2`. */
 export function seriesOf(version: MysqlVersion): string {
   return `${version.major}.${version.minor}`;
 }
@@ -48,8 +48,8 @@ export function isSupportedVersion(text: string): boolean {
 }
 
 /**
- * Negative if a is older, positive if newer, 0 if no order can be told: equal, or one of the two is a
- * floating tag of the same series, or they differ in a revision that is no number (`-debian`).
+ * Negative if a is older, positive if it is newer. Returns 0 if they are equal or have no order:
+ * one is a floating tag of the same series, or they differ in a non-numeric revision (`-debian`).
  */
 export function compareVersions(a: MysqlVersion, b: MysqlVersion): number {
   if (a.major !== b.major) return a.major - b.major;

@@ -1,8 +1,8 @@
-// The claim template of a member's data volume (and of the backup volume, kept from the original API).
+// The claim template of a member's data volume, and of the legacy backup volume.
 //
-// Invariants: what Kubernetes or the StatefulSet cannot change afterwards is immutable here already, so
-// that the refusal comes when the user writes it and says what to do instead. Only the size may change: a class that
-// cannot grow says so later, and the old size must then be possible again.
+// Fields that Kubernetes cannot change on an existing claim are immutable here too, so that the
+// user gets an error with a remedy immediately. Only the size may change, in both directions: if
+// the storage class turns out not to support expansion, the user must be able to revert.
 
 import { z } from "zod";
 import { RESERVED_VOLUME_NAMES } from "../names.ts";
@@ -18,7 +18,7 @@ import {
 
 const MODES = ["ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany"] as const;
 
-const NEW_CLUSTER = "to move the data, make a new Cluster and copy or restore it there";
+const NEW_CLUSTER_REMEDY = "to move the data, create a new Cluster and copy or restore it there";
 
 const resourcesSchema = withRules(
   z.object({
@@ -39,7 +39,7 @@ const resourcesSchema = withRules(
     remedy: "set requests.storage, for example 10Gi",
   }],
 ).describe(
-  "Size of the volume. Raised later, the volumes grow while their members run; they never shrink.",
+  "Size of the volume. Raising it expands the volumes online; they never shrink.",
 );
 
 const writable: Rule<readonly string[]> = {
@@ -50,15 +50,15 @@ const writable: Rule<readonly string[]> = {
 };
 
 /** Fields that are fixed once a claim exists. */
-const FIXED = ["storageClassName", "accessModes", "volumeName"] as const;
+const IMMUTABLE_FIELDS = ["storageClassName", "accessModes", "volumeName"] as const;
 
-const fixedFields: readonly Transition[] = FIXED.map((field) => ({
+const fixedFields: readonly Transition[] = IMMUTABLE_FIELDS.map((field) => ({
   // Not `self.?x == oldSelf.?x`: the API server's cost estimate for that is unbounded.
   cel: `has(self.${field}) == has(oldSelf.${field}) && ` +
     `(!has(self.${field}) || self.${field} == oldSelf.${field})`,
   at: field,
   message: `${field} of an existing volume cannot change`,
-  remedy: `put the old value back; ${NEW_CLUSTER}`,
+  remedy: `revert the change; ${NEW_CLUSTER_REMEDY}`,
 }));
 
 const claimSpecSchema = withRules(
@@ -70,10 +70,10 @@ const claimSpecSchema = withRules(
     storageClassName: z.string().max(253)
       .describe("Class of the volume. Default: the cluster's default class; empty: no class.")
       .optional(),
-    volumeMode: z.literal("Filesystem").describe("Only Filesystem; mysqld needs one.").optional(),
+    volumeMode: z.literal("Filesystem").describe("Must be Filesystem.").optional(),
     volumeName: z.string().max(253)
-      .describe("A volume made beforehand; only sensible with one member.").optional(),
-    selector: z.looseObject({}).describe("Labels of volumes made beforehand.").optional(),
+      .describe("A pre-provisioned volume; useful only with one member.").optional(),
+    selector: z.looseObject({}).describe("Selects pre-provisioned volumes by label.").optional(),
   }),
   [],
   fixedFields,
@@ -90,7 +90,10 @@ const nameSchema = (defaultName: string) =>
       message: "the Pods already have a volume of this name",
       remedy: `use another one, such as ${defaultName}`,
     }],
-    [immutable("the claims carry this name", `put the old name back; ${NEW_CLUSTER}`)],
+    [immutable(
+      "the name of existing claims cannot change",
+      `revert the change; ${NEW_CLUSTER_REMEDY}`,
+    )],
   ).describe(
     "Name of the volume; the claims are NAME-CLUSTER-ORDINAL. At most 63 characters. " +
       `Default: ${defaultName}.`,

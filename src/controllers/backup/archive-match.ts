@@ -1,6 +1,7 @@
-// Whether backups fit the Cluster's archive of binary logs. Pure.
+// Checks that backups match the Cluster's binary log archive. Pure.
 //
-// A restore reads the archive beside its backup, so point-in-time recovery needs both in one storage.
+// A restore reads the archive from its backup's storage, so point-in-time recovery needs both
+// there.
 
 import { type Backup, isDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
@@ -14,7 +15,7 @@ export type ArchiveMismatch = {
   readonly message: string;
 };
 
-/** The gravest first. None for a dump, which is never replayed, or without an archive. */
+/** Most serious first. Empty for a dump, which is never replayed, and without an archive. */
 export function findMismatches(
   backup: Template | undefined,
   cluster: Cluster | undefined,
@@ -44,12 +45,12 @@ export function findMismatches(
   return found;
 }
 
-/** Whether the backup is of this very Cluster, and not of an earlier one with its name. */
+/** True if the backup is of this Cluster, and not of an earlier one with the same name. */
 export function isBackupOf({ status }: Backup, { metadata }: Cluster): boolean {
   return rootOf(status?.path ?? "").endsWith(archiveRoot("", metadata));
 }
 
-/** Why `latest` would drop writes that the backup's Cluster has archived elsewhere; undefined if it would not. */
+/** Returns an error if `latest` would miss writes because the Cluster now archives elsewhere. */
 export function describeMovedArchive(
   backup: Backup | undefined,
   source: Cluster | undefined,

@@ -1,5 +1,6 @@
-// Whether the API server serves our Backup kind. Oracle's current operator has a CRD of the same name with another kind and
-// version, so an installation beside it leaves ours out. Only our own version is ever requested: their objects stay unseen.
+// Detects whether the API server serves our Backup kind. Oracle's current operator has a CRD of the
+// same name with a different kind and version, so an installation alongside it omits ours. Only our
+// API version is requested, so Oracle's objects are never read.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import { backups } from "../../api/group.ts";
@@ -38,7 +39,7 @@ export async function findBackup(
 
 type Options = {
   readonly client: KubeClient;
-  /** Empty: all of them. */
+  /** Empty means all namespaces. */
   readonly namespaces: readonly string[];
   readonly clock: Clock;
   readonly log: Logger;

@@ -1,4 +1,4 @@
-// What is watched for Backups, and what one pass over one of them looks at and tells.
+// The Backup controller: its watches, its reasons, and what each reconcile observes.
 
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { backups, clusters } from "../../api/group.ts";
@@ -10,7 +10,7 @@ import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import {
   clusterFacts,
-  createOnceController,
+  createJobController,
   JOBS_BY_OWNER,
   ownersOf,
 } from "../jobs/job-controller.ts";
@@ -20,7 +20,7 @@ import { podsOf } from "../jobs/storage-job.ts";
 import { findMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
-/** Without them, because CRD or rights are of an earlier version, everything else works. */
+/** The watches are optional, so that the operator also runs with older CRDs or RBAC rules. */
 export function backupWatches(namespaces: readonly string[], served: Promise<void>): Watched[] {
   const watched = { namespaces, isOptional: true };
   return [
@@ -36,7 +36,7 @@ export function backupWatches(namespaces: readonly string[], served: Promise<voi
 }
 
 export function createBackupController(options: ControllerOptions): Controller {
-  return createOnceController({
+  return createJobController({
     name: "backup",
     type: backups,
     verdicts: {
@@ -55,23 +55,29 @@ export function createBackupController(options: ControllerOptions): Controller {
       const parsed = parseBackupSpec(backup.spec);
       const clusterName = parsed.ok ? parsed.spec.cluster.name : "";
       const { client, stores } = reconciler;
-      const made = stores.of(jobs).byIndex(JOBS_BY_OWNER, `${backups.kind} ${keyOf(backup)}`);
-      const own = (made as readonly Job[]).filter((job) => isControlledBy(job, backup))
+      const indexed = stores.of(jobs).byIndex(JOBS_BY_OWNER, `${backups.kind} ${keyOf(backup)}`);
+      const own = (indexed as readonly Job[]).filter((job) => isControlledBy(job, backup))
         .toSorted((a, b) => a.metadata.name.length - b.metadata.name.length);
       const references = parsed.ok && own.length === 0
         ? storageReferences(parsed.spec, "spec")
         : [];
       const { namespace } = backup.metadata;
       return {
-        ...{ ...clusterFacts(reconciler, backup, clusterName), backup, parsed },
-        ...{ jobs: own, pods: await podsOf(client, own.slice(-1), signal) },
+        ...clusterFacts(reconciler, backup, clusterName),
+        backup,
+        parsed,
+        jobs: own,
+        pods: await podsOf(client, own.slice(-1), signal),
         missing: await missingReferences(client, { namespace, references }, signal),
       };
     },
   }, { ...options, recorder: withArchiveWarnings(options) });
 }
 
-/** Follows the Event Stored with a Warning for each mismatch. A schedule warns once for all of its Backups. */
+/**
+ * Wraps the recorder to emit a Warning for each archive mismatch after the Event Stored. Scheduled
+ * Backups are skipped, because their schedule warns once for all of them.
+ */
 export function withArchiveWarnings(
   { recorder, stores }: Pick<ControllerOptions, "recorder" | "stores">,
 ): ControllerOptions["recorder"] {

@@ -1,4 +1,4 @@
-// For alerts: when each Cluster was last backed up, and when a drill last passed. Computed when somebody asks.
+// Metrics for alerts: each Cluster's last backup and last passed restore test. Computed per scrape.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
@@ -7,7 +7,7 @@ import { parseTime } from "../../base/clock.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Stores } from "../../runtime/stores.ts";
 
-/** A Cluster whose Backups are all deleted keeps its last time: its age goes on. */
+/** If all of a Cluster's Backups are deleted, the last value stays, so age alerts still fire. */
 export function reportBackups(metrics: MetricRegistry, stores: Pick<Stores, "of">): void {
   const labels = ["namespace", "cluster"];
   const complete = metrics.gauge(
@@ -17,14 +17,14 @@ export function reportBackups(metrics: MetricRegistry, stores: Pick<Stores, "of"
   );
   const verified = metrics.gauge(
     "mysql_operator_backup_verified_seconds",
-    "Unix time when a server last ran with a backup from its storage.",
+    "Unix time when a restore test last passed.",
     labels,
   );
   metrics.beforeRender(() => {
-    const made = (stores.of(backups).list() as readonly Backup[])
+    const completed = (stores.of(backups).list() as readonly Backup[])
       .filter(({ status }) => status?.timeCompleted !== undefined)
       .toSorted((a, b) => timeOf(a.status?.timeCompleted) - timeOf(b.status?.timeCompleted));
-    for (const backup of made) {
+    for (const backup of completed) {
       const labels = labelsOf(backup, backup.spec?.cluster.name);
       complete.set(labels, timeOf(backup.status?.timeCompleted) / 1000);
     }

@@ -1,13 +1,14 @@
-// What a pass over a Backup does: a ladder, the first rung that fits decides. Pure.
+// Plans one reconcile of a Backup. Pure. The first case that applies decides:
 //
-//   invalid    the spec is refused: Failed
-//   running    its Job runs, or tries again
-//   stored     its Job has ended well, and says where the backup is
-//   failed     its Job has given up
-//   waiting    there is no Job yet, because the Cluster or something that the spec names is not there
-//   begin      a Job is made
-// Why this matters: nothing is remembered but what is in Kubernetes and in the storage, so a Backup that was interrupted
-// anywhere goes on, and none holds up another.
+//   invalid    the spec is rejected, so the Backup fails
+//   running    its Job is running or retrying
+//   stored     its Job has succeeded and reported the backup's location
+//   failed     its Job has failed
+//   waiting    there is no Job yet, because the Cluster or a referenced object is missing
+//   start      a Job is created
+//
+// All state is in Kubernetes and the backup storage, so an interrupted Backup resumes, and no
+// Backup blocks another.
 
 import {
   type BackupResult,
@@ -18,20 +19,20 @@ import type { BackupReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
-import { type OncePlan, readyCluster } from "../jobs/job-controller.ts";
+import { type JobPlan, readyCluster } from "../jobs/job-controller.ts";
 import { describeDelay, jobOutcome } from "../jobs/storage-job.ts";
 import { findMismatches } from "./archive-match.ts";
 import { BACKUP_CONTAINER, pathOf, renderBackupJob } from "./render-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";
 
-export type BackupPlan = OncePlan<BackupReason> & { readonly result?: BackupResult };
+export type BackupPlan = JobPlan<BackupReason> & { readonly result?: BackupResult };
 
 const RECHECK_MS = 5_000;
 
 export function planBackup(snapshot: BackupSnapshot): BackupPlan {
   const { jobs, parsed } = snapshot;
   if (!parsed.ok) {
-    const message = `${describeIssues(parsed.issues)}. Make another Backup`;
+    const message = `${describeIssues(parsed.issues)}. Create another Backup`;
     return { reason: "InvalidSpec", message };
   }
   const job = jobs.at(-1);
@@ -44,17 +45,17 @@ function follow(snapshot: BackupSnapshot, job: Job): BackupPlan {
   switch (outcome.state) {
     case "running": {
       const reason = outcome.failure === undefined ? "Running" : "Retrying";
-      const message = `${what} copies a member${describeDelay(outcome)}`;
+      const message = `${what} is taking the backup${describeDelay(outcome)}`;
       return { reason, message, recheckAfterMs: RECHECK_MS };
     }
     case "failed":
       return {
         reason: "JobFailed",
-        message: `${what} has given up: ${outcome.failure}. Put that right and make another Backup`,
+        message: `${what} has failed: ${outcome.failure}. Fix the cause and create another Backup`,
       };
     case "succeeded": {
       const result = parseBackupResult(outcome.message ?? "");
-      // Its Pod is gone, and with it what it said. Another one finds the backup in the storage.
+      // The Pod and its result are gone. A new Job will find the backup in the storage.
       if (result === undefined) return beginOrWait(snapshot);
       const { leftOut = [], location } = result;
       const views = leftOut.length === 0
@@ -64,11 +65,11 @@ function follow(snapshot: BackupSnapshot, job: Job): BackupPlan {
         .map(({ message }) => message);
       if (hasDifferingSchemas(snapshot.cluster?.status)) {
         warnings.push(
-          `The Cluster reports SchemasDiffer, so this copy of ${result.instance} lacks what only ` +
-            "another member has. Make another Backup after the repair",
+          `The Cluster reports SchemasDiffer, so this copy of ${result.instance} lacks what ` +
+            "only another member has. Create another Backup after the repair",
         );
       }
-      const message = [`It is stored at ${location}${views}`, ...warnings].join(". ");
+      const message = [`The backup is stored at ${location}${views}`, ...warnings].join(". ");
       return { reason: "Stored", message, result };
     }
   }
@@ -84,11 +85,11 @@ function beginOrWait(snapshot: BackupSnapshot): BackupPlan {
   if (typeof ready === "string") return wait("ClusterNotReady", ready);
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
   const create = renderBackupJob({ ...snapshot, ...ready });
-  const message = `Job ${create.metadata.name} copies a member`;
+  const message = `Job ${create.metadata.name} is taking the backup`;
   return { reason: "Running", message, create, recheckAfterMs: RECHECK_MS };
 }
 
-/** The status that follows, but for its conditions. */
+/** Derives the Backup's status without its conditions. */
 export function deriveBackupStatus(
   { backup, cluster, jobs, parsed }: BackupSnapshot,
   { create, result }: Pick<BackupPlan, "create" | "result">,
@@ -97,23 +98,27 @@ export function deriveBackupStatus(
   const [first] = jobs;
   const timeStarted = before.timeStarted ?? first?.metadata.creationTimestamp;
   const path = before.path ?? (parsed.ok && cluster && pathOf(backup, cluster, parsed.spec));
-  const begun = {
+  const started = {
     ...before,
     ...(path && (create !== undefined || first !== undefined) && { path }),
     ...(timeStarted !== undefined && { timeStarted }),
   };
-  if (result === undefined) return begun;
+  if (result === undefined) return started;
   const { bytes, completedAt, gtidExecuted, instance, location, storedBytes, version } = result;
   return {
-    ...begun,
-    ...{ instance, version, outcome: { location }, timeCompleted: completedAt },
+    ...started,
+    instance,
+    version,
+    outcome: { location },
+    timeCompleted: completedAt,
     ...(gtidExecuted !== undefined && { gtidExecuted }),
     ...(result.sha256 !== undefined && { sha256: result.sha256 }),
-    ...{ size: describeBytes(bytes), storedSize: describeBytes(storedBytes) },
+    size: describeBytes(bytes),
+    storedSize: describeBytes(storedBytes),
   };
 }
 
-/** For people: `12.3 GiB`. */
+/** Formats a size, such as `12.3 GiB`. */
 export function describeBytes(bytes: number): string {
   const units = ["MiB", "GiB", "TiB", "PiB"];
   let amount = bytes / 2 ** 20;

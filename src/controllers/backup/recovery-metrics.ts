@@ -1,5 +1,5 @@
-// For alerts: how far each Cluster can be restored. Computed from the stored status at each scrape,
-// so the values survive a restart of the agent or the operator.
+// Metrics for alerts: each Cluster's recovery window. They are computed from the stored status at
+// each scrape, so they survive a restart of the agent or the operator.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
@@ -10,9 +10,9 @@ import { parseTime } from "../../base/clock.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Stores } from "../../runtime/stores.ts";
 
-type Source = Pick<Stores, "of">;
+type StoreReader = Pick<Stores, "of">;
 
-export function reportRecovery(metrics: MetricRegistry, stores: Source): void {
+export function reportRecovery(metrics: MetricRegistry, stores: StoreReader): void {
   const report = (name: string, help: string, measure: () => Measure): void => {
     const gauge = metrics.gauge(name, help, ["namespace", "cluster"]);
     metrics.beforeRender(() => {
@@ -31,7 +31,8 @@ export function reportRecovery(metrics: MetricRegistry, stores: Source): void {
   );
   report(
     "mysql_operator_archived_until_seconds",
-    "Unix time of the archive's newest reported checkpoint; before the first, of the group's creation.",
+    "Unix time of the archive's newest reported checkpoint, or of the group's creation if " +
+      "there is none.",
     () => archivedUntil,
   );
   report(
@@ -41,7 +42,7 @@ export function reportRecovery(metrics: MetricRegistry, stores: Source): void {
   );
 }
 
-/** Undefined: this Cluster has no sample. */
+/** Computes a gauge's value for one Cluster. Undefined means no sample. */
 type Measure = (cluster: Cluster) => number | undefined;
 
 function archivedUntil(cluster: Cluster): number | undefined {
@@ -50,7 +51,7 @@ function archivedUntil(cluster: Cluster): number | undefined {
   return secondsOf(status?.recoveryWindow?.latest ?? status?.bootstrap?.at);
 }
 
-function measureUsable(stores: Source): Measure {
+function measureUsable(stores: StoreReader): Measure {
   const backedUp = new Set(
     (stores.of(backups).list() as readonly Backup[])
       .filter(({ status }) => isTrue(status?.conditions, "Complete"))
@@ -70,7 +71,7 @@ function measureUsable(stores: Source): Measure {
   };
 }
 
-/** Has a group, and is not stopped on purpose. */
+/** True if the Cluster has a group and is not stopped on purpose. */
 function isRunning({ status }: Cluster): boolean {
   const reason = findCondition(status?.conditions, "Available")?.reason;
   return status?.bootstrap?.at !== undefined && reason !== "Stopped" && reason !== "Restoring";

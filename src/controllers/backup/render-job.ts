@@ -1,6 +1,6 @@
-// The Job that makes a backup. Pure. In its Pod, on a volume that goes with it: the files of a member's server, a server of
-// the members' version (a sidecar, so that it ends with the Pod), and the program that has it copy a member, stops it and
-// stores its files (src/backup).
+// Renders the Job that takes a backup. Pure. For a physical backup, its Pod runs a temporary server
+// of the members' version on a scratch volume. The backup program (src/backup) clones a member into
+// that server, stops it and uploads its files.
 
 import { type BackupSpec, isDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
@@ -8,14 +8,9 @@ import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { archiveRoot, epochOf } from "../../api/backup/log-archive.ts";
 import { backupJobName } from "../../api/names.ts";
 import { prefixOf } from "../../api/backup/storage-provider.ts";
-import { containerOf, filesContainer, scratchServer, scratchVolume } from "../jobs/job-pod.ts";
-import { renderPlainJob } from "../jobs/plain-job.ts";
-import {
-  jobMetadata,
-  PROGRAM_RESOURCES,
-  renderJob,
-  storageContainer,
-} from "../jobs/storage-job.ts";
+import { configContainer, containerOf, scratchServer, scratchVolume } from "../jobs/job-pod.ts";
+import { renderClientJob } from "../jobs/plain-job.ts";
+import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";
 
 export const BACKUP_CONTAINER = "backup";
@@ -24,7 +19,7 @@ export const BACKUP_CONTAINER = "backup";
  * Each finished Pod holds a volume as large as a member's. If the operator misses the result, the
  * next Job finds the backup in the storage.
  */
-const KEPT_SECONDS = 900;
+const BACKUP_JOB_TTL_SECONDS = 900;
 
 export function renderBackupJob(
   { backup, cluster, jobs, parsed, statefulSet }: BackupSnapshot & {
@@ -32,7 +27,7 @@ export function renderBackupJob(
     readonly statefulSet: StatefulSet;
   },
 ): Job {
-  if (!parsed.ok) throw new Error("a refused Backup gets no Job");
+  if (!parsed.ok) throw new Error("cannot render a Job for an invalid Backup");
   const { spec } = parsed;
   const { template } = statefulSet.spec;
   const path = ["--path", pathOf(backup, cluster, spec)];
@@ -40,7 +35,7 @@ export function renderBackupJob(
   const metadata = jobMetadata(name, backup, cluster.metadata.name);
   const databases = spec.executor?.mysqldump?.databases.map(({ name }) => name);
   if (databases !== undefined) {
-    return renderPlainJob(metadata, template, {
+    return renderClientJob(metadata, template, {
       name: BACKUP_CONTAINER,
       args: ["backup", "dump", "--databases", JSON.stringify(databases), ...path],
       storage: spec,
@@ -48,31 +43,32 @@ export function renderBackupJob(
   }
   const program = (name: string, args: readonly string[]) =>
     storageContainer(template, {
-      ...{ name, args: ["backup", ...args, ...path] },
+      name,
+      args: ["backup", ...args, ...path],
       mounts: containerOf(template, "config").volumeMounts ?? [],
     }, spec);
   const { bootstrap, recovery } = cluster.status ?? {};
   const verify = spec.executor?.physical?.verify ?? "Check";
   const epoch = epochOf({ bootstrap, restarts: recovery?.restarts }) ?? "";
-  const { container, volumes } = program(BACKUP_CONTAINER, [
-    ...["create", "--backup-name", backup.metadata.name, "--verify", verify, "--epoch", epoch],
-  ]);
+  const createArgs = ["--backup-name", backup.metadata.name, "--verify", verify, "--epoch", epoch];
+  const { container, volumes } = program(BACKUP_CONTAINER, ["create", ...createArgs]);
   const job = renderJob(metadata, template, spec, {
     initContainers: [
-      program("check", ["check"]).container, // a storage that cannot be used costs no server
-      filesContainer(template, cluster.metadata.name, PROGRAM_RESOURCES),
+      program("check", ["check"]).container, // fail on an unusable storage before a server starts
+      configContainer(template, cluster.metadata.name, JOB_RESOURCES),
       containerOf(template, "initialize"),
       scratchServer(template),
     ],
     containers: [container],
     volumes: [...template.spec.volumes ?? [], ...scratchVolume(template, cluster), ...volumes],
   });
-  return { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: KEPT_SECONDS } };
+  return { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: BACKUP_JOB_TTL_SECONDS } };
 }
 
 /**
- * What the folder of every try begins with, or the key of a dump. That key starts and ends like the original operator's, and
- * is unique among the namespaces and Kubernetes clusters that share a bucket.
+ * The path prefix of all attempts, or the key of a dump. A dump's key starts and ends like those of
+ * oracle/mysql-operator, and is unique among namespaces and Kubernetes clusters that share a
+ * bucket.
  */
 export function pathOf(
   { metadata: { creationTimestamp = "", name, namespace, uid = "" }, status }:

@@ -1,12 +1,12 @@
-// Everything that one pass knows about a Backup, gathered once and never changed afterwards.
+// The immutable input of one Backup reconcile.
 
 import type { Backup, BackupSpec } from "../../api/backup/backup.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
-import type { OnceFacts } from "../jobs/job-controller.ts";
+import type { JobFacts } from "../jobs/job-controller.ts";
 
-export type BackupSnapshot = OnceFacts & {
+export type BackupSnapshot = JobFacts & {
   readonly backup: Backup;
   readonly parsed: Parsed<BackupSpec>;
-  /** What the spec names and is missing, as sentences; looked at only before a Job is made. */
+  /** One message for each missing reference. Checked only before a Job is created. */
   readonly missing: readonly string[];
 };

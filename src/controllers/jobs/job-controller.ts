@@ -1,5 +1,6 @@
-// What a Backup and a Restore have in common: something is done once, by a Job, and its status tells how it went. Observe →
-// plan → act → status. The operator itself speaks to no storage and to no server: the Job does.
+// The controller logic that Backups and Restores share: run a Job once and report its outcome in
+// the status. Each reconcile observes, plans, acts and writes the status. Only the Job connects to
+// the backup storage or to MySQL.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import {
@@ -19,69 +20,69 @@ import type { KubeObject } from "../../kube/object.ts";
 import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
-import { type Action, perform, type Performer } from "../write/apply.ts";
-import { Overruled } from "../write/overruled.ts";
+import { type Action, perform, type WriteContext } from "../write/apply.ts";
+import { AdmissionOverrides } from "../write/overruled.ts";
 import type { ControllerOptions } from "../options.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 
 type Status = { conditions?: Condition[] | undefined };
-type Request = KubeObject & { status?: Status };
+type JobOwner = KubeObject & { status?: Status };
 
-/** Which condition a reason makes True, and the type of its Event. */
+/** For one reason: the condition that it makes True, if any, and the type of its Event. */
 export type Verdict = readonly ["Running" | "Complete" | "Failed" | "waits", "Normal" | "Warning"];
 
-export type OncePlan<R extends string> = {
+export type JobPlan<R extends string> = {
   readonly reason: R | "ReconcileFailed";
   readonly message: string;
   readonly create?: Job;
-  /** Of the Cluster. */
+  /** A patch of the Cluster. */
   readonly patch?: Action;
-  /** Look again after this time, because what we wait for is not watched. */
+  /** Requeue after this delay, because the object that blocks progress is not watched. */
   readonly recheckAfterMs?: number;
 };
 
-export type OnceKind<T extends Request, S, P extends OncePlan<R>, R extends string> = {
+export type JobKind<T extends JobOwner, S, P extends JobPlan<R>, R extends string> = {
   readonly name: string;
   readonly type: ResourceType<T>;
   readonly verdicts: Readonly<Record<R | "ReconcileFailed", Verdict>>;
-  readonly observe: (reconciler: OnceReconciler, object: T, signal: AbortSignal) => Promise<S>;
+  readonly observe: (reconciler: JobReconciler, object: T, signal: AbortSignal) => Promise<S>;
   /** Pure. */
   readonly plan: (snapshot: S, now: number) => P;
-  /** Pure: the status but for its conditions. */
-  readonly deriveStatus: (snapshot: S, plan: P | OncePlan<R>) => object;
+  /** Derives the status without its conditions. Pure. */
+  readonly deriveStatus: (snapshot: S, plan: P | JobPlan<R>) => object;
 };
 
-export type OnceReconciler = ControllerOptions & Performer;
+export type JobReconciler = ControllerOptions & WriteContext;
 
-/** What both know of the Cluster and of their own Job. */
-export type OnceFacts = {
+/** The Cluster and the Jobs that a Backup or Restore reconcile has observed. */
+export type JobFacts = {
   readonly cluster?: Cluster | undefined;
-  /** The Cluster's. */
+  /** The Cluster's StatefulSet. */
   readonly statefulSet?: StatefulSet | undefined;
-  /** Of this object, in the order in which they were made. */
+  /** The Jobs that the Backup or Restore owns, oldest first. */
   readonly jobs: readonly Job[];
-  /** Of the last Job. */
+  /** The Pods of the newest Job. */
   readonly pods: readonly Pod[];
 };
 
 export const JOBS_BY_OWNER = "owner";
 
-/** For an index of Jobs: the object that has made it. */
+/** Index function for Jobs: the key of the controlling owner. */
 export function ownersOf({ metadata: { namespace, ownerReferences = [] } }: KubeObject): string[] {
   return ownerReferences.filter(({ controller }) => controller)
     .map(({ kind, name }) => `${kind} ${namespace}/${name}`);
 }
 
-export function createOnceController<
-  T extends Request,
+export function createJobController<
+  T extends JobOwner,
   S,
-  P extends OncePlan<R>,
+  P extends JobPlan<R>,
   R extends string,
->(kind: OnceKind<T, S, P, R>, options: ControllerOptions): Controller {
-  const more = {
+>(kind: JobKind<T, S, P, R>, options: ControllerOptions): Controller {
+  const caches = {
     recent: new RecentWrites(options.clock),
-    overruled: new Overruled(options.clock),
+    overruled: new AdmissionOverrides(options.clock),
   };
   const owner = `${kind.type.kind} `;
   return new Controller({
@@ -100,30 +101,30 @@ export function createOnceController<
     async reconcile(key, { log }, signal) {
       const stored = options.stores.of(kind.type).get(key) as T | undefined;
       if (stored === undefined) return {};
-      return await reconcileOnce(
+      return await reconcileWithJob(
         kind,
-        { ...options, ...more, log },
-        more.recent.latest(stored),
+        { ...options, ...caches, log },
+        caches.recent.latest(stored),
         signal,
       );
     },
   });
 }
 
-/** Done, given up, or on its way out: then nothing is done, ever. */
-export function isOver({ metadata, status }: Request): boolean {
+/** True if the object is complete, failed or being deleted. It is then never reconciled again. */
+export function isFinished({ metadata, status }: JobOwner): boolean {
   return metadata.deletionTimestamp !== undefined || isTrue(status?.conditions, "Complete") ||
     isTrue(status?.conditions, "Failed");
 }
 
-async function reconcileOnce<T extends Request, S, P extends OncePlan<R>, R extends string>(
-  { deriveStatus, observe, plan: decide, type, verdicts }: OnceKind<T, S, P, R>,
-  reconciler: OnceReconciler,
+async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R extends string>(
+  { deriveStatus, observe, plan: decide, type, verdicts }: JobKind<T, S, P, R>,
+  reconciler: JobReconciler,
   object: T,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const { clock, recorder } = reconciler;
-  if (isOver(object)) return {};
+  if (isFinished(object)) return {};
   const { generation } = object.metadata;
   const before = object.status?.conditions;
   const snapshot = await observe(reconciler, object, signal);
@@ -138,15 +139,20 @@ async function reconcileOnce<T extends Request, S, P extends OncePlan<R>, R exte
     reconciler,
     signal,
   );
-  // Somebody else was quicker: the next pass looks at what is there now.
+  // Another writer changed the object first. The next reconcile sees the new version.
   if (isConflict(failure?.error)) throw failure?.error;
-  const plan: P | OncePlan<R> = failure === undefined
+  const plan: P | JobPlan<R> = failure === undefined
     ? planned
     : { reason: "ReconcileFailed", message: describeError(failure.error) };
   const { message, reason } = plan;
-  const [holds, eventType] = verdicts[reason];
+  const [active, eventType] = verdicts[reason];
   const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const conditions = trueAndFalse(holds).map((one) => ({ ...one, reason, message, ...observed }));
+  const conditions = conditionStatuses(active).map((one) => ({
+    ...one,
+    reason,
+    message,
+    ...observed,
+  }));
   const status = {
     ...deriveStatus(snapshot, plan),
     ...observed,
@@ -157,8 +163,8 @@ async function reconcileOnce<T extends Request, S, P extends OncePlan<R>, R exte
   };
   if (!sameJson(object.status ?? {}, status)) {
     await writeStatus(reconciler, { type, object, status: status as T["status"] }, signal);
-    const told = findCondition(before, "Complete");
-    if (told?.reason !== reason || told.message !== message) {
+    const previous = findCondition(before, "Complete");
+    if (previous?.reason !== reason || previous.message !== message) {
       recorder.emit(object, { type: eventType, reason, message });
     }
   }
@@ -168,24 +174,24 @@ async function reconcileOnce<T extends Request, S, P extends OncePlan<R>, R exte
 }
 
 /** The status of each condition type, given the one that the reason makes True. */
-function trueAndFalse(
-  holds: Verdict[0],
+function conditionStatuses(
+  active: Verdict[0],
 ): { type: BackupConditionType; status: Condition["status"] }[] {
   const all: [BackupConditionType, boolean][] = [
-    ["Running", holds === "Running"],
-    ["Complete", holds === "Complete"],
-    ["Failed", holds === "Failed"],
-    ["Reconciling", holds === "Running" || holds === "waits"],
-    ["Stalled", holds === "Failed"],
+    ["Running", active === "Running"],
+    ["Complete", active === "Complete"],
+    ["Failed", active === "Failed"],
+    ["Reconciling", active === "Running" || active === "waits"],
+    ["Stalled", active === "Failed"],
   ];
-  return all.map(([type, isSo]) => ({ type, status: isSo ? "True" : "False" }));
+  return all.map(([type, isActive]) => ({ type, status: isActive ? "True" : "False" }));
 }
 
-type ClusterFacts = Pick<OnceFacts, "cluster" | "statefulSet">;
+type ClusterFacts = Pick<JobFacts, "cluster" | "statefulSet">;
 
-/** The Cluster that an object names, in its namespace. */
+/** Looks up the named Cluster and its StatefulSet in the namespace of the given object. */
 export function clusterFacts(
-  { stores }: OnceReconciler,
+  { stores }: JobReconciler,
   { metadata: { namespace } }: KubeObject,
   name: string,
 ): ClusterFacts {
@@ -197,14 +203,14 @@ export function clusterFacts(
   };
 }
 
-/** Pure: what a Job needs of the Cluster, or why it cannot begin. */
+/** Returns the Cluster and its StatefulSet if a Job can start, or else a message why not. Pure. */
 export function readyCluster(
   { cluster, statefulSet }: ClusterFacts,
   name: string,
 ): { readonly cluster: Cluster; readonly statefulSet: StatefulSet } | string {
   if (cluster === undefined) return `Cluster ${name} does not exist`;
   if (statefulSet === undefined || (cluster.status?.onlineMembers ?? 0) === 0) {
-    return `Cluster ${name} has no ONLINE member; its own conditions say why`;
+    return `Cluster ${name} has no ONLINE member; see its conditions`;
   }
   return { cluster, statefulSet };
 }

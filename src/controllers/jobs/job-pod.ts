@@ -1,24 +1,25 @@
-// Pure: parts for Pods that work for a Cluster and are no members, taken from the members' own template: the very images,
-// files, rights and place. They hold no member's volume unless somebody mounts it.
+// Containers and volumes for Job Pods and the preflight Pod. Pure. They are copied from the
+// members' Pod template, so they have the same images, files and security context. They mount a
+// member's volume only if the caller adds it.
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../../api/kinds.ts";
 import { podName } from "../../api/names.ts";
-import { PLACES, SCRATCH_ENDED, SCRATCH_ERRORS } from "../../api/agent/pod-paths.ts";
+import { POD_PATHS, SCRATCH_ERRORS_FILE, SCRATCH_EXIT_FILE } from "../../api/agent/pod-paths.ts";
 
 export type Resources = NonNullable<Container["resources"]>;
 
-/** A program of the server's image. POSIX sh, in the words of Kubernetes: it reads `$$` as `$`. */
+/** Runs a POSIX sh script in the server image. Kubernetes expands `$$` in it to `$`. */
 export function serverContainer(
   template: PodTemplateSpec,
   script: string,
   resources: Resources,
 ): Container {
   const {
-    lifecycle: _end,
-    ports: _in,
-    readinessProbe: _ready,
-    startupProbe: _up,
+    lifecycle: _lifecycle,
+    ports: _ports,
+    readinessProbe: _readinessProbe,
+    startupProbe: _startupProbe,
     ...same
   } = containerOf(template, "mysql");
   const path =
@@ -26,8 +27,8 @@ export function serverContainer(
   return { ...same, command: ["/bin/sh", "-c", `${path}; ${script}`], resources };
 }
 
-/** Writes the files of the first member's server. */
-export function filesContainer(
+/** The init container that writes mysqld's configuration files, as for the first member. */
+export function configContainer(
   template: PodTemplateSpec,
   clusterName: string,
   resources: Resources,
@@ -39,7 +40,7 @@ export function filesContainer(
   return { ...container, env, resources };
 }
 
-/** Of the members' template. @throws when there is none: it was not made by this operator */
+/** Finds a container in the members' template. @throws if it is missing */
 export function containerOf({ spec }: PodTemplateSpec, name: string): Container {
   const found = [...spec.initContainers ?? [], ...spec.containers].find((one) => one.name === name);
   if (found === undefined) throw new Error(`the members' template has no container ${name}`);
@@ -47,18 +48,19 @@ export function containerOf({ spec }: PodTemplateSpec, name: string): Container 
 }
 
 /**
- * Where a server that is no member has its data: as large as a member's volume, under the same name, and gone with the Pod.
- * Where members have no volumes it is an empty folder of the node, which is in the template.
+ * The data volume of a temporary server: an ephemeral volume with the name and size of a member's.
+ * Returns none if the Cluster has no claim template, because the Pod template then has an emptyDir.
  */
 export function scratchVolume(template: PodTemplateSpec, cluster: Cluster): Volume[] {
   const parsed = parseClusterSpec(cluster.spec);
   const claim = parsed.ok ? parsed.spec.volumeClaimTemplate : undefined;
   if (claim === undefined) return [];
   const mounts = containerOf(template, "mysql").volumeMounts ?? [];
-  const name = mounts.find(({ mountPath }) => mountPath === PLACES.volume)?.name ?? "";
+  const name = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
   const { accessModes, resources, storageClassName } = claim.spec;
   const spec = {
-    ...{ accessModes, resources },
+    accessModes,
+    resources,
     ...(storageClassName !== undefined && { storageClassName }),
   };
   return [{ name, ephemeral: { volumeClaimTemplate: { spec } } } as Volume];
@@ -70,8 +72,11 @@ export function emptyClaimVolumes({ spec }: StatefulSet): Volume[] {
   return claims.map((claim) => ({ name: claim.metadata?.name ?? "", emptyDir: {} }));
 }
 
-/** Over the members' own options. It is of no group, runs no events of the users, and nobody reaches it from outside. */
-const OPTIONS = [
+/**
+ * Overrides of the members' options. The temporary server joins no group, runs no scheduled events
+ * and listens only on the loopback address.
+ */
+const SCRATCH_OPTIONS = [
   "--persisted-globals-load=OFF",
   "--skip-log-bin",
   "--event-scheduler=OFF",
@@ -85,33 +90,36 @@ const OPTIONS = [
 ];
 
 /**
- * mysqld exits with 16 to ask for a restart at the end of a clone, if MYSQLD_PARENT_PID names its
- * parent. Its first errors are copied to a file, because the program beside it cannot read this
- * container's log. The container then stays, or the kubelet would start the server again while its
- * files are stored. The script avoids `$$` and `$(`, which Kubernetes expands.
+ * The script that runs the temporary server. mysqld exits with 16 to request a restart after a
+ * clone, if MYSQLD_PARENT_PID names its parent. Its first errors are copied to a file, because the
+ * backup program cannot read this container's log. The script keeps running after mysqld exits, or
+ * the kubelet would restart the server during the upload of its files. It avoids `$$` and `$(`,
+ * which Kubernetes expands.
  */
-function scriptOf(more: readonly string[]): string {
-  const ended = `${PLACES.run}/${SCRATCH_ENDED}`;
-  const options = [`--defaults-file=${PLACES.run}/my.cnf`, ...OPTIONS, ...more].join(" ");
+function renderScratchScript(more: readonly string[]): string {
+  const ended = `${POD_PATHS.run}/${SCRATCH_EXIT_FILE}`;
+  const options = [`--defaults-file=${POD_PATHS.run}/my.cnf`, ...SCRATCH_OPTIONS, ...more].join(
+    " ",
+  );
   const serve = "code=16; while [ $code -eq 16 ]; do " +
     `/bin/sh -c 'export MYSQLD_PARENT_PID=$PPID; exec mysqld "$@"' mysqld ${options}; code=$?; ` +
     `done; echo $code > ${ended}.new`;
   const copyErrors = `set --; while IFS= read -r line; do printf '%s\\n' "$line" >&2; ` +
     `case $line in *'[ERROR]'*) [ $# -lt 20 ] && set -- "$@" x && ` +
-    `printf '%s\\n' "$line" >> ${PLACES.run}/${SCRATCH_ERRORS};; esac; done`;
+    `printf '%s\\n' "$line" >> ${POD_PATHS.run}/${SCRATCH_ERRORS_FILE};; esac; done`;
   return `{ ${serve}; } 2>&1 | { ${copyErrors}; }; mv ${ended}.new ${ended}; ` +
     "trap 'exit 0' TERM; while :; do sleep 5; done";
 }
 
 /**
- * A server of the members' version on a volume that is no member's, as a sidecar: it ends with the Pod. `options` are more of
- * mysqld's.
+ * A temporary mysqld of the members' version. It is a native sidecar, so it stops when the Pod's
+ * main container exits. `options` are additional mysqld options.
  */
 export function scratchServer(
   template: PodTemplateSpec,
   options: readonly string[] = [],
 ): Container {
   const resources = { requests: { cpu: "100m", memory: "640Mi" } };
-  const container = serverContainer(template, scriptOf(options), resources);
+  const container = serverContainer(template, renderScratchScript(options), resources);
   return { ...container, restartPolicy: "Always" };
 }

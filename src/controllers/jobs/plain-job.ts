@@ -1,5 +1,5 @@
-// The Job of a program that speaks to the storage and to the members, such as one that dumps databases. Pure. Unlike one
-// with a copy of all files it needs neither a server nor a volume of its own.
+// A single-container Job that connects to the backup storage and the members, for example to dump
+// databases. Unlike a physical backup, it needs no temporary server or scratch volume. Pure.
 
 import type { Job, PodTemplateSpec } from "../../api/kinds.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
@@ -7,11 +7,11 @@ import { containerOf } from "./job-pod.ts";
 import { renderJob, storageContainer } from "./storage-job.ts";
 import type { Storage } from "./storage-volumes.ts";
 
-export function renderPlainJob(
+export function renderClientJob(
   metadata: ObjectMeta,
   template: PodTemplateSpec,
   { args, name, storage }: {
-    /** Of its container. */
+    /** The container's name. */
     readonly name: string;
     readonly args: readonly string[];
     readonly storage: Storage;
@@ -20,7 +20,8 @@ export function renderPlainJob(
   const shared = template.spec.volumes ?? [];
   const mounts = containerOf(template, "config").volumeMounts ?? [];
   const { container, volumes } = storageContainer(template, {
-    ...{ name, args },
+    name,
+    args,
     mounts: mounts.filter((mount) => shared.some((volume) => volume.name === mount.name)),
   }, storage);
   const pod = { containers: [container], volumes: [...shared, ...volumes] };

@@ -1,23 +1,23 @@
-// Pure: the Job that brings a physical backup to the volume of a Cluster's first member, which takes it up when it starts
-// (src/agent/init/scripts.ts).
+// The Job that restores a physical backup to the volume of a Cluster's first member. The member
+// moves the data into place when it starts (src/agent/init/scripts.ts). Pure.
 
 import type { Container, Job, PodTemplateSpec } from "../../api/kinds.ts";
-import { PERMANENT_FAILURE, PLACES, replayingDirectory } from "../../api/agent/pod-paths.ts";
+import { PERMANENT_FAILURE, POD_PATHS, replayingDirectory } from "../../api/agent/pod-paths.ts";
 import type { PreviousData } from "../../api/backup/restore.ts";
 import { renderUntil, type UntilSpec } from "../../api/backup/recovery-target.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { containerOf, filesContainer, scratchServer, serverContainer } from "./job-pod.ts";
-import { firstUserAffinity } from "../placement.ts";
-import { PROGRAM_RESOURCES, renderJob, storageContainer } from "./storage-job.ts";
+import { configContainer, containerOf, scratchServer, serverContainer } from "./job-pod.ts";
+import { provisioningAffinity } from "../placement.ts";
+import { JOB_RESOURCES, renderJob, storageContainer } from "./storage-job.ts";
 import type { Storage } from "./storage-volumes.ts";
 
-export type Source = Storage & { readonly path: string };
+export type RestoreSource = Storage & { readonly path: string };
 
-export type Target = {
+export type RestoreTarget = {
   readonly clusterName: string;
-  /** The members'. */
+  /** The members' Pod template. */
   readonly template: PodTemplateSpec;
-  /** As the template's containers mount it. */
+  /** The name of the data volume in the template. */
   readonly volume: string;
   readonly claimName: string;
   readonly until?: UntilSpec | undefined;
@@ -25,31 +25,35 @@ export type Target = {
   readonly inPlace?: { readonly uid: string; readonly previousData: PreviousData };
 };
 
-/** The container that says what came of it. */
+/** The container that reports the result in its termination message. */
 export const RESTORE_CONTAINER = "restore";
 /** The container that downloads the backup. */
 export const UNPACK_CONTAINER = "unpack";
-/** Of a server that applies archived logs. */
+/** Options of the temporary server that replays archived binary logs. */
 export const REPLAY_SETTINGS = [
-  // The backup has nothing of the old group.
+  // The restored data must not get the old group's metadata.
   "--replicate-wild-ignore-table=mysql_innodb_cluster_metadata%.%",
-  // No member has this number. Transactions of a server with the same one would count as its own, and be left out.
+  // No member has this ID. A server skips transactions that carry its own server ID.
   `--server-id=${2 ** 32 - 1}`,
   "--replica-parallel-workers=4",
   "--innodb-flush-log-at-trx-commit=0",
 ];
 
 /**
- * Its containers write the members' files, download the backup, run a server with the members'
- * version and settings on it, and replay and verify. The server gets this Cluster's passwords
- * first, because those of the backup are not known.
+ * The containers write mysqld's configuration, download the backup, start a temporary server on it
+ * with the members' version and settings, and then replay and verify. The server first sets this
+ * Cluster's passwords, because those in the backup are unknown.
  */
-export function renderRestoreJob(metadata: ObjectMeta, target: Target, source: Source): Job {
+export function renderRestoreJob(
+  metadata: ObjectMeta,
+  target: RestoreTarget,
+  source: RestoreSource,
+): Job {
   const { claimName, clusterName, inPlace, template, until, volume } = target;
-  const beside = inPlace === undefined
+  const inPlaceArgs = inPlace === undefined
     ? []
     : ["--beside", inPlace.uid, "--previous-data", inPlace.previousData];
-  const args = ["--path", source.path, "--until", renderUntil(until), ...beside];
+  const args = ["--path", source.path, "--until", renderUntil(until), ...inPlaceArgs];
   const program = (name: string, command: readonly string[]) =>
     storageContainer(template, {
       name,
@@ -58,15 +62,15 @@ export function renderRestoreJob(metadata: ObjectMeta, target: Target, source: S
     }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
   const unpack = program(UNPACK_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
   const server = scratchServer(template, [
-    `--datadir=${replayingDirectory(PLACES.volume)}`,
-    `--init-file=${PLACES.run}/init.sql`,
+    `--datadir=${replayingDirectory(POD_PATHS.volume)}`,
+    `--init-file=${POD_PATHS.run}/init.sql`,
     ...REPLAY_SETTINGS,
   ]);
   const job = renderJob(metadata, template, source, {
-    // A drill has no claim, and an in-place restore has a volume that exists.
-    ...(claimName !== "" && inPlace === undefined && { affinity: firstUserAffinity(template) }),
+    // A restore test has no claim, and the volume of an in-place restore already exists.
+    ...(claimName !== "" && inPlace === undefined && { affinity: provisioningAffinity(template) }),
     initContainers: [
-      filesContainer(template, clusterName, PROGRAM_RESOURCES),
+      configContainer(template, clusterName, JOB_RESOURCES),
       ...inPlace?.previousData === "Delete" ? [validateContainer(template)] : [],
       unpack.container,
       server,
@@ -78,7 +82,7 @@ export function renderRestoreJob(metadata: ObjectMeta, target: Target, source: S
       { name: volume, persistentVolumeClaim: { claimName } },
     ],
   });
-  // Another try would download the backup again and be refused again.
+  // A retry after a permanent failure would only download the backup and fail again.
   const onExitCodes = { operator: "In", values: [PERMANENT_FAILURE] };
   const podFailurePolicy = { rules: [{ action: "FailJob", onExitCodes }] };
   return { ...job, spec: { ...job.spec, podFailurePolicy } };
@@ -86,6 +90,6 @@ export function renderRestoreJob(metadata: ObjectMeta, target: Target, source: S
 
 /** Finds an image that cannot be pulled, or a refused setting, before any data is deleted. */
 function validateContainer(template: PodTemplateSpec): Container {
-  const script = `exec mysqld --defaults-file=${PLACES.run}/my.cnf --validate-config`;
-  return { ...serverContainer(template, script, PROGRAM_RESOURCES), name: "validate" };
+  const script = `exec mysqld --defaults-file=${POD_PATHS.run}/my.cnf --validate-config`;
+  return { ...serverContainer(template, script, JOB_RESOURCES), name: "validate" };
 }

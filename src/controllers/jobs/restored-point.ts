@@ -1,4 +1,4 @@
-// Pure: the point that a restore Job reached, for messages and for the status of its Cluster.
+// Formats and records the recovery point that a restore Job reached. Pure.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
@@ -20,7 +20,9 @@ export function renderPointPatch(point: RecoveryPoint | undefined): object | nul
   return point === undefined ? null : { gtidExecuted: null, ...point };
 }
 
-/** A merge patch, so that the status which each reconcile applies leaves the field alone. */
+/**
+ * Uses a merge patch, so that the server-side apply of each reconcile does not remove the field.
+ */
 export function recordPoint(cluster: Cluster, point: RecoveryPoint): Action {
   return {
     type: "patch",

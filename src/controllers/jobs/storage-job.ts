@@ -1,5 +1,6 @@
-// Jobs that speak to a storage for backups, and what has become of one. The storage's keys are mounted by the kubelet:
-// the operator never has them, and everything in a storage is done with the rights of the user's own namespace.
+// Renders the Jobs that use a backup storage, and derives their outcome. The kubelet mounts the
+// storage credentials, so the operator never sees them, and all storage access uses the credentials
+// of the user's namespace.
 
 import {
   type Container,
@@ -15,20 +16,20 @@ import { controllerRef } from "../../api/owner.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
 import { containerOf, type Resources } from "./job-pod.ts";
-import { placeOf, sharedMetadata } from "../placement.ts";
+import { basePodSpec, sharedMetadata } from "../placement.ts";
 import { causeOf, podProblem } from "../pod-problem.ts";
 import { type Mount, type Storage, storageVolumes } from "./storage-volumes.ts";
 
-/** Tries after the first one: they take five minutes together, if each ends at once. */
+/** Retries after the first attempt. They take about five minutes if each fails immediately. */
 const RETRIES = 4;
-/** One that hangs is ended, so that it holds up nothing for longer. */
-const LONGEST_SECONDS = 172_800;
-const KEPT_SECONDS = 86_400;
+/** Kubernetes stops a hung Job after 48 hours. */
+const JOB_DEADLINE_SECONDS = 172_800;
+const JOB_TTL_SECONDS = 86_400;
 
-/** Of a program that works beside the members. */
-export const PROGRAM_RESOURCES: Resources = { requests: { cpu: "100m", memory: "256Mi" } };
+/** Resources of the operator-image containers in Jobs. */
+export const JOB_RESOURCES: Resources = { requests: { cpu: "100m", memory: "256Mi" } };
 
-/** Its container of the operator's image, with everything of the storage; `volumes` belong to its Pod. */
+/** A container of the operator's image with access to the storage, and the volumes it needs. */
 export function storageContainer(
   template: PodTemplateSpec,
   { name, args, mounts }: {
@@ -41,19 +42,23 @@ export function storageContainer(
   const { mounts: more, volumes } = storageVolumes(storage);
   const { command: _other, ...same } = containerOf(template, "config");
   const container = {
-    ...{ ...same, name, resources: PROGRAM_RESOURCES, volumeMounts: [...mounts, ...more] },
-    // Kubernetes would put a variable in place of $(NAME).
+    ...same,
+    name,
+    resources: JOB_RESOURCES,
+    volumeMounts: [...mounts, ...more],
+    // Escape $(NAME), which Kubernetes would expand as a variable.
     args: [...args, "--storage", JSON.stringify(storage.storageProvider)]
       .map((text) => text.replaceAll("$(", () => "$$(")),
   };
   return { container, volumes };
 }
 
-/** Of a Job that `owner` makes for a Cluster. */
+/** Metadata of a Job that `owner` controls, labelled with the Cluster's name. */
 export function jobMetadata(name: string, owner: KubeObject, clusterName: string): ObjectMeta {
   const { namespace } = owner.metadata;
   return {
-    ...{ name, ...(namespace !== undefined && { namespace }) },
+    name,
+    ...(namespace !== undefined && { namespace }),
     labels: { [CLUSTER_LABEL]: clusterName },
     ownerReferences: [controllerRef(owner)],
   };
@@ -73,20 +78,20 @@ export function renderJob(
     metadata,
     spec: {
       backoffLimit: RETRIES,
-      activeDeadlineSeconds: LONGEST_SECONDS,
-      ttlSecondsAfterFinished: KEPT_SECONDS,
+      activeDeadlineSeconds: JOB_DEADLINE_SECONDS,
+      ttlSecondsAfterFinished: JOB_TTL_SECONDS,
       template: {
         metadata: {
           labels: { ...labels, [CLIENT_LABEL]: metadata.labels?.[CLUSTER_LABEL] ?? "" },
           ...(Object.keys(annotations).length > 0 && { annotations }),
         },
         spec: {
-          ...placeOf(template),
-          // Nothing in it has to be stopped in order.
+          ...basePodSpec(template),
+          // No container needs a graceful shutdown.
           terminationGracePeriodSeconds: 5,
           ...(account !== undefined && { serviceAccountName: account }),
           ...pod,
-          // The members' template may have volumes for their archive: here the names are this storage's.
+          // The template may have archive volumes of the same names. The later ones win.
           volumes: [...new Map(pod.volumes?.map((volume) => [volume.name, volume])).values()],
         },
       },
@@ -94,27 +99,27 @@ export function renderJob(
   };
 }
 
-/** Kubernetes' own, on the Pods of a Job. */
+/** The label that Kubernetes puts on the Pods of a Job. */
 const JOB_LABEL = "batch.kubernetes.io/job-name";
 
 export type JobOutcome =
   | {
     readonly state: "running";
-    /** Why its last try has failed. */
+    /** Why the last attempt failed. */
     readonly failure?: string | undefined;
-    /** What its Pod waits for. */
+    /** Why the current Pod is blocked. */
     readonly obstacle?: string | undefined;
   }
-  /** With what its program said at its end; undefined if its Pod is gone. */
+  /** `message` is the termination message; undefined if the Pod is gone. */
   | { readonly state: "succeeded"; readonly message: string | undefined }
   | { readonly state: "failed"; readonly failure: string };
 
-/** What has not ended well; only its Pods say more than the Job. */
-export function isOpen({ status }: Job): boolean {
+/** True if the Job is running or has failed. Only then do its Pods have details to report. */
+export function isIncomplete({ status }: Job): boolean {
   return !status?.conditions?.some(({ type, status }) => type === "Complete" && status === "True");
 }
 
-/** The Pods of some Jobs, which are not watched. */
+/** Lists the Pods of the given Jobs from the API server, because they are not watched. */
 export async function podsOf(
   client: KubeClient,
   jobs: readonly Job[],
@@ -127,41 +132,44 @@ export async function podsOf(
   return found.flat();
 }
 
-/** `container` is the one whose end is the Pod's. */
+/** Derives a Job's state from the Job and its Pods. `container` is the Pod's main container. */
 export function jobOutcome(job: Job, pods: readonly Pod[], container: string): JobOutcome {
   const is = (type: string) =>
     job.status?.conditions?.find((one) => one.type === type && one.status === "True");
   const own = pods.filter(({ metadata: { labels = {} } }) =>
     (labels[JOB_LABEL] ?? job.metadata.name) === job.metadata.name
   );
-  const tries = own.toSorted(byAge).map((pod) => ({
+  const attempts = own.toSorted(byAge).map((pod) => ({
     pod,
     end: pod.status?.containerStatuses?.find(({ name }) => name === container)?.state?.terminated,
   }));
   if (is("Complete")) {
-    const message = tries.findLast(({ end }) => end?.exitCode === 0)?.end?.message;
+    const message = attempts.findLast(({ end }) => end?.exitCode === 0)?.end?.message;
     return { state: "succeeded", message };
   }
-  const failed = tries.findLast(({ end, pod }) => end?.exitCode || pod.status?.phase === "Failed");
-  const said = failed?.end && causeOf(failed.end.message ?? "");
-  const failure = failed && (said || podProblem(failed.pod) || "its Pod has failed");
+  const failed = attempts.findLast(({ end, pod }) =>
+    end?.exitCode || pod.status?.phase === "Failed"
+  );
+  const cause = failed?.end && causeOf(failed.end.message ?? "");
+  const failure = failed && (cause || podProblem(failed.pod) || "its Pod has failed");
   const end = is("Failed");
   if (end !== undefined) {
-    return { state: "failed", failure: failure ?? end.message ?? end.reason ?? "it has failed" };
+    const fallback = end.message ?? end.reason ?? "no cause was reported";
+    return { state: "failed", failure: failure ?? fallback };
   }
   // Kubernetes is about to fail the Job, so no retry is announced.
-  if (failed !== undefined && isFinalTry(job, failed.pod)) return { state: "running" };
-  const last = tries.at(-1)?.pod;
+  if (failed !== undefined && isPermanentFailure(job, failed.pod)) return { state: "running" };
+  const last = attempts.at(-1)?.pod;
   const problem = last === failed?.pod ? undefined : last && podProblem(last);
-  // Kubernetes says so of each for a moment.
+  // The scheduler briefly reports this for every Pod with an ephemeral volume.
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
-    : problem ?? (last && describeLingering(last, container));
+    : problem ?? (last && describeBlockingSidecar(last, container));
   return { state: "running", failure, obstacle };
 }
 
 /** A Job's Pod has one regular container. An injected one that never exits keeps the Job running. */
-function describeLingering({ status }: Pod, container: string): string | undefined {
+function describeBlockingSidecar({ status }: Pod, container: string): string | undefined {
   const statuses = status?.containerStatuses ?? [];
   const other = statuses.find(({ name, state }) => name !== container && state?.running);
   const hasEnded = statuses.some(({ name, state }) => name === container && state?.terminated);
@@ -170,21 +178,22 @@ function describeLingering({ status }: Pod, container: string): string | undefin
     "turn the injection off in the Cluster's spec.podMetadata, or inject a native sidecar";
 }
 
-function isFinalTry({ spec }: Job, { status }: Pod): boolean {
+function isPermanentFailure({ spec }: Job, { status }: Pod): boolean {
   const codes = spec.podFailurePolicy?.rules.flatMap((rule) => rule.onExitCodes?.values ?? []);
   return [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []]
     .some(({ state }) => codes?.includes(state?.terminated?.exitCode ?? 0));
 }
 
-/** For a sentence about the Job: how it goes on, if not as it should. */
+/** A suffix for the message about a running Job: its last failure and what blocks it, if any. */
 export function describeDelay({ failure, obstacle }: JobOutcome & { state: "running" }): string {
   return [
-    failure === undefined ? "" : `, and tries again: ${failure}`,
-    obstacle === undefined ? "" : `, and waits: ${obstacle}`,
+    failure === undefined ? "" : `; retrying after the error: ${failure}`,
+    obstacle === undefined ? "" : `; blocked: ${obstacle}`,
   ].join("");
 }
 
 function byAge(a: Pod, b: Pod): number {
-  const [from = "", to = ""] = [a, b].map(({ metadata }) => metadata.creationTimestamp);
+  const from = a.metadata.creationTimestamp ?? "";
+  const to = b.metadata.creationTimestamp ?? "";
   return from === to ? 0 : from < to ? -1 : 1;
 }

@@ -1,8 +1,9 @@
-// Pure: how a container gets what a storage for backups needs. The kubelet mounts it; the operator never has the keys. The
-// names are unlike any that a user may have given to a volume of the members.
+// The volumes and mounts that give a container access to a backup storage. Pure. The kubelet mounts
+// the credentials, so the operator never sees them. The volume names have a prefix to avoid clashes
+// with the user's volumes.
 
 import type { Container, Volume } from "../../api/kinds.ts";
-import { PLACES } from "../../api/agent/pod-paths.ts";
+import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { StorageProvider } from "../../api/backup/storage-provider.ts";
 
 export type Mount = NonNullable<Container["volumeMounts"]>[number];
@@ -10,7 +11,7 @@ export type Mount = NonNullable<Container["volumeMounts"]>[number];
 export type Storage = {
   readonly storageProvider: StorageProvider;
   readonly encryptionKeySecret?: { readonly name: string } | undefined;
-  /** For a program that can do without it. */
+  /** True if the Pod may start without the encryption key's Secret. */
   readonly isKeyOptional?: boolean;
   /** Further keys for the archived binary logs. */
   readonly archiveKeySecret?: { readonly name: string } | undefined;
@@ -31,20 +32,20 @@ export function storageVolumes(
       secret: { secretName, defaultMode: 0o440, ...(optional && { optional }) },
     });
   if (s3?.credentialsSecret !== undefined) {
-    addSecret("operator-storage-keys", PLACES.storageKeys, s3.credentialsSecret.name);
+    addSecret("operator-storage-keys", POD_PATHS.storageKeys, s3.credentialsSecret.name);
   }
   if (claim !== undefined) {
     const { claimName } = claim;
-    add("operator-storage", { mountPath: PLACES.storageVolume }, {
+    add("operator-storage", { mountPath: POD_PATHS.storageVolume }, {
       persistentVolumeClaim: { claimName },
     });
   }
   if (encryptionKeySecret !== undefined) {
     const { name } = encryptionKeySecret;
-    addSecret("operator-encryption", PLACES.encryptionKey, name, isKeyOptional);
+    addSecret("operator-encryption", POD_PATHS.encryptionKey, name, isKeyOptional);
   }
   if (archiveKeySecret !== undefined) {
-    addSecret("operator-archive-encryption", PLACES.archiveKey, archiveKeySecret.name);
+    addSecret("operator-archive-encryption", POD_PATHS.archiveKey, archiveKeySecret.name);
   }
   return { mounts, volumes };
 }

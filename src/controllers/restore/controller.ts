@@ -1,4 +1,4 @@
-// What is watched for Restores, and what one pass over one of them looks at and tells.
+// The Restore controller: its watches, its reasons, and what each reconcile observes.
 
 import { clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup/backup.ts";
@@ -11,20 +11,20 @@ import type { KubeClient } from "../../kube/client.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
-import { clusterFacts, createOnceController } from "../jobs/job-controller.ts";
+import { clusterFacts, createJobController } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../jobs/storage-job.ts";
 import { effectiveUntil } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
 
-/** Without them, because CRD or rights are of an earlier version, everything else works. */
+/** The watch is optional, so that the operator also runs with older CRDs or RBAC rules. */
 export function restoreWatches(namespaces: readonly string[]): Watched[] {
   return [{ namespaces, isOptional: true, type: restores }];
 }
 
 export function createRestoreController(options: ControllerOptions): Controller {
-  return createOnceController({
+  return createJobController({
     name: "restore",
     type: restores,
     verdicts: {
@@ -50,8 +50,8 @@ export function createRestoreController(options: ControllerOptions): Controller 
       if (!parsed.ok) return none;
       const { spec } = parsed;
       const of = (name: string) => ({ namespace, name });
-      // Asked for and not taken from a watch: by a Job that is overlooked a dump would be loaded twice, by a member that is
-      // overlooked its data would change under it.
+      // Read from the API server, not the cache. A missed Job would load a dump twice, and a missed
+      // member would have its data replaced while it runs.
       const [cluster, job, { areBackupsDisabled, backup }, members] = await Promise.all([
         client.of(clusters).get(of(spec.cluster.name), signal),
         client.of(jobs).get(of(loadJobName(metadata)), signal),
@@ -59,13 +59,13 @@ export function createRestoreController(options: ControllerOptions): Controller 
         membersOf(client, { namespace, name: spec.cluster.name }, signal),
       ]);
       const own = job !== undefined && isControlledBy(job, restore) ? [job] : [];
-      const made = parseBackupSpec(backup?.spec);
+      const backupSpec = parseBackupSpec(backup?.spec);
       const keyField = spec.until?.encryptionKeySecret
         ? "spec.until"
         : "its Cluster's spec.archive";
-      const references = own.length === 0 && made.ok
+      const references = own.length === 0 && backupSpec.ok
         ? [
-          ...storageReferences(made.spec, "its Backup's spec"),
+          ...storageReferences(backupSpec.spec, "its Backup's spec"),
           ...archiveKeyReferences(effectiveUntil(spec, cluster), keyField),
         ]
         : [];
@@ -74,7 +74,13 @@ export function createRestoreController(options: ControllerOptions): Controller 
       return {
         areBackupsDisabled,
         sourceCluster: source.cluster,
-        ...{ restore, parsed, backup, cluster, statefulSet, members, jobs: own },
+        restore,
+        parsed,
+        backup,
+        cluster,
+        statefulSet,
+        members,
+        jobs: own,
         pods: await podsOf(client, own, signal),
         missing: await missingReferences(client, { namespace, references }, signal),
       };

@@ -1,4 +1,4 @@
-// Pure: what a failed restore Job has left of the Cluster's previous data.
+// Reports whether the Cluster's previous data survived a failed restore Job. Pure.
 
 import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
 import { PREVIOUS_DATA_DELETED, type PreviousData } from "../../api/backup/restore.ts";
@@ -15,14 +15,14 @@ export function describePreviousData(
 ): string {
   const states = pods.map(unpackState);
   if (states.some((state) => state?.terminated?.message?.includes(PREVIOUS_DATA_DELETED))) {
-    return "The first member's previous data is gone: it was deleted because the volume had no " +
-      `room for both. ${OTHER_MEMBERS}`;
+    return "The first member's previous data is gone: it was deleted because the volume could not " +
+      `hold both. ${OTHER_MEMBERS}`;
   }
   const tries = (job.status?.failed ?? 0) + (job.status?.succeeded ?? 0);
   const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive);
   if (previousData === "Keep" || isKnown) return "The Cluster keeps the data of its members";
-  return "The first member's previous data may be gone: it is deleted if the volume has no room " +
-    `for both, and the Job's Pods do not report whether that happened. ${OTHER_MEMBERS}`;
+  return "The first member's previous data may be gone: it is deleted if the volume cannot hold " +
+    `both, and the Job's Pods do not report whether that happened. ${OTHER_MEMBERS}`;
 }
 
 function unpackState({ status }: Pod): ContainerStatus["state"] {

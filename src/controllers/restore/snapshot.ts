@@ -1,4 +1,4 @@
-// What a pass over a Restore knows, and what comes of it.
+// The input and the result of one Restore reconcile.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
@@ -7,24 +7,24 @@ import type { Pod } from "../../api/kinds.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore, RestoreSpec } from "../../api/backup/restore.ts";
-import type { OnceFacts, OncePlan } from "../jobs/job-controller.ts";
+import type { JobFacts, JobPlan } from "../jobs/job-controller.ts";
 
-export type RestoreSnapshot = OnceFacts & {
+export type RestoreSnapshot = JobFacts & {
   readonly restore: Restore;
   readonly parsed: Parsed<RestoreSpec>;
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster that the Backup names. */
   readonly sourceCluster?: Cluster | undefined;
-  /** What the Backup's storage needs and is missing, as sentences. */
+  /** One message for each missing Secret, key or claim that the Backup's storage needs. */
   readonly missing: readonly string[];
-  /** The Pods of the Cluster's members, as they are now. */
+  /** The Pods of the Cluster's members, read from the API server. */
   readonly members: readonly Pod[];
 };
 
-export type RestorePlan = OncePlan<RestoreReason> & {
+export type RestorePlan = JobPlan<RestoreReason> & {
   readonly restoredTo?: RecoveryPoint | undefined;
 };
 
 export const RECHECK_MS = 5_000;
-export const AGAIN = "make another Restore";
+export const RETRY_ADVICE = "create another Restore";

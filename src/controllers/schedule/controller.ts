@@ -1,4 +1,5 @@
-// What is watched for BackupSchedules, and one pass over one of them: observe → plan → act → status.
+// The BackupSchedule controller: its watches, and a reconcile that observes, plans, acts and writes
+// the status.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import {
@@ -18,24 +19,24 @@ import type { KubeObject } from "../../kube/object.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
-import { perform, type Performer } from "../write/apply.ts";
+import { perform, type WriteContext } from "../write/apply.ts";
 import { JOBS_BY_OWNER } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
-import { Overruled } from "../write/overruled.ts";
+import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
-import { isOpen, podsOf } from "../jobs/storage-job.ts";
+import { isIncomplete, podsOf } from "../jobs/storage-job.ts";
 import { deriveDisabledStatus } from "./disabled.ts";
 import { isRecorded, lastDrills } from "./drills.ts";
 import { eventsOf } from "./events.ts";
-import { begunBefore, planSchedule } from "./plan.ts";
+import { handledBefore, planSchedule } from "./plan.ts";
 import { byCreation } from "./removals.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
-/** A clock may be set, and Jobs are looked at while they run. */
-const LOOK_MS = 30_000;
-const SYNC_MS = 500;
+/** The longest requeue delay. The system clock may jump, and Job Pods are not watched. */
+const MAX_REQUEUE_MS = 30_000;
+const SYNC_POLL_MS = 500;
 
 export function scheduleWatches(namespaces: readonly string[]): Watched[] {
   return [{ namespaces, isOptional: true, type: backupSchedules }];
@@ -43,32 +44,32 @@ export function scheduleWatches(namespaces: readonly string[]): Watched[] {
 
 export function createScheduleController(options: ControllerOptions): Controller {
   const { availability, clock, stores } = options;
-  const more = { recent: new RecentWrites(clock), overruled: new Overruled(clock) };
+  const caches = { recent: new RecentWrites(clock), overruled: new AdmissionOverrides(clock) };
   const controller = new Controller({
     ...options,
     name: "backupschedule",
     sources: [
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
       { type: jobs, keys: schedulesOf },
-      // Only so that no reconcile starts before they have synced: retention depends on them.
+      // Listed only so that no reconcile starts before these caches sync: retention needs them.
       { type: clusters, keys: () => [] },
       { type: statefulSets, keys: () => [] },
     ],
     async reconcile(key, { log }, signal) {
       const stored = stores.of(backupSchedules).get(key);
       if (stored === undefined) return {};
-      const schedule = more.recent.latest(stored);
-      const reconciler = { ...options, ...more, log };
+      const schedule = caches.recent.latest(stored);
+      const reconciler = { ...options, ...caches, log };
       if (availability.isDisabled) {
         await publish(reconciler, schedule, deriveDisabledStatus(schedule, clock.now()), signal);
-        return { requeueAfterMs: LOOK_MS };
+        return { requeueAfterMs: MAX_REQUEUE_MS };
       }
-      // Retention must not decide on a part of the Backups.
-      if (!stores.of(backups).synced) return { requeueAfterMs: SYNC_MS };
+      // Retention must not run on an incomplete list of Backups.
+      if (!stores.of(backups).synced) return { requeueAfterMs: SYNC_POLL_MS };
       return await reconcileSchedule(reconciler, schedule, signal);
     },
   });
-  // Backups are no source, because the controller would not start where they are off.
+  // Backups are not in `sources`, or the controller would never start while they are disabled.
   stores.follow(backups, ({ after, before }) => {
     for (const key of [before, after].flatMap((backup) => backup ? schedulesOf(backup) : [])) {
       controller.enqueue(key, "Backup changed");
@@ -82,14 +83,14 @@ export function createScheduleController(options: ControllerOptions): Controller
   return controller;
 }
 
-/** Keys of the schedule that made an object: one or none. */
+/** The key of the schedule that created an object, as a list of zero or one. */
 function schedulesOf({ metadata }: KubeObject): string[] {
   const owner = metadata.ownerReferences?.find(({ kind }) => kind === backupSchedules.kind)?.name;
   const name = owner ?? metadata.labels?.[SCHEDULE_LABEL];
   return name === undefined ? [] : [`${metadata.namespace}/${name}`];
 }
 
-type Reconciler = ControllerOptions & Performer;
+type Reconciler = ControllerOptions & WriteContext;
 
 async function reconcileSchedule(
   reconciler: Reconciler,
@@ -100,14 +101,14 @@ async function reconcileSchedule(
   const snapshot = await observe(reconciler, schedule, signal);
   const planned = planSchedule(snapshot, now);
   const { failure } = await perform(planned.actions, reconciler, signal);
-  // What could not be made is still due.
+  // After a failed write, keep the old times so that the work stays due.
   const plan = failure === undefined
     ? planned
-    : { ...planned, begun: begunBefore(schedule), late: describeError(failure.error) };
+    : { ...planned, handled: handledBefore(schedule), late: describeError(failure.error) };
   await publish(reconciler, schedule, deriveScheduleStatus(snapshot, plan, now), signal);
   if (failure !== undefined) throw failure.error;
   const nextMs = (plan.nextBackup ?? Infinity) - now;
-  return { requeueAfterMs: Math.min(LOOK_MS, Math.max(1000, nextMs)) };
+  return { requeueAfterMs: Math.min(MAX_REQUEUE_MS, Math.max(1000, nextMs)) };
 }
 
 async function publish(
@@ -121,8 +122,8 @@ async function publish(
   for (const event of eventsOf(schedule.status, status)) reconciler.recorder.emit(schedule, event);
 }
 
-/** Removals mostly fail for one cause, so the Pods of the newest few are enough. */
-const QUOTED_REMOVALS = 3;
+/** Removals usually fail for the same cause, so only the newest few Jobs' Pods are read. */
+const REPORTED_REMOVALS = 3;
 
 async function observe(
   { client, stores }: Reconciler,
@@ -136,21 +137,25 @@ async function observe(
   const cluster = parsed.ok ? parsed.spec.backupTemplate.cluster.name : "";
   const allBackups = stores.of(backups).list() as readonly Backup[];
   const { finished, running } = lastDrills(own);
-  const quoted = [
-    ...own.filter((job) => !isDrill(job.metadata.name) && isOpen(job))
-      .toSorted(byCreation).slice(-QUOTED_REMOVALS),
+  const reported = [
+    ...own.filter((job) => !isDrill(job.metadata.name) && isIncomplete(job))
+      .toSorted(byCreation).slice(-REPORTED_REMOVALS),
     ...finished === undefined || isRecorded(finished, schedule.status) ? [] : [finished],
     ...running === undefined ? [] : [running],
   ];
-  const pods = await podsOf(client, quoted, signal);
+  const pods = await podsOf(client, reported, signal);
   return {
-    ...{ schedule, parsed, jobs: own, pods, allBackups },
+    schedule,
+    parsed,
+    jobs: own,
+    pods,
+    allBackups,
     backups: allBackups.filter(({ metadata }) =>
       metadata.namespace === namespace && metadata.labels?.[SCHEDULE_LABEL] === name
     ),
     clusters: stores.of(clusters).list(),
     restores: stores.of(restores).list() as readonly Restore[],
-    seesRestores: stores.of(restores).synced,
+    areRestoresSynced: stores.of(restores).synced,
     cluster: stores.of(clusters).get(`${namespace}/${cluster}`),
     statefulSet: stores.of(statefulSets).get(`${namespace}/${statefulSetName(cluster)}`) as
       | StatefulSet

@@ -1,4 +1,4 @@
-// The status of a BackupSchedule where backups are off. Pure.
+// The status of a BackupSchedule while the Backup kind is not installed. Pure.
 
 import type { BackupSchedule, ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import {
@@ -9,7 +9,7 @@ import {
 } from "../../api/conditions.ts";
 import { BACKUPS_DISABLED } from "../backup/availability.ts";
 
-/** What earlier backups have left in the status stays. */
+/** Keeps the status fields that earlier backups have set. */
 export function deriveDisabledStatus(
   { metadata: { generation }, status }: BackupSchedule,
   now: number,

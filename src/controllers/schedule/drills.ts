@@ -1,8 +1,9 @@
-// Which backup a drill restores, and what the drills have shown. Pure.
+// Restore tests (`spec.drill`): picks the backup to test, and derives the condition Verified. Pure.
 //
-// The newest backup proves only the end of the recovery window: its replay skips the older logs. So
-// drills alternate between it and the oldest backup of the window, whose replay reads every log.
-// After a failure the same end is tried again, so that the other one cannot hide it.
+// Testing the newest backup proves only the end of the recovery window, because its replay skips
+// the older logs. So tests alternate between it and the oldest backup of the window, whose replay
+// reads every log. After a failure the same end is tested again, so that a pass at the other end
+// cannot hide the failure.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
@@ -20,15 +21,15 @@ import { completedAt } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import type { Verdict } from "./verdict.ts";
 
-/** Undefined while there is no complete backup, or another drill runs. */
+/** Picks the next restore test. Undefined if no backup is complete or a test is running. */
 export function chooseDrill(
   snapshot: ScheduleSnapshot,
-  leaving: readonly Backup[],
+  removing: readonly Backup[],
 ): Drill | undefined {
   const { backups, cluster, jobs } = snapshot;
   if (lastDrills(jobs).running !== undefined) return undefined;
   const complete = backups
-    .filter((backup) => isTrue(backup.status?.conditions, "Complete") && !leaving.includes(backup))
+    .filter((backup) => isTrue(backup.status?.conditions, "Complete") && !removing.includes(backup))
     .toSorted((a, b) => completedAt(a) - completedAt(b));
   const newest = complete.at(-1);
   if (newest === undefined) return undefined;
@@ -40,7 +41,7 @@ export function chooseDrill(
     : { backup: newest, from: "Newest", replays: canReplay(newest, cluster) };
 }
 
-/** Whether the Cluster's current archive lies beside the backup and continues its history. */
+/** True if the Cluster's current archive is in the backup's storage and continues its history. */
 function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
   const archive = cluster?.spec?.archive;
   if (cluster === undefined || archive === undefined || backup.spec === undefined) return false;
@@ -66,7 +67,7 @@ export type DrillResult = Pick<ScheduleStatus, "lastVerified" | "lastVerifiedFro
   readonly verdict: Verdict;
 };
 
-/** A result outlasts its Job, and stands until the next drill ends or runs into trouble. */
+/** A result outlives its Job, and holds until the next test finishes, fails or is blocked. */
 export function judgeDrills(snapshot: ScheduleSnapshot): DrillResult {
   const { jobs, pods, schedule: { spec, status } } = snapshot;
   const { finished, running } = lastDrills(jobs);
@@ -82,18 +83,26 @@ export function judgeDrills(snapshot: ScheduleSnapshot): DrillResult {
   const result = finished === undefined ? stored : judgeFinished(snapshot, finished);
   const outcome = running && jobOutcome(running, pods, drillContainer(running));
   if (outcome?.state === "running" && (result === undefined || describeDelay(outcome) !== "")) {
-    const message = `Job ${running?.metadata.name} runs${describeDelay(outcome)}`;
+    const message = `Job ${running?.metadata.name} is running a restore test${
+      describeDelay(outcome)
+    }`;
     return { ...passed, verdict: { status: "False", reason: "Running", message } };
   }
-  const none: Verdict = { status: "False", reason: "NoDrill", message: "No drill was made lately" };
+  const none: Verdict = { status: "False", reason: "NoDrill", message: "No recent restore test" };
   return { ...passed, verdict: result ?? none };
 }
 
-/** Whether the status already has this drill's result, so that its Pod need not be read again. */
-export function isRecorded({ metadata }: Job, status: ScheduleStatus | undefined): boolean {
+/**
+ * How the message of the condition Verified starts. The stored message is the only record of which
+ * Job a result came from, so this prefix must not change.
+ */
+const resultPrefix = ({ metadata }: Job): string => `Job ${metadata.name}`;
+
+/** True if the status already has this test's result, so that its Pod need not be read again. */
+export function isRecorded(job: Job, status: ScheduleStatus | undefined): boolean {
   const { message = "", reason } = findCondition(status?.conditions, "Verified") ?? {};
   return (reason === "DrillPassed" || reason === "DrillFailed") &&
-    new RegExp(`^Job ${metadata.name}[ :]`).test(message);
+    [" ", ":"].some((separator) => message.startsWith(resultPrefix(job) + separator));
 }
 
 function storedVerdict({ schedule: { status } }: ScheduleSnapshot): Verdict | undefined {
@@ -105,18 +114,18 @@ function storedVerdict({ schedule: { status } }: ScheduleSnapshot): Verdict | un
 function judgeFinished(snapshot: ScheduleSnapshot, job: Job): Verdict {
   const stored = storedVerdict(snapshot);
   if (stored !== undefined && isRecorded(job, snapshot.schedule.status)) return stored;
-  const { annotations = {}, name } = job.metadata;
+  const { annotations = {} } = job.metadata;
   const backupName = annotations[DRILL_ANNOTATIONS.backup];
   const backup = backupName === undefined ? "a backup" : `Backup ${backupName}`;
   const outcome = jobOutcome(job, snapshot.pods, drillContainer(job));
   if (outcome.state !== "succeeded") {
-    const message = `Job ${name} could not restore ${backup}: ${outcome.failure}`;
+    const message = `${resultPrefix(job)} could not restore ${backup}: ${outcome.failure}`;
     return { status: "False", reason: "DrillFailed", message };
   }
   const reached = parseRecoveryPoint(outcome.message)?.time;
   const rest = annotations[DRILL_ANNOTATIONS.replays] === "true"
     ? `replayed the archive to ${reached ?? "its end"}`
     : "started a server on it, without replaying an archive";
-  const message = `Job ${name} restored ${backup} and ${rest}`;
+  const message = `${resultPrefix(job)} restored ${backup} and ${rest}`;
   return { status: "True", reason: "DrillPassed", message };
 }

@@ -10,7 +10,7 @@ import type { EventContent } from "../write/recorder.ts";
 
 type EventTypes = Partial<Record<ScheduleReason, EventContent["type"]>>;
 
-/** Other reasons say that nothing has happened, or repeat another condition. */
+/** Reasons not listed get no Event: they report no change, or repeat another condition. */
 const EVENT_TYPES: Record<ScheduleConditionType, EventTypes> = {
   Healthy: {
     Stored: "Normal",
@@ -31,7 +31,8 @@ export function eventsOf(
   after: ScheduleStatus,
 ): EventContent[] {
   return (Object.keys(EVENT_TYPES) as ScheduleConditionType[]).flatMap((condition) => {
-    const [was, is] = [before, after].map((one) => findCondition(one?.conditions, condition));
+    const was = findCondition(before?.conditions, condition);
+    const is = findCondition(after.conditions, condition);
     if (is === undefined || was?.reason === is.reason && was.message === is.message) return [];
     const type = EVENT_TYPES[condition][is.reason as ScheduleReason];
     return type === undefined ? [] : [{ type, reason: is.reason, message: is.message }];

@@ -1,6 +1,6 @@
-// Which history of its Cluster a Backup belongs to, and why a schedule made it. Pure.
+// Assigns each Backup to a transaction history of its Cluster. Pure.
 //
-// A history starts when a group is created (a new Cluster, a Restore) or restarted by an approved
+// A history starts when a group is created (a new Cluster, a Restore) or rebooted by an approved
 // recovery plan. Backups are assigned by time, which also works for dumps and older Backups.
 
 import type { Backup } from "../../api/backup/backup.ts";
@@ -9,10 +9,10 @@ import { parseTime } from "../../base/clock.ts";
 
 /** On a scheduled Backup: when the history that was current at its creation started. */
 export const HISTORY_ANNOTATION = "mysql.oracle.com/history-since";
-/** On a Backup that was made out of turn: the epoch whose archive needed it. */
-export const OUT_OF_TURN_ANNOTATION = "mysql.oracle.com/out-of-turn";
+/** On an extra, unscheduled Backup: the epoch whose archive needed it. */
+export const EXTRA_BACKUP_ANNOTATION = "mysql.oracle.com/out-of-turn";
 
-/** Of the current history; undefined while there is no group. Times are milliseconds since 1970. */
+/** When the current history started, in Unix milliseconds. Undefined while there is no group. */
 export function historyStart(cluster: Cluster | undefined): number | undefined {
   const { bootstrap, recovery } = cluster?.status ?? {};
   const created = parseTime(bootstrap?.at);
@@ -20,7 +20,7 @@ export function historyStart(cluster: Cluster | undefined): number | undefined {
   return created === undefined ? undefined : Math.max(created, restarted);
 }
 
-/** A copy that was under way when a history started counts as one from before. */
+/** When a backup started. One that was running when a history began belongs to the previous one. */
 export function startedAt({ metadata, status }: Backup): number {
   return parseTime(status?.timeStarted ?? metadata.creationTimestamp) ?? 0;
 }
@@ -38,6 +38,6 @@ export function historyStarts(backups: readonly Backup[], cluster: Cluster | und
     .filter((start) => start !== undefined).toSorted((a, b) => a - b);
 }
 
-export function isOutOfTurn({ metadata }: Backup): boolean {
-  return metadata.annotations?.[OUT_OF_TURN_ANNOTATION] !== undefined;
+export function isExtraBackup({ metadata }: Backup): boolean {
+  return metadata.annotations?.[EXTRA_BACKUP_ANNOTATION] !== undefined;
 }

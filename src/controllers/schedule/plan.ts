@@ -1,5 +1,5 @@
-// What a pass over a BackupSchedule does. Pure. Each thing that is due has a name that follows from its time, so that a pass
-// which is repeated makes nothing twice: a Backup, a drill, the removal of what is too old.
+// Plans one reconcile of a BackupSchedule: Backups, restore tests and removals. Pure. Names are
+// deterministic, so a repeated reconcile creates nothing twice.
 
 import { type Backup, isDump } from "../../api/backup/backup.ts";
 import type {
@@ -17,43 +17,42 @@ import { scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { Action } from "../write/apply.ts";
 import { mayBeSameStorage } from "../backup/archive-match.ts";
-import { isOver } from "../jobs/job-controller.ts";
+import { isFinished } from "../jobs/job-controller.ts";
 import { chooseDrill } from "./drills.ts";
 import {
+  EXTRA_BACKUP_ANNOTATION,
   HISTORY_ANNOTATION,
   historyStart,
   isOfCurrentHistory,
-  OUT_OF_TURN_ANNOTATION,
 } from "./history.ts";
 import { planRemovals } from "./removals.ts";
 import { renderDrill } from "./render-jobs.ts";
 import { completedAt } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
-import { readTimes, type Times } from "./times.ts";
+import { parseSchedule, type Times } from "./times.ts";
 import type { Verdict } from "./verdict.ts";
 
 export type SchedulePlan = {
   readonly actions: readonly Action[];
-  /** The times that are dealt with now. */
-  readonly begun: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
+  /** The scheduled times that have been handled, including by this plan. */
+  readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
-  /** Why the spec cannot be followed. */
+  /** Why the schedule expression is invalid. */
   readonly refusal?: string;
-  /** Why a backup that is due does not begin, or was left out. */
+  /** Why a due backup has not started or was skipped. */
   readonly late?: string;
-  /** The condition Pruned; absent if the spec cannot be followed. */
+  /** The condition Pruned; absent if the spec is invalid. */
   readonly pruned?: Verdict;
 };
 
-/** The newest complete one. */
 export function newestComplete(backups: readonly Backup[]): Backup | undefined {
   const timeOf = ({ status }: Backup) => status?.timeCompleted ?? "";
   return backups.filter(({ status }) => isTrue(status?.conditions, "Complete"))
     .toSorted((a, b) => timeOf(a) < timeOf(b) ? -1 : 1).at(-1);
 }
 
-/** What was dealt with until now. */
-export function begunBefore({ status }: BackupSchedule): SchedulePlan["begun"] {
+/** The scheduled times that the status records as handled. */
+export function handledBefore({ status }: BackupSchedule): SchedulePlan["handled"] {
   const { lastBackup, lastDrill, outOfTurnFor } = status ?? {};
   return {
     ...(lastBackup !== undefined && { lastBackup }),
@@ -65,50 +64,57 @@ export function begunBefore({ status }: BackupSchedule): SchedulePlan["begun"] {
 export function planSchedule(snapshot: ScheduleSnapshot, now: number): SchedulePlan {
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
-  const begun = begunBefore(schedule);
-  // The cause is gone: the next one gets a backup out of turn again.
-  if (isTrue(snapshot.cluster?.status?.conditions, "Archiving")) delete begun.outOfTurnFor;
-  if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], begun };
+  const handled = handledBefore(schedule);
+  // Archiving has recovered, so the next failure may trigger an extra backup again.
+  if (isTrue(snapshot.cluster?.status?.conditions, "Archiving")) delete handled.outOfTurnFor;
+  if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], handled };
   const { spec } = parsed;
   const since = parseTime(metadata.creationTimestamp) ?? now;
   let times: Times;
   let drills: Times | undefined;
   try {
-    times = readTimes(spec.schedule, { timeZone: spec.timeZone, since });
+    times = parseSchedule(spec.schedule, { timeZone: spec.timeZone, since });
     drills = spec.drill === undefined
       ? undefined
-      : readTimes(spec.drill, { timeZone: spec.timeZone, since });
+      : parseSchedule(spec.drill, { timeZone: spec.timeZone, since });
   } catch (error) {
-    return { actions: [], begun, refusal: error instanceof Error ? error.message : String(error) };
+    return {
+      actions: [],
+      handled,
+      refusal: error instanceof Error ? error.message : String(error),
+    };
   }
   const removals = planRemovals(snapshot, spec, now);
-  if (spec.suspend) return { actions: removals.actions, begun, pruned: removals.verdict };
+  if (spec.suspend) return { actions: removals.actions, handled, pruned: removals.verdict };
   const due = dueBackup(snapshot, { spec, times, since, now });
-  const drill = dueDrill(snapshot, drills?.lastUntil(now), removals.leaving);
+  const drill = dueDrill(snapshot, drills?.lastDue(now), removals.removing);
   return {
     actions: [...due.actions, ...drill.actions, ...removals.actions],
     pruned: removals.verdict,
-    begun: { ...begun, ...due.begun, ...drill.begun },
+    handled: { ...handled, ...due.handled, ...drill.handled },
     nextBackup: times.nextAfter(now),
     ...(due.late !== undefined && { late: due.late }),
   };
 }
 
-type Due = Pick<SchedulePlan, "actions" | "begun" | "late">;
-const NOTHING: Due = { actions: [], begun: {} };
+type Due = Pick<SchedulePlan, "actions" | "handled" | "late">;
+const NOTHING: Due = { actions: [], handled: {} };
 
-/** The primary's agent has this long to find a new backup, before another is made out of turn. */
+/** The primary's agent gets this long to report a new backup before an extra one is taken. */
 const SETTLE_MS = 600_000;
 /** A working agent reports a new backup within this time, plus the archive's interval. */
-const SEEN_MS = 30_000;
+const REPORT_DELAY_MS = 30_000;
 
 /** Whether the Cluster's archive has no backup from which it can be replayed. */
 export function lacksBackup(cluster: Cluster | undefined): boolean {
   return findCondition(cluster?.status?.conditions, "Archiving")?.reason === "NoBackup";
 }
 
-/** One for each cause, and only where it can help: if it does not, another would not either. */
-function backupOutOfTurn(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: number): Due {
+/**
+ * Takes an extra backup when the archive has none to replay from. At most one is taken for each
+ * failure, because a second would not help if the first did not.
+ */
+function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: number): Due {
   const { backups, cluster, schedule: { status } } = snapshot;
   const { backupTemplate: template } = spec;
   const { bootstrap, recovery } = cluster?.status ?? {};
@@ -119,20 +125,20 @@ function backupOutOfTurn(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: nu
   }
   if (archive === undefined || isDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
-  // The agent had seen a backup that is well older than the failure, so that one does not help.
+  // A backup from well before the failure was already known to the agent, so it cannot help.
   const archiving = findCondition(cluster?.status?.conditions, "Archiving");
   const failedAt = parseTime(archiving?.lastTransitionTime) ?? -Infinity;
-  const seenUntil = failedAt - SEEN_MS - (archive.intervalSeconds ?? 0) * 1000;
+  const seenUntil = failedAt - REPORT_DELAY_MS - (archive.intervalSeconds ?? 0) * 1000;
   const isRecent = (time: number): boolean => now - time <= SETTLE_MS && time >= seenUntil;
-  // By the status too: the watch may not have delivered the last Backup yet.
+  // Check the status too, because the watch may not have delivered the last Backup yet.
   const last = parseTime(status?.lastBackup) ?? now;
   const mayHelpYet = isRecent(last) && last >= (historyStart(cluster) ?? 0) ||
     backups.some((backup) =>
-      !isOver(backup) || isOfCurrentHistory(backup, cluster) && isRecent(completedAt(backup))
+      !isFinished(backup) || isOfCurrentHistory(backup, cluster) && isRecent(completedAt(backup))
     );
   if (mayHelpYet) return NOTHING;
   const action = createBackup(snapshot, { spec, slot: now, outOfTurnFor: epoch });
-  return { actions: [action], begun: { lastBackup: formatTime(now), outOfTurnFor: epoch } };
+  return { actions: [action], handled: { lastBackup: formatTime(now), outOfTurnFor: epoch } };
 }
 
 function dueBackup(
@@ -146,22 +152,26 @@ function dueBackup(
 ): Due {
   const { backups, schedule: { status } } = snapshot;
   const done = parseTime(status?.lastBackup);
-  const slot = done === undefined ? since : times.lastUntil(now);
+  const slot = done === undefined ? since : times.lastDue(now);
   if (slot === undefined || done !== undefined && slot <= done) {
-    return backupOutOfTurn(snapshot, spec, now);
+    return planExtraBackup(snapshot, spec, now);
   }
   const deadlineMs = (spec.startingDeadlineSeconds ?? Infinity) * 1000;
   if (now - slot > deadlineMs) {
-    const late = `The backup of ${formatTime(slot)} was left out: it could not begin in time`;
-    return { actions: [], begun: { lastBackup: formatTime(slot) }, late };
+    const late = `The backup due at ${
+      formatTime(slot)
+    } was skipped: it missed spec.startingDeadlineSeconds`;
+    return { actions: [], handled: { lastBackup: formatTime(slot) }, late };
   }
-  const running = backups.find((backup) => !isOver(backup));
+  const running = backups.find((backup) => !isFinished(backup));
   if (running !== undefined) {
-    const late = `The backup of ${formatTime(slot)} begins when ${running.metadata.name} has ended`;
+    const late = `The backup due at ${
+      formatTime(slot)
+    } is waiting for ${running.metadata.name} to finish`;
     return { ...NOTHING, late };
   }
   const action = createBackup(snapshot, { spec, slot });
-  return { actions: [action], begun: { lastBackup: formatTime(slot) } };
+  return { actions: [action], handled: { lastBackup: formatTime(slot) } };
 }
 
 function createBackup(
@@ -183,7 +193,7 @@ function createBackup(
       labels: { [SCHEDULE_LABEL]: name },
       annotations: {
         ...(start !== undefined && { [HISTORY_ANNOTATION]: formatTime(start) }),
-        ...(outOfTurnFor !== undefined && { [OUT_OF_TURN_ANNOTATION]: outOfTurnFor }),
+        ...(outOfTurnFor !== undefined && { [EXTRA_BACKUP_ANNOTATION]: outOfTurnFor }),
       },
     },
     spec: spec.backupTemplate,
@@ -195,17 +205,17 @@ function createBackup(
 function dueDrill(
   snapshot: ScheduleSnapshot,
   slot: number | undefined,
-  leaving: readonly Backup[],
+  removing: readonly Backup[],
 ): Due {
   const { schedule: { status }, statefulSet } = snapshot;
   if (slot === undefined || slot <= (parseTime(status?.lastDrill) ?? 0)) return NOTHING;
-  const drill = chooseDrill(snapshot, leaving);
-  // It stays due until it can start.
+  const drill = chooseDrill(snapshot, removing);
+  // The restore test stays due until it can start.
   if (drill === undefined || statefulSet === undefined) return NOTHING;
   const at = formatTime(slot);
   const object = renderDrill(snapshot, { ...drill, statefulSet, at });
   return {
     actions: [{ type: "create", resource: jobType, object, reason: "it is due", mayExist: true }],
-    begun: { lastDrill: at },
+    handled: { lastDrill: at },
   };
 }

@@ -1,7 +1,8 @@
-// Carries out retention, and says how far that is. Pure.
+// Plans the removal of expired Backups and derives the condition Pruned. Pure.
 //
-// A Job removes what an expired Backup has stored; the Backup goes when that Job has succeeded. The
-// operator may not delete Jobs, so a retry is a further Job, and Kubernetes removes each after a day.
+// A Job deletes an expired Backup's data, and the Backup object is deleted once that Job succeeds.
+// The operator has no permission to delete Jobs, so each retry is a new Job. Kubernetes deletes
+// finished Jobs after a day.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
@@ -10,7 +11,7 @@ import { type Job, jobs as jobType } from "../../api/kinds.ts";
 import { removalJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { Action } from "../write/apply.ts";
-import { isOver } from "../jobs/job-controller.ts";
+import { isFinished } from "../jobs/job-controller.ts";
 import { jobOutcome } from "../jobs/storage-job.ts";
 import { historyStart, historyStarts } from "./history.ts";
 import { isDrillOf, REMOVAL_CONTAINER, renderRemoval } from "./render-jobs.ts";
@@ -20,8 +21,8 @@ import type { Verdict } from "./verdict.ts";
 
 export type RemovalPlan = {
   readonly actions: readonly Action[];
-  /** Backups that are being removed, or will be as soon as nothing reads them. */
-  readonly leaving: readonly Backup[];
+  /** Backups that are being removed, or will be once they are no longer in use. */
+  readonly removing: readonly Backup[];
   /** The condition Pruned. */
   readonly verdict: Verdict;
 };
@@ -31,7 +32,7 @@ const FIRST_RETRY_MS = 600_000;
 /** More Jobs than this cannot exist for one Backup, given those waits. */
 const MAX_JOBS = 8;
 const STALLED_MS = 3_600_000;
-const REASON = "it is older than spec.retention keeps it";
+const REASON = "it has expired under spec.retention";
 
 export function planRemovals(
   snapshot: ScheduleSnapshot,
@@ -46,9 +47,9 @@ export function planRemovals(
     jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(byCreation);
   // Once its removal has started, a backup is no longer complete in the storage.
   const kept = expired.filter((one) => keptUntil(one, starts) > now && jobsOf(one).length === 0);
-  const leaving = expired.filter((backup) => !kept.includes(backup));
+  const removing = expired.filter((backup) => !kept.includes(backup));
   const inUse = findInUse(snapshot);
-  const due = leaving.filter((backup) => !inUse(backup));
+  const due = removing.filter((backup) => !inUse(backup));
   const obstacle = findObstacle(snapshot);
   const actions = due.flatMap((backup) =>
     planRemoval(snapshot, { backup, jobs: jobsOf(backup), mayStart: obstacle === undefined, now })
@@ -59,7 +60,7 @@ export function planRemovals(
     obstacle: due.length > 0 ? obstacle : undefined,
     keptUntil: kept.map((backup) => keptUntil(backup, starts)),
   });
-  return { actions, leaving, verdict };
+  return { actions, removing, verdict };
 }
 
 function jobNames({ metadata: { name, uid } }: Backup): string[] {
@@ -100,11 +101,11 @@ function planRemoval(
   return [{ type: "create", resource: jobType, object, reason: REASON, mayExist: true }];
 }
 
-/** Why no removal may start now. */
+/** The precondition for removals that is not met, if any. */
 function findObstacle(
-  { cluster, seesRestores, statefulSet }: ScheduleSnapshot,
+  { cluster, areRestoresSynced, statefulSet }: ScheduleSnapshot,
 ): string | undefined {
-  if (!seesRestores) {
+  if (!areRestoresSynced) {
     return "the operator has listed all Restores; check its permissions and CRDs if this lasts";
   }
   if (statefulSet === undefined || historyStart(cluster) === undefined) {
@@ -118,8 +119,9 @@ function findObstacle(
 }
 
 /**
- * Whether a new Cluster, a Restore or a drill needs a backup, also one that has yet to start. Other
- * namespaces reach it by its location, directly or through a Backup object of their own.
+ * Returns a test for whether a new Cluster, a Restore or a restore test needs a backup, even if it
+ * has not started yet. Other namespaces refer to it by location, directly or through their own
+ * Backup object.
  */
 function findInUse(snapshot: ScheduleSnapshot): (backup: Backup) => boolean {
   const { allBackups, clusters, jobs, restores } = snapshot;
@@ -128,7 +130,7 @@ function findInUse(snapshot: ScheduleSnapshot): (backup: Backup) => boolean {
     ...starting.map(({ metadata, spec }) =>
       `${metadata.namespace}/${spec?.initFrom?.backup?.name}`
     ),
-    ...restores.filter((restore) => !isOver(restore))
+    ...restores.filter((restore) => !isFinished(restore))
       .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.backup.name}`),
   ]);
   const locations = new Set([
@@ -183,7 +185,7 @@ function judge({ failures, keptUntil, obstacle }: {
     return { status: "False", reason: "RemovalFailed", message };
   }
   if (obstacle !== undefined) {
-    const message = `Expired backups stay until ${obstacle}`;
+    const message = `Expired backups are kept until ${obstacle}`;
     return { status: "False", reason: "RemovalDeferred", message };
   }
   if (keptUntil.length > 0) {

@@ -1,27 +1,22 @@
-// The Jobs of a BackupSchedule. Pure. A drill does what a new Cluster does with a backup, with the
-// same programs, on a volume that is deleted with the Pod.
+// Renders the Jobs of a BackupSchedule. Pure. A restore test (drill) runs the same programs as a
+// real restore, on a volume that is deleted with the Pod.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { drillJobName } from "../../api/names.ts";
-import { PLACES } from "../../api/agent/pod-paths.ts";
+import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { containerOf, filesContainer, scratchVolume } from "../jobs/job-pod.ts";
-import { renderPlainJob } from "../jobs/plain-job.ts";
+import { configContainer, containerOf, scratchVolume } from "../jobs/job-pod.ts";
+import { renderClientJob } from "../jobs/plain-job.ts";
 import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
-import {
-  jobMetadata,
-  PROGRAM_RESOURCES,
-  renderJob,
-  storageContainer,
-} from "../jobs/storage-job.ts";
+import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 
 const SERVER_RESOURCES = { requests: { cpu: "100m", memory: "640Mi" } };
 
 export const REMOVAL_CONTAINER = "remove";
 
-/** On a drill's Job: the fields of its Drill. */
+/** Annotations on a restore test's Job, which record the fields of its `Drill`. */
 export const DRILL_ANNOTATIONS = {
   backup: "mysql.oracle.com/drill-backup",
   from: "mysql.oracle.com/drill-from",
@@ -55,7 +50,7 @@ export function renderDrill(
   return (replays ? renderReplay : renderStart)(metadata, snapshot, drill);
 }
 
-/** The container that reports a drill's result. */
+/** The container that reports a restore test's result. */
 export function drillContainer({ metadata }: Job): string {
   const replays = metadata.annotations?.[DRILL_ANNOTATIONS.replays] === "true";
   return replays ? RESTORE_CONTAINER : "initialize";
@@ -68,7 +63,7 @@ function renderReplay(
   { backup, statefulSet: { spec: { template } } }: Subject,
 ): Job {
   const mounts = containerOf(template, "mysql").volumeMounts ?? [];
-  const volume = mounts.find(({ mountPath }) => mountPath === PLACES.volume)?.name ?? "";
+  const volume = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
   const until = { latest: true, encryptionKeySecret: cluster?.spec?.archive?.encryptionKeySecret };
   const job = renderRestoreJob(
     metadata,
@@ -99,7 +94,7 @@ function renderStart(
     mounts: server.volumeMounts ?? [],
   }, storage);
   return renderJob(metadata, template, storage, {
-    initContainers: [filesContainer(template, clusterOf(backup), PROGRAM_RESOURCES), container],
+    initContainers: [configContainer(template, clusterOf(backup), JOB_RESOURCES), container],
     containers: [{ ...server, resources: SERVER_RESOURCES }],
     volumes: [
       ...template.spec.volumes ?? [],
@@ -109,7 +104,7 @@ function renderStart(
   });
 }
 
-/** Whether it brings the backup at this location from its storage. */
+/** True if the Job downloads the backup at this location. */
 export const isDrillOf = ({ spec }: Job, location: string): boolean =>
   spec.template?.spec?.initContainers?.some(({ args }) => args?.includes(location)) ?? false;
 
@@ -121,7 +116,7 @@ export function renderRemoval(
   },
 ): Job {
   const metadata = jobMetadata(name, schedule, clusterOf(backup));
-  const job = renderPlainJob(metadata, statefulSet.spec.template, {
+  const job = renderClientJob(metadata, statefulSet.spec.template, {
     name: REMOVAL_CONTAINER,
     args: ["backup", "remove", "--path", backup.status?.path ?? ""],
     storage: { ...storageOf(backup), isKeyOptional: true },
@@ -133,6 +128,6 @@ export function renderRemoval(
 const clusterOf = ({ spec }: Backup): string => spec?.cluster.name ?? "";
 
 function storageOf({ spec }: Backup): Parameters<typeof storageContainer>[2] {
-  if (spec === undefined) throw new Error("a Backup without a spec has stored nothing");
+  if (spec === undefined) throw new Error("the Backup has no spec, so its storage is unknown");
   return spec as Parameters<typeof storageContainer>[2];
 }

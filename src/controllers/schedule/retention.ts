@@ -1,18 +1,19 @@
-// Which Backups of a schedule expire. Pure. A removal is final, so whatever is in doubt stays.
+// Decides which Backups of a schedule have expired. Pure. Removal is final, so a backup is kept in
+// case of doubt.
 //
-// A backup expires when it is older than keepDays and keepLast newer regular backups are complete.
-// When a new history starts, every backup from before it stays for another 30 days.
+// A backup expires when it is older than keepDays and keepLast newer scheduled backups are
+// complete. When a new history starts, every earlier backup is kept for another 30 days.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import { isTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
-import { isOutOfTurn, startedAt } from "./history.ts";
+import { isExtraBackup, startedAt } from "./history.ts";
 
 const DAY_MS = 86_400_000;
-const EARLIER_HISTORY_MS = 30 * DAY_MS;
+const ENDED_HISTORY_RETENTION_MS = 30 * DAY_MS;
 
-/** By count and age alone. */
+/** The Backups that have expired by count and age, ignoring histories. */
 export function findExpired(
   backups: readonly Backup[],
   { retention, now }: { readonly retention: ScheduleSpec["retention"]; readonly now: number },
@@ -21,29 +22,29 @@ export function findExpired(
   const complete = backups.filter(({ status }) => isTrue(status?.conditions, "Complete"))
     .toSorted((a, b) => completedAt(b) - completedAt(a));
   const { keepDays = 0, keepLast } = retention;
-  const lastKept = complete.filter((backup) => !isOutOfTurn(backup))[Math.max(1, keepLast) - 1];
+  const lastKept = complete.filter((backup) => !isExtraBackup(backup))[Math.max(1, keepLast) - 1];
   const surplus = lastKept === undefined ? [] : complete.slice(complete.indexOf(lastKept) + 1);
   const old = surplus.filter((backup) => completedAt(backup) < now - keepDays * DAY_MS);
-  // One that has failed is of use until the next is complete: it says why.
+  // A failed Backup is kept for its error message until a later one completes.
   const [newest] = complete;
   const failed = backups.filter((backup) =>
     isTrue(backup.status?.conditions, "Failed") && newest !== undefined &&
-    madeAt(backup) < madeAt(newest)
+    createdAt(backup) < createdAt(newest)
   );
   return [...old, ...failed];
 }
 
-/** Until when a backup stays because its history has ended; 0 if it has not, or the backup failed. */
+/** Until when a backup of an ended history is kept; 0 for the current history or a failed one. */
 export function keptUntil(backup: Backup, historyStarts: readonly number[]): number {
   const endedAt = historyStarts.find((start) => start > startedAt(backup));
   const isComplete = isTrue(backup.status?.conditions, "Complete");
-  return endedAt === undefined || !isComplete ? 0 : endedAt + EARLIER_HISTORY_MS;
+  return endedAt === undefined || !isComplete ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
 }
 
 export function completedAt(backup: Backup): number {
-  return parseTime(backup.status?.timeCompleted) ?? madeAt(backup);
+  return parseTime(backup.status?.timeCompleted) ?? createdAt(backup);
 }
 
-function madeAt({ metadata }: Backup): number {
+function createdAt({ metadata }: Backup): number {
   return parseTime(metadata.creationTimestamp) ?? Infinity;
 }

@@ -1,4 +1,4 @@
-// Everything that one pass knows about a BackupSchedule, gathered once and never changed afterwards.
+// The immutable input of one BackupSchedule reconcile.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule, ScheduleSpec } from "../../api/backup/backup-schedule.ts";
@@ -10,20 +10,20 @@ import type { Restore } from "../../api/backup/restore.ts";
 export type ScheduleSnapshot = {
   readonly schedule: BackupSchedule;
   readonly parsed: Parsed<ScheduleSpec>;
-  /** That the schedule has made. */
+  /** The Backups that the schedule created. */
   readonly backups: readonly Backup[];
-  /** Drills and removals that it has made. */
+  /** The schedule's restore test and removal Jobs. */
   readonly jobs: readonly Job[];
-  /** Of the Jobs that the status quotes. */
+  /** The Pods of the Jobs that the status reports on. */
   readonly pods: readonly Pod[];
-  /** These three are of every watched namespace. */
+  /** This list and the next two cover all watched namespaces. */
   readonly clusters: readonly Cluster[];
   readonly restores: readonly Restore[];
   readonly allBackups: readonly Backup[];
   /** False until the optional watch of Restores has synced. */
-  readonly seesRestores: boolean;
-  /** The one that is backed up. */
+  readonly areRestoresSynced: boolean;
+  /** The Cluster that is backed up. */
   readonly cluster?: Cluster | undefined;
-  /** Of the Cluster that is backed up. */
+  /** That Cluster's StatefulSet. */
   readonly statefulSet?: StatefulSet | undefined;
 };

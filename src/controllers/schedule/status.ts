@@ -1,4 +1,5 @@
-// The status of a BackupSchedule: when was the last good backup, does it restore, what is in the way. Pure.
+// Derives the status of a BackupSchedule: the last good backup, the last restore test and any
+// problems. Pure.
 
 import { type Backup, isDump } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
@@ -19,10 +20,10 @@ import { lacksBackup, newestComplete, type SchedulePlan } from "./plan.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import type { Verdict } from "./verdict.ts";
 
-const NOT_FOLLOWED: Verdict = {
+const INVALID_SPEC: Verdict = {
   status: "False",
   reason: "InvalidSpec",
-  message: "The spec is not followed; see the condition Healthy",
+  message: "The spec is invalid; see the condition Healthy",
 };
 
 export function deriveScheduleStatus(
@@ -33,25 +34,30 @@ export function deriveScheduleStatus(
   const { backups, schedule: { metadata: { generation }, status = {} } } = snapshot;
   const newest = newestComplete(backups)?.status?.timeCompleted ?? status.lastComplete;
   const { lastVerified, lastVerifiedFrom, verdict: verified } = judgeDrills(snapshot);
-  const pruned = plan.pruned ?? NOT_FOLLOWED;
+  const pruned = plan.pruned ?? INVALID_SPEC;
   const matches = judgeArchive(snapshot);
-  const made = judgeBackups(snapshot, plan);
-  // Backups that complete are not enough if they pile up, or leave the archive useless.
-  const isUseless = matches.reason === "ArchiveElsewhere" && lacksBackup(snapshot.cluster);
-  const trouble = isUseless ? matches : pruned.reason === "RemovalFailed" ? pruned : undefined;
+  const backedUp = judgeBackups(snapshot, plan);
+  // Complete backups are not enough for Healthy if pruning fails or the archive cannot use them.
+  const isArchiveUnusable = matches.reason === "ArchiveElsewhere" && lacksBackup(snapshot.cluster);
+  const trouble = isArchiveUnusable
+    ? matches
+    : pruned.reason === "RemovalFailed"
+    ? pruned
+    : undefined;
   const verdicts: Record<ScheduleConditionType, Verdict> = {
-    Healthy: made.status === "True" ? trouble ?? made : made,
+    Healthy: backedUp.status === "True" ? trouble ?? backedUp : backedUp,
     Verified: verified,
     Pruned: pruned,
     MatchesArchive: matches,
-    Stalled: made.reason === "InvalidSpec" || made.reason === "BackupsDisabled"
-      ? { ...made, status: "True" }
-      : { status: "False", reason: "AsExpected", message: "Nothing is refused" },
+    Stalled: backedUp.reason === "InvalidSpec" || backedUp.reason === "BackupsDisabled"
+      ? { ...backedUp, status: "True" }
+      : { status: "False", reason: "AsExpected", message: "The spec is accepted" },
   };
   const conditions = Object.entries(verdicts).map((
     [type, verdict],
   ): NewCondition<ScheduleConditionType, ScheduleReason> => ({
-    ...{ type: type as ScheduleConditionType, ...verdict },
+    type: type as ScheduleConditionType,
+    ...verdict,
     ...(generation !== undefined && { observedGeneration: generation }),
   }));
   return {
@@ -60,7 +66,7 @@ export function deriveScheduleStatus(
       (all, condition) => setCondition(all, condition, now),
       status.conditions ?? [],
     ),
-    ...plan.begun,
+    ...plan.handled,
     ...(plan.nextBackup !== undefined && { nextBackup: formatTime(plan.nextBackup) }),
     ...(newest !== undefined && { lastComplete: newest }),
     ...(lastVerified !== undefined && { lastVerified }),
@@ -74,38 +80,40 @@ function judgeBackups({ backups, parsed }: ScheduleSnapshot, plan: SchedulePlan)
   );
   if (!parsed.ok) return no("InvalidSpec", describeIssues(parsed.issues));
   if (plan.refusal !== undefined) return no("InvalidSpec", plan.refusal);
-  if (parsed.spec.suspend) return no("Suspended", "No backup is made while spec.suspend is set");
-  const made = backups.toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
+  if (parsed.spec.suspend) return no("Suspended", "No backups are taken while spec.suspend is set");
+  const sorted = backups.toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
   const is = (type: BackupConditionType) => ({ status }: Backup) =>
     isTrue(status?.conditions, type);
-  const toldOf = ({ status }: Backup) => findCondition(status?.conditions, "Complete")?.message;
-  const last = made.findLast((one) => is("Complete")(one) || is("Failed")(one));
+  const messageOf = ({ status }: Backup) => findCondition(status?.conditions, "Complete")?.message;
+  const last = sorted.findLast((one) => is("Complete")(one) || is("Failed")(one));
   if (last !== undefined && is("Failed")(last)) {
-    return no("BackupFailed", `Backup ${last.metadata.name} has failed: ${toldOf(last)}`);
+    return no("BackupFailed", `Backup ${last.metadata.name} has failed: ${messageOf(last)}`);
   }
   if (plan.late !== undefined) return no("BackupLate", plan.late);
-  const newest = made.at(-1);
+  const newest = sorted.at(-1);
   const why = newest === undefined || newest === last || is("Running")(newest)
     ? undefined
-    : toldOf(newest);
-  if (why !== undefined) return no("BackupLate", `Backup ${newest?.metadata.name} waits: ${why}`);
+    : messageOf(newest);
+  if (why !== undefined) {
+    return no("BackupLate", `Backup ${newest?.metadata.name} is waiting: ${why}`);
+  }
   if (last === undefined) return no("Running", "No backup is complete yet");
   return { status: "True", reason: "Stored", message: `Backup ${last.metadata.name} is complete` };
 }
 
 function judgeArchive({ cluster, parsed }: ScheduleSnapshot): Verdict {
-  if (!parsed.ok) return NOT_FOLLOWED;
+  if (!parsed.ok) return INVALID_SPEC;
   const { backupTemplate } = parsed.spec;
   if (cluster?.spec?.archive === undefined || isDump(backupTemplate)) {
     const message = "Point-in-time recovery needs physical backups and a Cluster with spec.archive";
     return { status: "False", reason: "NoArchive", message };
   }
   const mismatches = findMismatches(backupTemplate, cluster);
-  const [gravest] = mismatches;
-  if (gravest === undefined) {
-    const message = "The backups are stored beside the Cluster's archive";
+  const [mostSerious] = mismatches;
+  if (mostSerious === undefined) {
+    const message = "The backups are in the same storage as the Cluster's archive";
     return { status: "True", reason: "AsExpected", message };
   }
   const message = mismatches.map(({ message }) => message).join(". ");
-  return { status: "False", reason: gravest.reason, message };
+  return { status: "False", reason: mostSerious.reason, message };
 }

@@ -1,19 +1,19 @@
-// When a schedule is due. Pure. The notation is cron's, with the original operator's @every.
+// Computes when a schedule is due. Pure. The syntax is cron's, plus oracle/mysql-operator's @every.
 
 import { Cron } from "croner";
 import { parseDurationMs } from "../../base/duration.ts";
 
-/** All in milliseconds since 1970. */
+/** The due times of a schedule, in Unix milliseconds. */
 export type Times = {
-  /** The last one that is not later; undefined if there was none yet. */
-  lastUntil(now: number): number | undefined;
+  /** The latest due time at or before `now`; undefined if there has been none. */
+  lastDue(now: number): number | undefined;
   nextAfter(now: number): number | undefined;
 };
 
-const SHORTEST_MS = 60_000;
+const MIN_INTERVAL_MS = 60_000;
 
-/** `since` is where @every begins to count. @throws with what is wrong with the text */
-export function readTimes(
+/** Parses a schedule. @every counts from `since`. @throws if the text is invalid */
+export function parseSchedule(
   text: string,
   { timeZone, since }: { readonly timeZone: string; readonly since: number },
 ): Times {
@@ -21,20 +21,20 @@ export function readTimes(
   if (every !== undefined) return readEvery(every, since);
   const cron = readCron(text.trim(), timeZone);
   return {
-    // It looks for what is earlier, in whole seconds.
-    lastUntil: (now) => cron.previousRuns(1, new Date(now + 1000))[0]?.getTime(),
+    // previousRuns is exclusive and works in seconds, so add one second to include `now`.
+    lastDue: (now) => cron.previousRuns(1, new Date(now + 1000))[0]?.getTime(),
     nextAfter: (now) => cron.nextRun(new Date(now))?.getTime(),
   };
 }
 
 function readEvery(text: string, since: number): Times {
   const ms = parseDurationMs(text) ?? 0;
-  if (ms < SHORTEST_MS) {
+  if (ms < MIN_INTERVAL_MS) {
     throw new Error(`"@every ${text}" needs a duration of a minute or more, such as 90m or 6h`);
   }
   const count = (now: number) => Math.floor((now - since) / ms);
   return {
-    lastUntil: (now) => count(now) < 1 ? undefined : since + count(now) * ms,
+    lastDue: (now) => count(now) < 1 ? undefined : since + count(now) * ms,
     nextAfter: (now) => since + Math.max(1, count(now) + 1) * ms,
   };
 }
@@ -48,10 +48,12 @@ function readCron(text: string, timeZone: string): Cron {
   }
   try {
     const cron = new Cron(text, { timezone: timeZone });
-    cron.nextRun(new Date(0)); // a wrong time zone is noticed only here
+    cron.nextRun(new Date(0)); // only this call detects an invalid time zone
     return cron;
   } catch (cause) {
     const [why = ""] = String(cause instanceof Error ? cause.message : cause).split(". ");
-    throw new Error(`"${text}" in the time zone ${timeZone} is no schedule: ${why}`, { cause });
+    throw new Error(`"${text}" in the time zone ${timeZone} is not a valid schedule: ${why}`, {
+      cause,
+    });
   }
 }

@@ -1,7 +1,7 @@
-// Carries out a plan's writes, in its order and with its reasons; one log line for each.
+// Executes a plan's writes in order, and logs each one with its reason.
 //
-// Every action is independent unless it says that it needs all before it: one that fails does not keep the
-// others from being tried, and the first error is the one that is reported. Nothing is repeated here.
+// A failed action does not stop later ones, except those marked `skipAfterFailure`. The first error is
+// reported. Nothing is retried here.
 
 import { pods } from "../../api/kinds.ts";
 import { describeError } from "../../base/errors.ts";
@@ -13,7 +13,7 @@ import type { KubeRequest } from "../../kube/request.ts";
 import { resourcePath, type ResourceType } from "../../kube/resource.ts";
 import { firstDifference } from "./difference.ts";
 import { APPLIED_ANNOTATION } from "./fingerprint.ts";
-import type { Overruled } from "./overruled.ts";
+import type { AdmissionOverrides } from "./overruled.ts";
 import type { RecentWrites } from "./recent-writes.ts";
 
 export const FIELD_MANAGER = "mysql-operator";
@@ -21,51 +21,51 @@ export const FIELD_MANAGER = "mysql-operator";
 type PatchBody = { readonly metadata?: object; readonly spec?: object; readonly status?: object };
 export type Action = {
   /**
-   * `create` fails if the object exists; `apply` makes our fields of it so. `delete` and `evict` take an object as it
-   * was looked at: if it has changed since, nothing happens. So does `patch`, for the few fields in `body`. An eviction
-   * also asks the PodDisruptionBudget.
+   * `create` fails if the object exists. `apply` is a server-side apply. `patch`, `delete` and
+   * `evict` have the observed UID and resourceVersion as preconditions, so they do nothing if the
+   * object has changed since. `evict` also respects the PodDisruptionBudget.
    */
   readonly type: "create" | "apply" | "patch" | "delete" | "evict";
   readonly resource: ResourceType<KubeObject>;
   readonly object: KubeObject;
   readonly reason: string;
-  /** The Event by which it is told. */
+  /** The reason of the Event to emit on success. */
   readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced";
   /**
-   * Of an eviction: also if the Pod has changed since. Kubernetes counts one against the budget before it compares versions,
-   * and one that is refused then holds up the next for two minutes.
+   * For `evict`: omits the resourceVersion precondition. Kubernetes charges the budget before it
+   * checks the version, so a conflict would block the next eviction for two minutes.
    */
   readonly anyVersion?: boolean;
-  /** Of a patch: a merge patch. */
+  /** For `patch`: the merge patch. */
   readonly body?: PatchBody;
   readonly subresource?: string;
-  /** Of a patch that this server may not know, or refuse: what is patched then. */
+  /** For `patch`: a fallback patch to send if the API server rejects or does not support `body`. */
   readonly refused?: PatchBody;
-  /** Of a patch: identifies it in `Overruled`, if admission changes the `spec` that it sends. */
+  /** For `patch`: identifies it in `AdmissionOverrides`, in case admission changes the `spec` it sends. */
   readonly intent?: string;
-  /** Of a create: an object of that name is the same one. */
+  /** For `create`: treats AlreadyExists as success. */
   readonly mayExist?: boolean;
-  /** Of an apply: the object that is there already. */
+  /** For `apply`: the existing object. */
   readonly live?: KubeObject;
-  /** What helps if it fails, where that is known. */
+  /** Advice for the user if the action fails. */
   readonly remedy?: string;
-  /** Not tried after a failure. */
-  readonly needsAll?: boolean;
+  /** Skips this action if an earlier one failed. */
+  readonly skipAfterFailure?: boolean;
 };
 
-export type Performed = {
+export type WriteResults = {
   readonly done: readonly Action[];
   readonly failure?: { readonly action: Action; readonly error: unknown };
 };
 
-export type Performer = {
+export type WriteContext = {
   readonly client: KubeClient;
   readonly recent: RecentWrites;
-  readonly overruled: Overruled;
+  readonly overruled: AdmissionOverrides;
   readonly log: Logger;
 };
 
-const DONE = {
+const PAST_TENSE = {
   create: "created",
   apply: "applied",
   patch: "patched",
@@ -75,19 +75,19 @@ const DONE = {
 
 export async function perform(
   actions: readonly Action[],
-  performer: Performer,
+  context: WriteContext,
   signal: AbortSignal,
-): Promise<Performed> {
-  const { log } = performer;
+): Promise<WriteResults> {
+  const { log } = context;
   const done: Action[] = [];
-  let failure: Performed["failure"];
+  let failure: WriteResults["failure"];
   for (const action of actions) {
-    if (action.needsAll && failure !== undefined) continue;
+    if (action.skipAfterFailure && failure !== undefined) continue;
     const { type, reason, object: { kind, metadata: { name } } } = action;
     try {
-      if (!await performOne(action, performer, signal)) continue;
+      if (!await performOne(action, context, signal)) continue;
       done.push(action);
-      log.info("applied", { kind, name, result: DONE[type], reason });
+      log.info("applied", { kind, name, result: PAST_TENSE[type], reason });
     } catch (error) {
       signal.throwIfAborted();
       log.debug("not applied", { kind, name, reason, err: describeError(error) });
@@ -97,43 +97,43 @@ export async function perform(
   return failure === undefined ? { done } : { done, failure };
 }
 
-/** False if nothing has changed by it. */
+/** Returns false if the action changed nothing. */
 async function performOne(
   action: Action,
-  performer: Performer,
+  context: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { type, resource, object } = action;
-  const objects = performer.client.of(resource);
+  const objects = context.client.of(resource);
   switch (type) {
     case "create":
-      // Its answer is not noted: Secrets, whose values are not kept, are among them.
+      // The response is not cached, because it may be a Secret with its values.
       await objects.create(object, signal).catch((error: unknown) => {
         if (!action.mayExist || !isAlreadyExists(error)) throw error;
       });
       return true;
     case "apply":
-      return await apply(action, performer, signal);
+      return await apply(action, context, signal);
     case "patch":
-      return await patch(action, performer, signal);
+      return await patch(action, context, signal);
     case "delete":
-      return await objects.delete(object.metadata, asSeen(object), signal);
+      return await objects.delete(object.metadata, preconditionsOf(object), signal);
     case "evict":
-      return await evict(action, performer, signal);
+      return await evict(action, context, signal);
   }
 }
 
-/** Not allowed, unknown to this version of Kubernetes, not valid. */
-const REFUSALS = [403, 404, 405, 422];
+/** Forbidden, not supported by this Kubernetes version (404, 405), or invalid. */
+const REJECTION_STATUSES = [403, 404, 405, 422];
 
 async function patch(
   { body = {}, intent, object, reason, refused, resource, subresource }: Action,
-  { client, log, overruled, recent }: Performer,
+  { client, log, overruled, recent }: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
   const send = async ({ metadata, ...rest }: PatchBody, how: { subresource?: string } = {}) => {
-    const whole = { ...rest, metadata: { ...metadata, ...asSeen(object) } };
-    const options = { ...how, body: whole };
+    const guardedBody = { ...rest, metadata: { ...metadata, ...preconditionsOf(object) } };
+    const options = { ...how, body: guardedBody };
     const result = await client.of(resource).patch(object.metadata, options, signal);
     recent.note(result);
     if (intent !== undefined && firstDifference(rest, result) !== undefined) {
@@ -143,7 +143,7 @@ async function patch(
   try {
     await send(body, subresource === undefined ? {} : { subresource });
   } catch (error) {
-    const isRefused = error instanceof ApiError && REFUSALS.includes(error.httpStatus);
+    const isRefused = error instanceof ApiError && REJECTION_STATUSES.includes(error.httpStatus);
     if (refused === undefined || !isRefused) throw error;
     log.info("refused", { name: object.metadata.name, reason, err: describeError(error) });
     await send(refused);
@@ -153,7 +153,7 @@ async function patch(
 
 async function apply(
   { resource, object, live }: Action,
-  { client, recent, overruled, log }: Performer,
+  { client, recent, overruled, log }: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
   const intent = object.metadata.annotations?.[APPLIED_ANNOTATION] ?? "";
@@ -164,18 +164,22 @@ async function apply(
   if (difference !== undefined) {
     overruled.note(result, intent);
     const { kind, metadata: { name } } = object;
-    log.warn("changed by somebody else while it was applied", { kind, name, difference });
+    log.warn("the applied object was modified by admission or another writer", {
+      kind,
+      name,
+      difference,
+    });
   }
   return result.metadata.resourceVersion !== live?.metadata.resourceVersion;
 }
 
 async function evict(
   { anyVersion = false, object: pod }: Action,
-  { client, recent }: Performer,
+  { client, recent }: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { namespace, name } = pod.metadata;
-  const { uid, resourceVersion } = asSeen(pod);
+  const { uid, resourceVersion } = preconditionsOf(pod);
   const body = {
     apiVersion: "policy/v1",
     kind: "Eviction",
@@ -193,20 +197,20 @@ async function evict(
   try {
     await client.raw(request, signal);
   } catch (error) {
-    // Gone, or not now, says the PodDisruptionBudget: the next pass looks again.
+    // The Pod is gone, or the PodDisruptionBudget blocks the eviction. The next reconcile retries.
     if (isNotFound(error) || isTooMany(error)) return false;
     throw error;
   }
-  // The answer does not show the Pod, and the next pass must know that it is stopping.
+  // The response does not include the Pod, but the next reconcile must see that it is terminating.
   const stopping = await client.of(pods).get(pod.metadata, signal).catch(() => undefined);
   if (stopping !== undefined) recent.note(stopping);
   return true;
 }
 
-/** Preconditions: nothing is removed or patched that was not looked at. */
-function asSeen({ kind, metadata: { name, uid, resourceVersion } }: KubeObject) {
+/** The preconditions that limit a write to the object version that was observed. */
+function preconditionsOf({ kind, metadata: { name, uid, resourceVersion } }: KubeObject) {
   if (!uid || !resourceVersion) {
-    throw new Error(`${kind} ${name} was not read from the API server and is not changed`);
+    throw new Error(`cannot change ${kind} ${name}: it has no UID or resourceVersion`);
   }
   return { uid, resourceVersion };
 }

@@ -1,18 +1,18 @@
-// Where a live object differs from what we want: the first path, with both values. Pure.
+// Finds the first path at which a live object differs from the desired one. Pure.
 //
-// Only what is desired is compared: everything else in the live object is a default of the API server or belongs to
-// another writer. That goes for items of lists, too, where Kubernetes merges them by a key: a port, a variable or a
-// sidecar that somebody else added stays whatever we apply. Any other list is ours as a whole. Owner references are not
-// compared: ours is checked before anything is written (classify.ts). Quantities are compared by value, because the
-// API server rewrites them (1000m becomes 1).
+// Only desired fields are compared; the others are defaults or belong to other writers. The same
+// applies to the items of lists that Kubernetes merges by key, such as an injected port, variable
+// or sidecar. Other lists must match completely. Owner references are skipped, because
+// cluster/classify.ts checks ownership before any write. Quantities are compared by value, because
+// the API server normalises them (1000m becomes 1).
 
 import { quantityValue } from "../../api/quantity.ts";
 
 /** Paths whose strings are quantities. */
 const QUANTITY_PATH = /\.(requests|limits)\.[^.]+$|\.sizeLimit$/;
 
-/** Lists that server-side apply merges, with the fields that tell their items apart. */
-const KEYS: Readonly<Record<string, readonly string[]>> = {
+/** Lists that server-side apply merges, with their merge keys. */
+const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {
   containers: ["name"],
   env: ["name"],
   imagePullSecrets: ["name"],
@@ -38,7 +38,7 @@ function compare(desired: unknown, live: unknown, path: string): string | undefi
 
 function compareMaps(desired: object, live: unknown, path: string): string | undefined {
   if (typeof live !== "object" || live === null) {
-    // An empty map is often stored as nothing at all (emptyDir: {} is kept, resources: {} may not be).
+    // The API server often omits an empty map (it keeps emptyDir: {}, but may drop resources: {}).
     return Object.keys(desired).length === 0 ? undefined : `${path.slice(1)} is missing`;
   }
   for (const key of Object.keys(desired).sort()) {
@@ -55,7 +55,7 @@ function compareLists(
 ): string | undefined {
   const found = Array.isArray(live) ? live as readonly unknown[] : [];
   if (path === ".metadata.ownerReferences") return undefined;
-  const keys = KEYS[path.slice(path.lastIndexOf(".") + 1)];
+  const keys = MERGE_KEYS[path.slice(path.lastIndexOf(".") + 1)];
   if (keys === undefined && found.length !== desired.length) {
     return `${path.slice(1)} has ${found.length} → ${desired.length} items`;
   }
@@ -81,7 +81,7 @@ function fieldOf(item: unknown, name: string): unknown {
   return (item as Readonly<Record<string, unknown>> | null | undefined)?.[name];
 }
 
-/** Values may be long (a whole configuration) and are for people. */
+/** Formats a value for a message. Long values, such as a configuration file, are truncated. */
 function brief(value: unknown): string {
   const text = value === undefined ? "nothing" : String(JSON.stringify(value));
   return text.length <= 60 ? text : `${text.slice(0, 59)}…`;

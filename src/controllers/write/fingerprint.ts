@@ -1,8 +1,8 @@
-// A short text that stands for an object as it was applied, kept on the object itself.
+// The fingerprint is a hash of an object as it was applied, stored in an annotation on the object.
 //
-// Comparing the live object with the desired one cannot see a field that is no longer desired: the live
-// object holds more than we sent anyway, defaults and other writers' fields. The fingerprint sees it: it
-// changes whenever anything that we send changes. Deterministic: the order of keys does not count.
+// Comparing the live object with the desired one cannot detect a field that is no longer desired,
+// because the live object also has defaults and other writers' fields. The fingerprint detects it,
+// because it changes with anything that we send. It does not depend on the order of keys.
 
 import { shortHash } from "../../base/hash.ts";
 import type { KubeObject } from "../../kube/object.ts";

@@ -6,37 +6,37 @@ import type { Clock } from "../../base/clock.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { fingerprint } from "./fingerprint.ts";
 
-const MOST_REMEMBERED = 10_000;
-const LONGEST_MS = 600_000;
+const MAX_ENTRIES = 10_000;
+const ENTRY_TTL_MS = 600_000;
 
 type Entry = { readonly intent: string; readonly content: string; readonly at: number };
 
-export class Overruled {
+export class AdmissionOverrides {
   readonly #clock: Clock;
-  /** By uid, the oldest first. */
+  /** Keyed by UID, oldest entry first. */
   readonly #known = new Map<string, Entry>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Notes a write whose result lacks something that was sent. `intent` identifies what was sent. */
+  /** Records a write whose result differs from the request. `intent` identifies the request. */
   note(result: KubeObject, intent: string): void {
     const { uid = "" } = result.metadata;
     this.#known.delete(uid);
     this.#known.set(uid, { intent, content: contentOf(result), at: this.#clock.monotonic() });
     const [oldest = ""] = this.#known.keys();
-    if (this.#known.size > MOST_REMEMBERED) this.#known.delete(oldest);
+    if (this.#known.size > MAX_ENTRIES) this.#known.delete(oldest);
   }
 
-  /** The intent of the changed write whose result this object still is. */
+  /** The intent recorded for this object, unless it has expired or the object has changed. */
   intentOf(live: KubeObject): string | undefined {
     const known = this.#known.get(live.metadata.uid ?? "");
-    if (known === undefined || this.#clock.monotonic() - known.at >= LONGEST_MS) return undefined;
+    if (known === undefined || this.#clock.monotonic() - known.at >= ENTRY_TTL_MS) return undefined;
     return known.content === contentOf(live) ? known.intent : undefined;
   }
 
-  /** The same for several objects, under the keys that `keyOf` gives. */
+  /** `intentOf` for several objects, keyed by `keyOf`. */
   intentsOf(
     objects: readonly KubeObject[],
     keyOf: (object: KubeObject) => string,
@@ -48,7 +48,7 @@ export class Overruled {
   }
 }
 
-/** Not the resourceVersion: every status update changes that. */
+/** Hashes the object without its status. The resourceVersion would change with every status. */
 function contentOf(object: KubeObject & { status?: unknown }): string {
   const { apiVersion: _version, kind: _kind, status: _status, metadata, ...rest } = object;
   const { annotations, labels, ownerReferences } = metadata;

@@ -1,7 +1,9 @@
-// Events (core/v1) for people. Recording is never waited for and never fails: a full queue and a refusing server lose
-// Events, nothing else. Whoever emits them does so on a change only (cluster/status/events.ts), so nothing is counted here.
+// Records core/v1 Events in the background. `emit` never blocks or fails: Events are dropped if the
+// queue is full or the API server rejects them. Callers emit only on a change
+// (cluster/status/events.ts), so Events are not aggregated here.
 //
-// Two parties that undo each other's changes for ever make changes for ever: so much is told of one thing, no more.
+// Events are rate-limited per object and reason, because two controllers that keep undoing each
+// other's changes would otherwise produce them forever.
 
 import { type Event, events } from "../../api/kinds.ts";
 import { type Clock, formatTime } from "../../base/clock.ts";
@@ -21,25 +23,25 @@ export type EventContent = {
 export type RecorderOptions = {
   client: KubeClient;
   component: string; // which program reports, e.g. mysql-operator
-  instance: string; // which copy of it, e.g. the Pod's name
+  instance: string; // which replica, e.g. the Pod's name
   clock: Clock;
   log: Logger;
 };
 
-const LONGEST_QUEUE = 256;
+const MAX_QUEUE_LENGTH = 256;
 // Per object and reason: ten Events at once, then one every ten minutes.
-const MOST_OF_ONE = { burst: 10, everyMs: 600_000 };
-const MOST_REMEMBERED = 1024;
-const LONGEST_MESSAGE_BYTES = 1024;
-const LONGEST_NAME = 253;
-const ATTEMPTS = 12; // two minutes of a server that does not answer
+const RATE_LIMIT = { burst: 10, everyMs: 600_000 };
+const MAX_RATE_LIMITERS = 1024;
+const MAX_MESSAGE_BYTES = 1024;
+const MAX_NAME_LENGTH = 253;
+const ATTEMPTS = 12; // covers an API server outage of two minutes
 const RETRY_MS = 10_000;
 
 export class EventRecorder {
   readonly #options: RecorderOptions;
   readonly #stop = new AbortController();
-  /** What may still be told, by object and reason; what was longest not talked about comes first. */
-  readonly #left = new Map<string, TokenBucket>();
+  /** Rate limiters by object and reason, least recently used first. */
+  readonly #limiters = new Map<string, TokenBucket>();
   readonly #queue: Event[] = [];
   #sending: Promise<void> | undefined;
   #serial: number;
@@ -49,9 +51,9 @@ export class EventRecorder {
     this.#serial = Math.floor(options.clock.random() * 0x1000);
   }
 
-  /** Says something about an object. */
+  /** Queues an Event about an object. */
   emit(object: KubeObject, content: EventContent): void {
-    if (this.#queue.length >= LONGEST_QUEUE || !this.#mayTell(object, content)) {
+    if (this.#queue.length >= MAX_QUEUE_LENGTH || !this.#mayEmit(object, content)) {
       const { reason, message } = content;
       this.#options.log.debug("event dropped", { object: object.metadata.name, reason, message });
       return;
@@ -60,21 +62,21 @@ export class EventRecorder {
     this.#sending ??= this.#send();
   }
 
-  /** Gives what is queued this long to be sent; the rest is dropped. */
+  /** Waits up to `timeoutMs` for queued Events to be sent, then drops the rest. */
   async flush(timeoutMs: number): Promise<void> {
     const cancel = this.#options.clock.setTimer(timeoutMs, () => this.#stop.abort());
     await this.#sending;
     cancel();
   }
 
-  #mayTell({ kind, metadata: { namespace, name, uid } }: KubeObject, { reason }: EventContent) {
+  #mayEmit({ kind, metadata: { namespace, name, uid } }: KubeObject, { reason }: EventContent) {
     const now = this.#options.clock.monotonic();
     const key = [kind, namespace, name, uid, reason].join("\0");
-    const tokens = this.#left.get(key) ?? new TokenBucket(MOST_OF_ONE, now);
-    this.#left.delete(key);
-    this.#left.set(key, tokens);
-    const [oldest = ""] = this.#left.keys();
-    if (this.#left.size > MOST_REMEMBERED) this.#left.delete(oldest);
+    const tokens = this.#limiters.get(key) ?? new TokenBucket(RATE_LIMIT, now);
+    this.#limiters.delete(key);
+    this.#limiters.set(key, tokens);
+    const [oldest = ""] = this.#limiters.keys();
+    if (this.#limiters.size > MAX_RATE_LIMITERS) this.#limiters.delete(oldest);
     return tokens.take(now);
   }
 
@@ -84,25 +86,25 @@ export class EventRecorder {
     for (let event = this.#queue.shift(); event !== undefined; event = this.#queue.shift()) {
       for (let attempt = 1; attempt <= ATTEMPTS && !signal.aborted; attempt++) {
         if (await this.#write(event)) break;
-        // The first at any time, so that not everybody comes back at once.
+        // The first delay is random, so that clients do not all retry at once.
         const waitMs = attempt === 1 ? RETRY_MS * clock.random() : RETRY_MS;
         await clock.sleep(waitMs, signal).catch(() => {}); // the loop sees the abort
       }
     }
-    this.#sending = undefined; // here, in the same turn as the look at an empty queue
+    this.#sending = undefined; // synchronously after the empty-queue check, so no Event is missed
   }
 
-  /** True when there is nothing more to try: it is there (perhaps since an answer that was lost) or refused. */
+  /** Returns true if no retry is needed: the Event was created, rejected or aborted. */
   async #write(event: Event): Promise<boolean> {
     const { client, log } = this.#options;
     try {
       await client.of(events).create(event, this.#stop.signal);
       return true;
     } catch (error) {
-      const isOver = error instanceof ApiError || isAbort(error);
+      const isFinal = error instanceof ApiError || isAbort(error);
       const { metadata: { name }, reason } = event;
-      if (isOver) log.debug("event refused", { event: name, reason, err: error });
-      return isOver;
+      if (isFinal) log.debug("event refused", { event: name, reason, err: error });
+      return isFinal;
     }
   }
 
@@ -110,15 +112,15 @@ export class EventRecorder {
     const { clock, component, instance } = this.#options;
     const now = clock.now();
     const { apiVersion, kind, metadata: { namespace, name, uid, resourceVersion } } = object;
-    // Unique among recorders: the time, then a number that begins anywhere.
+    // The time plus a counter with a random start makes the name unique among recorders.
     const suffix = `.${Math.trunc(now).toString(16)}${(this.#serial++ & 0xfff).toString(16)}`;
-    const stem = name.slice(0, LONGEST_NAME - suffix.length).replace(/[.-]+$/, "");
+    const stem = name.slice(0, MAX_NAME_LENGTH - suffix.length).replace(/[.-]+$/, "");
     const involved = { apiVersion, kind, namespace, name, uid, resourceVersion };
     return {
       apiVersion: "v1",
       kind: "Event",
       metadata: { name: stem + suffix, namespace: namespace ?? "default" },
-      involvedObject: involved as Event["involvedObject"], // what is undefined is not sent
+      involvedObject: involved as Event["involvedObject"], // undefined fields are not sent
       type,
       reason,
       message: shortened(message),
@@ -134,7 +136,7 @@ export class EventRecorder {
 
 function shortened(message: string): string {
   const bytes = Buffer.from(message);
-  if (bytes.length <= LONGEST_MESSAGE_BYTES) return message;
+  if (bytes.length <= MAX_MESSAGE_BYTES) return message;
   // A character that is cut in two becomes U+FFFD.
-  return bytes.subarray(0, LONGEST_MESSAGE_BYTES - 3).toString().replace(/\uFFFD$/, "") + "…";
+  return bytes.subarray(0, MAX_MESSAGE_BYTES - 3).toString().replace(/\uFFFD$/, "") + "…";
 }

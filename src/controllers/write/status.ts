@@ -1,4 +1,5 @@
-// Writes the status of one of our objects: exactly the fields that are given become ours.
+// Writes the status of a custom resource by server-side apply, so the operator owns exactly the
+// given fields.
 
 import type { KubeClient } from "../../kube/client.ts";
 import { isNotFound } from "../../kube/api-error.ts";
@@ -9,7 +10,7 @@ import type { RecentWrites } from "./recent-writes.ts";
 
 type Writer = { readonly client: KubeClient; readonly recent: RecentWrites };
 
-/** False if the object was deleted meanwhile: its watch event is on the way. */
+/** Returns false if the object has been deleted. */
 export async function writeStatus<T extends KubeObject & { status?: object }>(
   { client, recent }: Writer,
   { type, object, status }: {
@@ -21,11 +22,12 @@ export async function writeStatus<T extends KubeObject & { status?: object }>(
 ): Promise<boolean> {
   const { apiVersion, kind, metadata: { name, namespace, uid } } = object;
   const written = {
-    ...{ apiVersion, kind },
+    apiVersion,
+    kind,
     metadata: {
       name,
       ...(namespace !== undefined && { namespace }),
-      // Refused if the object was deleted and made again meanwhile.
+      // With the UID, the write fails if the object was deleted and recreated.
       ...(uid !== undefined && { uid }),
     },
     status,

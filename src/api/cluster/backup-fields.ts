@@ -1,0 +1,48 @@
+// The fields of Cluster.spec that use a backup storage: binary log archiving and initial data.
+
+import { z } from "zod";
+import { untilSchema } from "../backup/recovery-target.ts";
+import { storagePath, storageProviderSchema } from "../backup/storage-provider.ts";
+import { withRules } from "../rule.ts";
+import { localReference } from "./pod-fields.ts";
+
+export const archiveSchema = z.object({
+  storageProvider: storageProviderSchema,
+  encryptionKeySecret: localReference(
+    'Secret whose entry "key" (at least 32 characters) encrypts the logs. Default: not encrypted.',
+  ).optional(),
+  intervalSeconds: z.int().min(1).max(3600).describe(
+    "Seconds between uploads, which bounds the writes not yet archived. Default: 10.",
+  ).default(10),
+}).describe(
+  "Archives binary logs for point-in-time recovery. Backups must use the same " +
+    "storageProvider. A change causes a rolling restart. Default: none.",
+);
+
+export const initFromSchema = withRules(
+  z.object({
+    backup: localReference("The Backup to restore; it may still be running.").optional(),
+    location: z.object({
+      storageProvider: storageProviderSchema,
+      path: storagePath("The backup's path: status.outcome.location of its Backup."),
+      encryptionKeySecret: localReference(
+        'Secret whose entry "key" decrypts the backup. Default: not encrypted.',
+      ).optional(),
+    }).describe("A backup given by its storage path, without a Backup object.").optional(),
+    until: untilSchema.optional(),
+    clone: localReference(
+      "Another Cluster in this namespace to copy. Not available in this version.",
+    ).optional(),
+  }),
+  [{
+    cel: "[has(self.backup), has(self.location), has(self.clone)].filter(x, x).size() == 1",
+    check: ({ backup, location, clone }) =>
+      [backup, location, clone].filter((source) => source !== undefined).length === 1,
+    message: "exactly one data source is required",
+    remedy: "set either backup or location",
+  }],
+).describe(
+  "Initial data of a new Cluster, which keeps its own passwords and settings. It can be " +
+    "changed until the data is restored, and removed at any time. A Cluster recreated with the " +
+    "same value reuses its retained volumes. Default: no data.",
+);

@@ -1,0 +1,62 @@
+// The fields of Cluster.spec that configure Group Replication and the recovery from failures.
+
+import { z } from "zod";
+import { withRules } from "../rule.ts";
+
+export const recoverySchema = z.object({
+  completeOutage: z.enum(["Automatic", "Manual"]).describe(
+    "How to recover when all members are out of the group. Automatic: once all are up, the " +
+      "most up-to-date one reboots the group, unless that could lose a transaction. Manual, or " +
+      "if it could: approve the plan in status.plans. Default: Automatic.",
+  ).default("Automatic"),
+  diverged: z.enum(["Report", "Reclone"]).describe(
+    "How to handle a member with errant transactions. Report: fence it until an " +
+      "administrator decides. Reclone: save those transactions on its volume, then clone it " +
+      "from the group. Default: Report.",
+  ).default("Report"),
+}).describe("How to handle failures that may lose data.").prefault({});
+
+export const groupReplicationSchema = z.object({
+  expelTimeoutSeconds: z.int().min(0).max(3600).describe(
+    "Seconds before an unreachable member is expelled; until then it blocks writes. Any " +
+      "value above 0 makes failover take 20 s or more, because MySQL checks suspicions every " +
+      "15 s. Raise it only if networks or disks often stall; expelled members rejoin " +
+      "automatically. Default: 0.",
+  ).default(0),
+  unreachableMajorityTimeoutSeconds: z.int().min(1).max(3600).describe(
+    "Seconds after which a member cut off from the majority fails its pending writes and " +
+      "becomes read-only. Higher values tolerate longer partitions, but clients hang " +
+      "meanwhile. Default: 10.",
+  ).default(10),
+  consistency: z.enum([
+    "EVENTUAL",
+    "BEFORE_ON_PRIMARY_FAILOVER",
+    "BEFORE",
+    "AFTER",
+    "BEFORE_AND_AFTER",
+  ]).describe(
+    "Sets group_replication_consistency. AFTER and BEFORE_AND_AFTER make every write wait " +
+      "for all members, even an unreachable one until it is expelled. Default: " +
+      "BEFORE_ON_PRIMARY_FAILOVER (a new primary first applies its backlog).",
+  ).default("BEFORE_ON_PRIMARY_FAILOVER"),
+  autoRejoinTries: z.int().min(0).max(2016).describe(
+    "Number of MySQL's own auto-rejoin attempts, five minutes apart. Each can delay the " +
+      "agent, which otherwise rejoins an expelled member immediately, by a minute. Default: 0.",
+  ).default(0),
+  transactionSizeLimit: withRules(z.int().min(0).max(2_147_483_647), [{
+    cel: "self == 0 || self >= 1000000",
+    check: (bytes) => bytes === 0 || bytes >= 1_000_000,
+    message: "the limit is in bytes, and ordinary writes would fail below 1000000",
+    remedy: "write 150000000 for 150 MB, or 0 for no limit",
+  }]).describe(
+    "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones " +
+      "fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members " +
+      "hold several copies of a transaction in memory, so raise the memory limit too. Default: " +
+      "MySQL's 150000000.",
+  ).optional(),
+  messageCacheSize: z.int().min(134_217_728).describe(
+    "Bytes of recent messages cached for briefly unreachable members " +
+      "(group_replication_message_cache_size). Needs no restart. Default: 128 MiB to 1 GiB, " +
+      "depending on the server container's memory.",
+  ).optional(),
+}).describe("Settings of Group Replication.").prefault({});

@@ -1,0 +1,46 @@
+// The fields of Cluster.spec that control how clients reach the members.
+
+import { z } from "zod";
+import { stringMap, withRules } from "../rule.ts";
+
+const ADDRESS_PATTERN = "^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(/[0-9]{1,3})?$";
+const addressOrBlock = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
+
+const serviceSchema = (description: string) =>
+  z.object({
+    type: z.enum(["ClusterIP", "NodePort", "LoadBalancer"])
+      .describe("Type of the Service. Default: ClusterIP.")
+      .default("ClusterIP"),
+    annotations: stringMap({ maxEntries: 32, maxLength: 4096 })
+      .describe("Added to the Service, for example for a cloud's load balancer.").optional(),
+    loadBalancerSourceRanges: z.array(z.string().max(49).regex(new RegExp(ADDRESS_PATTERN))).max(64)
+      .meta({ "x-kubernetes-list-type": "atomic" })
+      .describe("CIDR blocks that may use the load balancer. Default: all.").optional(),
+    externalTrafficPolicy: z.enum(["Cluster", "Local"]).describe(
+      "For NodePort and LoadBalancer. Local preserves the client's address, which ipAllowlist needs, but only " +
+        "the nodes that run a selected member answer. Default: Cluster.",
+    ).optional(),
+  }).describe(description).prefault({});
+
+export const servicesSchema = z.object({
+  primary: serviceSchema("The Service NAME-primary: always the member that accepts writes."),
+  replicas: serviceSchema("The Service NAME-replicas: the ONLINE secondaries."),
+}).describe("The Services for clients. Default: ClusterIP Services.")
+  .prefault({});
+
+export const ipAllowlistSchema = z.array(withRules(
+  z.string().max(49).regex(new RegExp(ADDRESS_PATTERN), {
+    error: "must be an IP address or a CIDR block",
+  }),
+  [{
+    cel: "isIP(self) || isCIDR(self)",
+    check: (text) => addressOrBlock.safeParse(text).success,
+    message: "this is not a valid IP address or CIDR block",
+    remedy: "write it as 10.1.2.3, 10.1.0.0/16 or 2001:db8::/32",
+  }],
+)).max(64).meta({ "x-kubernetes-list-type": "atomic" })
+  .describe(
+    "Addresses or CIDR blocks that may connect to the members; include your monitoring. " +
+      "Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Needs NetworkPolicy " +
+      "enforcement. Default: all.",
+  );
