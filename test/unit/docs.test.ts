@@ -1,73 +1,83 @@
-// What the READMEs say and the sources show must be the same: links, the path of one Cluster
-// through six files, error codes, decisions about packages, flags and metrics. A table that lags
-// behind fails here, in either direction.
+// Compares the Markdown pages with each other and with the code: links, length, paths, error codes,
+// packages, flags and metrics.
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import t from "tap";
 import { identityOf } from "../../src/agent/settings.ts";
 import { AgentMetrics } from "../../src/agent/publish/metrics.ts";
 import { agentFlags, operatorFlags } from "../../src/cli/config.ts";
 
-const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
-const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
+const ROOT = resolve(import.meta.dirname, "../..");
+const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
+const find = (...patterns: string[]): string[] =>
+  globSync(patterns, { cwd: ROOT }).filter((path) => !path.includes("node_modules/"));
 
-const READMES = [
-  "README.md",
-  "deploy/README.md",
-  "deploy/backups.md",
-  "deploy/configure.md",
-  "deploy/gitops.md",
-  "deploy/import.md",
-  "deploy/kind.md",
-  "deploy/security.md",
-  "deploy/monitoring.md",
-  "fixtures/README.md",
-  "fixtures/apiserver/README.md",
-  "fixtures/images/README.md",
-  "fixtures/kubernetes/README.md",
-  "fixtures/mysqld/README.md",
-  "fixtures/mysqlsh/README.md",
-  "fixtures/transcripts/README.md",
-  "scripts/README.md",
-  "src/README.md",
-  "src/agent/README.md",
-  "src/agent/on-call.md",
-  "src/api/README.md",
-  "src/backup/README.md",
-  "src/controllers/cluster/README.md",
-  "src/kube/README.md",
-  "test/README.md",
-  "test/contract/README.md",
-];
+const PAGES = find("*.md", "{deploy,fixtures,scripts,src,test}/**/*.md");
+const SOURCES = find("src/**/*.ts").map((path) => ({ path, text: read(path) }));
 
-/** First cells of the rows of the table under a heading, without code marks. */
-function firstCells(text: string, heading: string): string[] {
-  const section = text.split(/^#+ /m).find((part) => part.startsWith(`${heading}\n`)) ?? "";
-  return section.split("\n").filter((line) => /^\|\s*`/.test(line))
-    .map((line) => /^\|\s*`([^`]+)`/.exec(line)?.[1] ?? "");
+const MAX_TOTAL_WORDS = 38_000;
+const MAX_README_WORDS = 600;
+
+/** The first capture group of every match. */
+const captures = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].map((match) => match[1] ?? "");
+
+const withoutCodeBlocks = (page: string): string => page.replace(/^ *```[\s\S]*?^ *```/gm, "");
+
+/** Every name in backquotes in the first column of the table under a heading. */
+function firstColumn(page: string, heading: string): string[] {
+  const section = page.split(/^#+ /m).find((part) => part.startsWith(`${heading}\n`)) ?? "";
+  return captures(section, /^\|([^|]*)\|/gm).flatMap((cell) => captures(cell, /`([^`]+)`/g));
 }
 
-function sources(): { path: string; text: string }[] {
-  return readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".ts"))
-    .map((name) => ({ path: `src/${name}`, text: read(`src/${name}`) }));
+/** The anchors that GitHub generates for the headings of a page. */
+function anchorsOf(page: string): string[] {
+  const slugs = captures(withoutCodeBlocks(page), /^#+ (.+)$/gm).map((heading) =>
+    heading.toLowerCase().replace(/[^\p{L}\p{N} _-]/gu, "").replaceAll(" ", "-")
+  );
+  return slugs.map((slug, index) => {
+    const repeats = slugs.slice(0, index).filter((earlier) => earlier === slug).length;
+    return repeats === 0 ? slug : `${slug}-${repeats}`;
+  });
 }
 
-t.test("every README is there and its relative links lead somewhere", async (t) => {
-  for (const path of READMES) {
-    t.ok(existsSync(join(ROOT, path)), path);
-    if (!existsSync(join(ROOT, path))) continue;
-    const links = [...read(path).matchAll(/\]\(([^)#:]+)(?:#[^)]*)?\)/g)].map((match) =>
-      match[1] ?? ""
-    );
-    const broken = links.filter((link) => !existsSync(join(ROOT, dirname(path), link)));
-    t.strictSame(broken, [], `links of ${path}`);
+function isBroken(page: string, link: string): boolean {
+  const [file = "", anchor] = link.split("#");
+  const target = file === "" ? page : join(dirname(page), file);
+  if (!existsSync(join(ROOT, target))) return true;
+  return anchor !== undefined && !anchorsOf(read(target)).includes(anchor);
+}
+
+t.test("every relative link leads to an existing file and heading", async (t) => {
+  t.strictSame(anchorsOf("# A `b.c`'s d\n```\n# no\n```\n## E\n## E\n"), ["a-bcs-d", "e", "e-1"]);
+  t.ok(isBroken("README.md", "#no-such-heading"));
+  t.ok(PAGES.length > 20, `${PAGES.length} pages`);
+  for (const page of PAGES) {
+    const links = captures(withoutCodeBlocks(read(page)), /\]\(([^):]+)\)/g);
+    t.strictSame(links.filter((link) => isBroken(page, link)), [], page);
   }
 });
 
-t.test("the six files through which one Cluster passes exist and hold what the map says", async (t) => {
+t.test("the pages stay within their word limits", async (t) => {
+  // Counted as `wc -w` counts.
+  const words = (page: string): number => read(page).match(/\S+/g)?.length ?? 0;
+  const total = PAGES.reduce((sum, page) => sum + words(page), 0);
+  t.ok(total <= MAX_TOTAL_WORDS, `all pages: ${total} of ${MAX_TOTAL_WORDS} words`);
+  const readme = words("README.md");
+  t.ok(readme <= MAX_README_WORDS, `README.md: ${readme} of ${MAX_README_WORDS} words`);
+});
+
+t.test("every source file and folder that a page under src names exists", async (t) => {
+  for (const page of PAGES.filter((path) => path.startsWith("src/"))) {
+    const paths = captures(read(page), /`([\w./-]+(?:\.ts|\/))`/g);
+    const exists = (path: string): boolean =>
+      [dirname(page), "src", "."].some((base) => existsSync(join(ROOT, base, path)));
+    t.strictSame(paths.filter((path) => !exists(path)), [], page);
+  }
+});
+
+t.test("the six files through which one Cluster passes have the named functions", async (t) => {
   const rows = [...read("src/README.md").matchAll(/^\| \d \| `([^`]+)` \| `([^`]+)` \|/gm)];
   t.equal(rows.length, 6);
   for (const [, file = "", name = ""] of rows) {
@@ -79,57 +89,54 @@ t.test("the six files through which one Cluster passes exist and hold what the m
   }
 });
 
-t.test("every error code is in the map and every code of the map in a source", async (t) => {
-  const declared = sources().flatMap(({ text }) =>
-    [...text.matchAll(/readonly code = "(\w+)"/g)].map((match) => match[1] ?? "")
-  );
-  t.strictSame(firstCells(read("src/README.md"), "Errors").sort(), [...new Set(declared)].sort());
+t.test("src/README.md lists every error code and no other", async (t) => {
+  const declared = SOURCES.flatMap(({ text }) => captures(text, /readonly code = "(\w+)"/g));
+  t.strictSame(firstColumn(read("src/README.md"), "Errors").sort(), [...new Set(declared)].sort());
 });
 
-t.test("every direct package has a decision", async (t) => {
+t.test("src/README.md gives the reason for every direct package", async (t) => {
   const { dependencies } = JSON.parse(read("package.json")) as {
     dependencies: Record<string, string>;
   };
-  for (const name of Object.keys(dependencies)) {
-    t.match(read("src/README.md"), new RegExp(`^### .*\`${name}\``, "m"), name);
-  }
+  const listed = firstColumn(read("src/README.md"), "Packages");
+  t.strictSame(listed.sort(), Object.keys(dependencies).sort());
 });
 
-t.test("the tables of flags are those of the program", async (t) => {
-  const text = read("deploy/README.md");
+t.test("flags.md lists every flag and no other", async (t) => {
+  const page = read("deploy/docs/reference/flags.md");
+  const listed = (heading: string): string[] =>
+    [...firstColumn(page, heading), ...firstColumn(page, "Common flags")].sort();
   const names = (flags: readonly { name: string }[]) => flags.map(({ name }) => `--${name}`).sort();
-  t.strictSame(firstCells(text, "Operator flags").sort(), names(operatorFlags));
-  t.strictSame(firstCells(text, "Agent flags").sort(), names(agentFlags));
+  t.strictSame(listed("Operator flags"), names(operatorFlags));
+  t.strictSame(listed("Agent flags"), names(agentFlags));
 });
 
-t.test("the table of metrics names every metric and no other", async (t) => {
+t.test("metrics.md lists every metric and no other", async (t) => {
+  const page = read("deploy/docs/reference/metrics.md");
   const pod = { podName: "main-0", podNamespace: "db", podUid: "u", clusterName: "main" };
   const identity = identityOf({ ...pod, clusterDomain: "cluster.local", port: 3306 });
-  const agent = new AgentMetrics(identity).registry.render();
-  const agents = [...agent.matchAll(/^# TYPE (\w+) /gm)].map((match) => match[1] ?? "");
-  // The operator's are registered by several files; each is a literal with one of these prefixes.
+  const agents = captures(new AgentMetrics(identity).registry.render(), /^# TYPE (\w+) /gm);
+  t.strictSame(firstColumn(page, "Agent metrics").sort(), agents.sort());
+  // Several files register the operator's metrics, each as a literal with one of these prefixes.
   const literal =
     /"((?:mysql_operator|controller_runtime|workqueue|watch|leader_election|rest_client)_[a-z_]+)"/g;
-  const operators = sources().flatMap(({ text }) =>
-    [...text.matchAll(literal)].map((match) => match[1] ?? "")
-  );
-  const registered = [...new Set([...agents, ...operators])].sort();
-  t.strictSame(firstCells(read("deploy/README.md"), "Metrics").sort(), registered);
+  const operators = new Set(SOURCES.flatMap(({ text }) => captures(text, literal)));
+  t.strictSame(firstColumn(page, "Operator metrics").sort(), [...operators].sort());
 });
 
-/** Words of a diary. What a run showed and what the code did lives in git. */
+/** Phrases that describe the past, which belongs in commit messages. */
 const DIARY =
   /\b(?:until|before|since) 20\d\d\b|\bthe day before\b|\bformerly\b|\bpreviously\b|\b(?:earlier|older) (?:run|runs)\b|\bruns before\b/i;
 const DATE = /\b20\d\d-\d\d-\d\d\b/;
 
-/** Lines that tell of the past; a date may only say when figures were measured, with how. */
+/** Lines about the past. A date is allowed only beside the command that measured a figure. */
 function diary(text: string): string[] {
   return text.split("\n").filter((line) =>
     DIARY.test(line) || (DATE.test(line) && !/`|figures/.test(line))
   );
 }
 
-t.test("documents and comments tell of today", async (t) => {
+t.test("pages and comments describe the present", async (t) => {
   t.strictSame(
     ["Until 2026-11-28 it took 2 s", "slow, as in 31 runs before", "seen on 2026-11-28"].flatMap(
       diary,
@@ -137,8 +144,10 @@ t.test("documents and comments tell of today", async (t) => {
     3,
   );
   t.strictSame(diary("`./scripts/bench.sh watch`, 2026-11-28, medians of five runs"), []);
-  for (const path of READMES) t.strictSame(diary(read(path)), [], path);
-  for (const { path, text } of sources()) {
+  for (const page of PAGES.filter((path) => path !== "CHANGELOG.md")) {
+    t.strictSame(diary(withoutCodeBlocks(read(page))), [], page);
+  }
+  for (const { path, text } of SOURCES) {
     const comments = text.split("\n").filter((line) => /^\s*(\/\/|\/?\*)/.test(line)).join("\n");
     t.strictSame(diary(comments), [], path);
   }

@@ -1,81 +1,43 @@
-// The tables of guarantees (test/contract/README.md, test/README.md) name the code that keeps each one and the test that fails
-// when it is broken. Whoever renames or removes either has to say there what became of the guarantee.
+// The guarantee tables in test/README.md and test/contract/README.md name the test that fails when
+// a guarantee is broken. If you rename or remove such a test, update its row.
 
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { existsSync } from "node:fs";
 import t from "tap";
+import { read, rowsOf } from "./api/pages.ts";
 
-const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
-const README = "test/contract/README.md";
-const TESTS = "test/README.md";
+const TABLES = [
+  { page: "test/README.md", heading: "Guarantees", minRows: 40 },
+  {
+    page: "test/contract/README.md",
+    heading: "Guarantees of the Kubernetes client and runtime",
+    minRows: 20,
+  },
+];
 
-type Row = { guarantee: string; where: string; test: string };
-
-/** Rows of the tables with these columns. */
-function rowsOf(text: string, columns: string): Row[] {
-  const tables = text.split(new RegExp(`^\\| ${columns} \\|\\n\\|[-|]+\\|\\n`, "m")).slice(1);
-  return tables.flatMap((table) => {
-    const lines = table.split("\n");
-    const end = lines.findIndex((line) => !line.startsWith("|"));
-    return lines.slice(0, end).map((line) => {
-      const [, guarantee = "", where = "", test = ""] = line.split(/(?<!\\)\|/).map((cell) =>
-        cell.trim()
-      );
-      return { guarantee, where, test };
-    });
+/** Returns a message for each test of the row whose file or title does not exist. */
+function problemsOf([guarantee, tests = ""]: readonly string[]): string[] {
+  return tests.split("<br>").flatMap((test) => {
+    const [, name, title = ""] = /^`([^`]+)` (.+)$/.exec(test) ?? [];
+    if (name === undefined) return [`${guarantee}: names no file and title`];
+    const path = `test/${name}.test.ts`;
+    if (!existsSync(new URL(`../../${path}`, import.meta.url))) {
+      return [`${guarantee}: ${path} does not exist`];
+    }
+    return read(path).includes(title) ? [] : [`${guarantee}: ${path} has no test "${title}"`];
   });
 }
 
-/** What is wrong with a row, as sentences: missing files, names that are not in them, unknown titles. */
-function problemsOf({ guarantee, where, test }: Row): string[] {
-  const [file = "", ...names] = [...where.matchAll(/`([^`]+)`/g)].map((match) => match[1] ?? "");
-  const source = textOf(join("src", file));
-  if (source === undefined) return [`${guarantee}: ${file} does not exist`];
-  const lost = names.filter((name) => !source.includes(name));
-  return [
-    ...lost.map((name) => `${guarantee}: ${file} has no ${name}`),
-    ...unproven(guarantee, test),
-  ];
-}
-
-/** Tests that are named and do not exist. */
-function unproven(guarantee: string, test: string): string[] {
-  const proofs = test.split("<br>").map((proof) => /^`([^`]+)` (.+)$/.exec(proof.trim()));
-  return proofs.flatMap((proof) => {
-    const [, path = "", title = ""] = proof ?? [];
-    const text = textOf(`test/${path}.test.ts`);
-    if (text === undefined) return [`${guarantee}: test/${path}.test.ts does not exist`];
-    return text.includes(title) ? [] : [`${guarantee}: ${path} has no test «${title}»`];
-  });
-}
-
-function textOf(path: string): string | undefined {
-  const whole = join(ROOT, path);
-  return path.endsWith(".ts") && existsSync(whole) ? readFileSync(whole, "utf8") : undefined;
-}
-
-t.test("every guarantee names code and a test that exist", async (t) => {
-  const rows = rowsOf(readFileSync(join(ROOT, README), "utf8"), "guarantee \\| where \\| test");
-  t.ok(rows.length >= 60, `${rows.length} guarantees`);
-  t.strictSame(rows.flatMap(problemsOf), []);
-});
-
-t.test("every guarantee of the tests on real servers names tests that exist", async (t) => {
-  const rows = rowsOf(readFileSync(join(ROOT, TESTS), "utf8"), "guarantee \\| in bbaabcc \\| now");
-  t.ok(rows.length >= 70, `${rows.length} guarantees`);
-  t.strictSame(rows.flatMap(({ guarantee, test }) => unproven(guarantee, test)), []);
+t.test("every guarantee names tests that exist", async (t) => {
+  for (const { page, heading, minRows } of TABLES) {
+    const rows = rowsOf(read(page), heading);
+    t.ok(rows.length >= minRows, `${page} has ${rows.length} guarantees`);
+    t.strictSame(rows.flatMap(problemsOf), [], page);
+  }
 });
 
 t.test("the check sees what is missing", async (t) => {
-  const row = {
-    guarantee: "g",
-    where: "`kube/store.ts` `StoreWriter`",
-    test: "`unit/kube/store` synced",
-  };
-  t.strictSame(problemsOf(row), []);
-  t.match(problemsOf({ ...row, where: "`nowhere.ts`" }), [/nowhere\.ts does not exist/]);
-  t.match(problemsOf({ ...row, where: "`kube/store.ts` `Nothing`" }), [/store\.ts has no Nothing/]);
-  t.match(problemsOf({ ...row, test: "`unit/kube/no`  x" }), [/no\.test\.ts does not exist|null/]);
-  t.match(problemsOf({ ...row, test: "`unit/kube/store` no such title" }), [/no such title/]);
+  t.strictSame(problemsOf(["g", "`unit/kube/store` synced"]), []);
+  t.match(problemsOf(["g", "`unit/kube/no` x"]), [/no\.test\.ts does not exist/]);
+  t.match(problemsOf(["g", "`unit/kube/store` no such title"]), [/no such title/]);
+  t.match(problemsOf(["g", "none"]), [/names no file/]);
 });

@@ -61,3 +61,10 @@ t.test("--help and the format's page name every flag", async (t) => {
   }
   t.match(parse("--help"), { text: "backup list --help" });
 });
+
+t.test("the commands on the format's page are valid", async (t) => {
+  const path = new URL("../../deploy/docs/reference/backup-format.md", import.meta.url);
+  const blocks = readFileSync(path, "utf8").matchAll(/```sh\nmysql-operator backup ([^`]*)\n```/g);
+  const types = [...blocks].map(([, line = ""]) => parse(line.replace(/ \\\n */g, " ")).type);
+  t.strictSame(types, ["backupList", "backupExtract"]);
+});
