@@ -1,17 +1,18 @@
-// What one agent reaches on its machine: its files, its programs, its server's protocol and its accounts. Decides nothing.
+// The agent's I/O: files, child processes, MySQL connections and account passwords. The simulation
+// replaces all of it with one object of type AgentIo.
 
 import { existsSync, readFileSync } from "node:fs";
 import { access, readFile } from "node:fs/promises";
-import type { ArchivePlace } from "./agent/tasks/archive/archive.ts";
+import type { ArchiveLocation } from "./agent/tasks/archive/archive.ts";
 import type { PerformOptions } from "./agent/act/call.ts";
-import { KeptPasswords } from "./agent/tasks/accounts/password-history.ts";
+import { EncryptedPasswordHistory } from "./agent/tasks/accounts/password-history.ts";
 import { saveErrant } from "./agent/act/save-errant.ts";
-import { type Account, passwordsBefore } from "./agent/tasks/accounts/secret-login.ts";
+import { type Account, previousPasswords } from "./agent/tasks/accounts/secret-login.ts";
 import type { OpenSession } from "./agent/context.ts";
 import {
   agentDirectoryOf,
-  authoritiesFile,
-  OWN_SETTINGS,
+  BUILT_IN_SETTINGS_FILE,
+  caBundleFile,
   prepareLaterStarts,
   readOptional,
   readPassword,
@@ -20,99 +21,107 @@ import {
   writeClientFile,
 } from "./agent/init/init.ts";
 import { dataDirectory } from "./agent/init/scripts.ts";
-import { type DiskPorts, volumePorts } from "./agent/observe/disk.ts";
+import { createDiskIo, type DiskIo } from "./agent/observe/disk.ts";
 import type { ServerFiles } from "./agent/observe/pending.ts";
 import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/settings.ts";
 import { AGENT_USER } from "./api/names.ts";
 import { archiveRoot } from "./api/backup/log-archive.ts";
-import { markOfTexts } from "./api/agent/instance-report.ts";
-import { PLACES, RESTORED } from "./api/agent/pod-paths.ts";
+import { hashConfigTexts } from "./api/agent/instance-report.ts";
+import { POD_PATHS, RESTORED_FILE } from "./api/agent/pod-paths.ts";
 import { prefixOf } from "./api/backup/storage-provider.ts";
 import { openStore, readSealKey } from "./backup/storage.ts";
 import type { Clock } from "./base/clock.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
 import type { AgentConfig } from "./cli/config.ts";
-import { createExec, type Exec, withShortLog } from "./mysql/exec.ts";
+import { createExec, type Exec, withLogSizeLimit } from "./mysql/exec.ts";
 import { normaliseGtidSet } from "./mysql/replication/gtid.ts";
-import { ownSettings } from "./mysql/config/my-cnf.ts";
+import { renderOperatorSettings } from "./mysql/config/my-cnf.ts";
 import { type Login, openSession } from "./mysql/session.ts";
 import { readAccounts } from "./mysql/accounts/stored-accounts.ts";
 
 const TEMPORARY_DIRECTORY = "/tmp";
 const SETTINGS_FILE = "cluster.json";
 
-type Place = {
+type InstanceContext = {
   readonly config: AgentConfig & { readonly env: Readonly<Record<string, string | undefined>> };
   readonly settings: AgentSettings;
   readonly identity: Identity;
   readonly clock: Clock;
 };
 
-/** What the agent reaches on its machine and over MySQL's protocol. */
-export type AgentPorts = {
+/** The agent's access to files, child processes and MySQL servers. */
+export type AgentIo = {
   readonly exec: Exec;
   readonly open: OpenSession;
-  /** The agents' account, by any password that its Secret had. */
+  /** The login of the agents' account, with the Secret's previous passwords as fallbacks. */
   readonly login: () => Promise<Login>;
-  readonly ownAccount: Account;
+  readonly agentAccount: Account;
   readonly rootAccount: Account;
-  /** For MySQL Shell and the next mysqld: the server knows this password of the agents. */
-  readonly adopt: (password: Secret) => Promise<void>;
-  /** Undefined: there is no metrics exporter. */
+  /**
+   * Writes the agents' password, once the server accepts it, for MySQL Shell and the next mysqld.
+   */
+  readonly adoptPassword: (password: Secret) => Promise<void>;
+  /** Resolves to undefined if the Cluster has no metrics exporter. */
   readonly readExporterPassword: () => Promise<Secret | undefined>;
-  /** Whether the container's loop has a mysqld running. */
+  /** Whether mysqld.sh has a mysqld process running. */
   readonly isRunning: () => Promise<boolean>;
   readonly countRestarts: () => number;
   readonly saveErrant: PerformOptions["saveErrant"];
   readonly readRestored: () => Promise<string | undefined>;
-  /** Undefined: the spec wants none. */
-  readonly openArchive: () => Promise<ArchivePlace | undefined>;
-  readonly disk: DiskPorts;
+  /** Resolves to undefined if the spec has no binary log archive. */
+  readonly openArchive: () => Promise<ArchiveLocation | undefined>;
+  readonly disk: DiskIo;
   readonly serverFiles: ServerFiles;
   /** Absent for servers without grant tables, as in the simulation. */
   readonly readAccounts?: typeof readAccounts;
 };
 
-export function openPorts(
-  { clock, config, identity, log, settings }: Place & { readonly log: Logger },
-): AgentPorts {
+export function createAgentIo(
+  { clock, config, identity, log, settings }: InstanceContext & { readonly log: Logger },
+): AgentIo {
   const { runDirectory, volumeDirectory } = config;
   const agentDirectory = agentDirectoryOf(config);
   const places = { volumeDirectory, dataDirectory: dataDirectory(config) };
-  const accountOf = (user: string, passwordFile: string, pastFile: string): Account => ({
+  const accountOf = (user: string, passwordFile: string, historyFile: string): Account => ({
     login: async () => ({
       user,
       password: new Secret(await readPassword(passwordFile)),
-      ca: settings.tls ? await readAuthorities(config) : undefined,
+      ca: settings.tls ? await readCaBundle(config) : undefined,
     }),
-    past: {
-      read: async () => JSON.parse(readFromMemory(pastFile) || "[]"),
-      write: (passwords) => replaceFile(pastFile, JSON.stringify(passwords), 0o600),
+    history: {
+      read: async () => JSON.parse(readSmallFile(historyFile) || "[]"),
+      write: (passwords) => replaceFile(historyFile, JSON.stringify(passwords), 0o600),
     },
   });
-  const ownAccount = accountOf(
+  const agentAccount = accountOf(
     AGENT_USER,
     config.agentPasswordFile,
     `${agentDirectory}/agent-passwords.json`,
   );
-  const kept = (account: Account, name: string): Account => {
+  const withPersistentHistory = (account: Account, name: string): Account => {
     const file = `${volumeDirectory}/${name}-passwords`;
-    return { ...account, past: new KeptPasswords({ account, agents: ownAccount, file, log }) };
+    return {
+      ...account,
+      history: new EncryptedPasswordHistory({ account, agents: agentAccount, file, log }),
+    };
   };
   const root = accountOf("root", config.rootPasswordFile, `${agentDirectory}/root-passwords.json`);
   return {
-    exec: withShortLog(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
+    exec: withLogSizeLimit(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
     open: openSession,
     readAccounts,
     login: async () => {
-      const [login, past] = await Promise.all([ownAccount.login(), ownAccount.past.read()]);
-      const others = passwordsBefore(past, login.password).map((one) => new Secret(one));
+      const [login, history] = await Promise.all([
+        agentAccount.login(),
+        agentAccount.history.read(),
+      ]);
+      const others = previousPasswords(history, login.password).map((one) => new Secret(one));
       return { ...login, others };
     },
-    ownAccount: kept(ownAccount, "agent"),
-    rootAccount: kept(root, "root"),
-    adopt: async (password) => {
+    agentAccount: withPersistentHistory(agentAccount, "agent"),
+    rootAccount: withPersistentHistory(root, "root"),
+    adoptPassword: async (password) => {
       await writeClientFile({ runDirectory, agentDirectory, settings }, password.reveal());
       await prepareLaterStarts({ runDirectory, settings }, password.reveal());
     },
@@ -121,27 +130,30 @@ export function openPorts(
       return text === "" ? undefined : new Secret(text);
     },
     isRunning: () => access(`${runDirectory}/mysqld.running`).then(() => true, () => false),
-    countRestarts: () => readFromMemory(`${runDirectory}/restarts`).split("\n").length - 1,
+    countRestarts: () => readSmallFile(`${runDirectory}/restarts`).split("\n").length - 1,
     readRestored: async () => {
-      const text = await readOptional(`${volumeDirectory}/${RESTORED}`);
+      const text = await readOptional(`${volumeDirectory}/${RESTORED_FILE}`);
       if (text === "") return undefined;
       return normaliseGtidSet((JSON.parse(text) as { gtidExecuted: string }).gtidExecuted);
     },
     openArchive: () => openArchive({ clock, config, identity, settings }, log),
-    disk: volumePorts(volumeDirectory),
+    disk: createDiskIo(volumeDirectory),
     serverFiles: async () => ({
-      // First: if a text changes meanwhile, what is found counts only after the next look.
-      by: markOfTexts(
+      // Hash the files before they are compared. If one changes in between, the hash is outdated,
+      // so the operator ignores this result and waits for the next poll.
+      by: hashConfigTexts(
         await readFile(`${config.configDirectory}/${SETTINGS_FILE}`, "utf8"),
         await readOptional(config.userConfigFile),
       ),
       written: {
         text: await readFile(`${runDirectory}/my.cnf`, "utf8"),
-        own: await readFile(`${runDirectory}/${OWN_SETTINGS}`, "utf8").catch(() => undefined),
+        own: await readFile(`${runDirectory}/${BUILT_IN_SETTINGS_FILE}`, "utf8").catch(() =>
+          undefined
+        ),
       },
       wanted: {
-        text: (await renderServerFile(await mountedSettings(config, identity))).text,
-        own: ownSettings(),
+        text: (await renderServerFile(await readServerFileInputs(config, identity))).text,
+        own: renderOperatorSettings(),
       },
       user: {
         userText: await readOptional(config.userConfigFile),
@@ -152,40 +164,40 @@ export function openPorts(
   };
 }
 
-/** How long one call may be tried again: the next round begins anew anyway. */
-const ARCHIVE_PATIENCE_MS = 20_000;
+/** How long one storage request is retried. The next round repeats a failed upload anyway. */
+const ARCHIVE_RETRY_TIMEOUT_MS = 20_000;
 
 async function openArchive(
-  { clock, config, identity, settings: { archive, clusterUid: uid } }: Place,
+  { clock, config, identity, settings: { archive, clusterUid: uid } }: InstanceContext,
   log: Logger,
-): Promise<ArchivePlace | undefined> {
+): Promise<ArchiveLocation | undefined> {
   if (archive === undefined) return undefined;
   const storage = {
     clock,
     log,
     env: config.env,
     storage: archive.storageProvider,
-    keysDirectory: PLACES.storageKeys,
-    backupsDirectory: PLACES.storageVolume,
-    encryptionDirectory: PLACES.encryptionKey,
+    keysDirectory: POD_PATHS.storageKeys,
+    backupsDirectory: POD_PATHS.storageVolume,
+    encryptionDirectory: POD_PATHS.encryptionKey,
   };
   const { clusterName: name, namespace } = identity;
   return {
     key: await readSealKey(storage),
-    store: openStore(storage, ARCHIVE_PATIENCE_MS),
+    store: openStore(storage, ARCHIVE_RETRY_TIMEOUT_MS),
     root: archiveRoot(prefixOf(archive.storageProvider), { name, namespace, uid }),
     intervalMs: archive.intervalSeconds * 1000,
   };
 }
 
-/** In a Pod of an earlier version the first look at the certificates makes the file. */
-async function readAuthorities(config: AgentConfig): Promise<string> {
+/** Reads the CA bundle. In an older Pod it does not exist until the certificates task has run. */
+async function readCaBundle(config: AgentConfig): Promise<string> {
   const mounted = () => readFile(`${config.tlsDirectory}/ca.crt`, "utf8");
-  return await readFile(authoritiesFile(agentDirectoryOf(config)), "utf8").catch(mounted);
+  return await readFile(caBundleFile(agentDirectoryOf(config)), "utf8").catch(mounted);
 }
 
-/** What the server's files are made from. */
-export async function mountedSettings(config: AgentConfig, identity: Identity) {
+/** Reads the inputs from which the server's option files are rendered. */
+export async function readServerFileInputs(config: AgentConfig, identity: Identity) {
   return {
     ...config,
     identity,
@@ -204,7 +216,10 @@ export async function readSettings(config: AgentConfig): Promise<AgentSettings> 
   }
 }
 
-/** A small file that is read often, "" if there is none: another thread would cost more than the reading. */
-function readFromMemory(file: string): string {
+/**
+ * Reads a small file on the memory volume; "" if it does not exist. The read is synchronous because
+ * it is frequent, and the thread pool would cost more than the read itself.
+ */
+function readSmallFile(file: string): string {
   return existsSync(file) ? readFileSync(file, "utf8") : "";
 }

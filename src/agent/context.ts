@@ -1,5 +1,6 @@
-// What every part of one agent may use; a part names what it does use, so that a test gives no more. Other parts are
-// not here: whoever needs one says so itself.
+// The settings and services that all components of an agent share. Each component declares the
+// subset that it uses, so a test has to supply only that subset. A dependency on another component
+// is not part of the context: it is declared in the component's own options.
 
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
@@ -23,5 +24,8 @@ export type AgentContext = AgentSettings & {
   readonly shell: Shell;
 };
 
-/** Some of it: `Uses<"client" | "clock">`. */
+/** The context without the Lease and MySQL Shell, which only the components that act receive. */
+export type BaseContext = Omit<AgentContext, "lease" | "shell">;
+
+/** The part of the context that a component needs, such as `Uses<"client" | "clock">`. */
 export type Uses<K extends keyof AgentContext> = Pick<AgentContext, K>;

@@ -1,6 +1,7 @@
-// Who this agent is, and what the operator told it when its Pod began (cluster.json in its ConfigMap). What may change while
-// it runs is not read from there, but from the Cluster: ClusterFacts, made in observe/cluster.ts. Only here are host
-// names of members made: a test may replace `endpointOf` to run members on addresses of its own.
+// The agent's identity, and the settings that it reads at startup from cluster.json in the
+// operator's ConfigMap. Values that can change while the agent runs come from the Cluster instead
+// (ClusterFacts, in observe/cluster.ts). Members' host names are built only here, so a test can
+// replace `endpointOf` to run members on other addresses.
 
 import { z } from "zod";
 import { instanceHost, MAX_MEMBERS, ordinalOf, podName } from "../api/names.ts";
@@ -12,14 +13,16 @@ const settingsSchema = z.object({
   serverVersion: z.string().default(""),
   baseServerId: z.number().int().default(1000),
   multiPrimary: z.boolean().default(false),
-  /** For the server's option file. */
+  /** Settings that go into the server's option file. */
   groupReplication: z.object({
     unreachableMajorityTimeoutSeconds: z.number().int().default(10),
   }).prefault({}),
   mysqld: z.record(z.string(), z.union([z.string(), z.number()])).default({}),
-  /** Name of the claim template; null: the data lives in an emptyDir. */
+  /** The name of the volume claim template; null if the data is in an emptyDir. */
   dataClaim: z.string().nullable().default(null),
-  /** Null in multi-primary: that Service selects by the role label. */
+  /**
+   * The name of the primary Service; null in multi-primary mode, where it selects by role label.
+   */
   primaryService: z.string().nullable().default(null),
   leaseName: z.string(),
   tls: z.boolean().default(false),
@@ -29,30 +32,30 @@ const settingsSchema = z.object({
   }).optional(),
 });
 
-/** What the operator told all agents of the Cluster. */
+/** The contents of cluster.json, which all agents of a Cluster share. */
 export type AgentSettings = z.infer<typeof settingsSchema>;
 
-/** Reads cluster.json. @throws when it is not one: the operator and the agent do not fit together. */
+/** Parses cluster.json. @throws if it is invalid, which means that the operator is incompatible. */
 export function parseAgentSettings(text: string): AgentSettings {
   return settingsSchema.parse(JSON.parse(text));
 }
 
-/** This instance among the others. */
+/** The names and addresses of this instance, and the addresses of its peers. */
 export type Identity = {
   readonly clusterName: string;
   readonly namespace: string;
   readonly podName: string;
   readonly podUid: string;
   readonly ordinal: number;
-  /** Where the agent reaches its own server. */
+  /** The loopback address of the local server. */
   readonly local: Endpoint;
-  /** Its admin interface, which ignores max_connections. Pods of earlier versions have none. */
+  /** The local server's admin interface, which ignores max_connections. Older Pods have none. */
   readonly admin?: Endpoint;
-  /** Where all members reach the instance of an ordinal. */
+  /** Returns the address at which other members reach the instance with this ordinal. */
   readonly endpointOf: (ordinal: number) => Endpoint;
 };
 
-/** MySQL's default. */
+/** MySQL's default admin_port. */
 const ADMIN_PORT = 33_062;
 
 /** The identity of a Pod. @throws if its name has no ordinal. */
@@ -82,17 +85,17 @@ export function identityOf(pod: {
   };
 }
 
-/** Where the others reach this instance. */
+/** The address at which other members reach this instance. */
 export function ownEndpoint(identity: Identity): Endpoint {
   return identity.endpointOf(identity.ordinal);
 }
 
-/** `host:port` by which the others reach an instance; its address in the metadata. */
+/** The `host:port` of the instance with this ordinal, as MySQL Shell's metadata records it. */
 export function addressOfOrdinal(identity: Identity, ordinal: number): string {
   return address(identity.endpointOf(ordinal));
 }
 
-/** The Pod behind a member, or undefined if it is none of this Cluster's. */
+/** The name of a member's Pod; undefined if the member does not belong to this Cluster. */
 export function podOfMember(identity: Identity, member: Endpoint): string | undefined {
   for (let ordinal = 0; ordinal < MAX_MEMBERS; ordinal++) {
     const { host, port } = identity.endpointOf(ordinal);

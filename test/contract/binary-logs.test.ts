@@ -26,6 +26,7 @@ import { sealKey, unseal } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(300_000);
 const signal = AbortSignal.timeout(250_000);
@@ -61,7 +62,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
     t.teardown(() => archive.close());
     const until = (at: number) =>
       waitFor("the archive", 20_000, async () => {
-        archive.look("primary", history);
+        pollTask(archive, { archiveRole: "primary", cluster: history }, clock);
         return reached >= at || archive.failure || "not yet";
       });
     return { archive, until };
@@ -81,10 +82,10 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
 
   isAway = true;
   await stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102");
-  again.archive.look("secondary", status);
+  pollTask(again.archive, { archiveRole: "secondary", cluster: status }, clock);
   const two = archiveOf(second);
   const written = await write(second, "INSERT INTO app.t VALUES (2)");
-  two.archive.look("primary", status);
+  pollTask(two.archive, { archiveRole: "primary", cluster: status }, clock);
   await waitFor("the failure", 5_000, async () => two.archive.failure !== "" || "none yet");
   t.match(two.archive.failure, /the storage is away/);
   isAway = false;

@@ -22,6 +22,7 @@ import { FolderStore } from "../../src/objectstore/folder.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { login as root, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(400_000);
 const MIB = 2 ** 20;
@@ -74,7 +75,7 @@ function agentOf(server: Mysqld, ordinal: number) {
     server: endpointOf(ordinal),
     ping: () => Promise.reject(new Error(`${server.address} does not answer`)),
     isRunning: () => Promise.resolve(true),
-    judge: (member) => member,
+    checkExpulsion: (member) => member,
   });
   const archive = new LogArchive({
     clock: systemClock,
@@ -89,8 +90,8 @@ function agentOf(server: Mysqld, ordinal: number) {
     reached: () => {},
   });
   const volume = new Volume(server.directory);
-  const allowance = { look: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
-  const parts = { ...base, allowance, archive, local, volume };
+  const resources = { look: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
+  const parts = { ...base, resources, archive, local, volume };
   const sizes = new ServerSizes(parts);
   const rootLogin = () => Promise.resolve(root);
   const purger = new LogPurger({ ...parts, readers: new LogReaders(base), rootLogin });
@@ -101,15 +102,11 @@ function agentOf(server: Mysqld, ordinal: number) {
   const tick = async (): Promise<void> => {
     const { cluster } = world;
     const view = {
-      local: await local.look(signal),
+      local: await local.observe(signal),
       cluster,
-      isSteady: true,
-      actsForGroup: false,
-      findings: [],
+      archiveRole: ordinal === 0 && !storage.isAway ? "primary" : "secondary",
     };
-    archive.look(ordinal === 0 && !storage.isAway ? "primary" : "secondary", cluster);
-    sizes.look(view);
-    purger.look(view);
+    for (const task of [archive, sizes, purger]) pollTask(task, view, systemClock);
   };
   const logMebibytes = async (): Promise<number> =>
     (await volume.binaryLogs()).reduce((sum, { bytes }) => sum + bytes, 0) / MIB;
@@ -211,7 +208,7 @@ await t.test("an absent member's logs stay until the volume is at risk", async (
   const [row] = await first.query(`SELECT GTID_SUBSET(@@global.gtid_purged, '${has}') canReturn`);
   t.equal(Number(row?.canReturn), 1, "it could return without a clone");
   await churn(26);
-  await says(primary, /BinaryLogsPurged: .* main-1 returns by a clone/);
+  await says(primary, /BinaryLogsPurged: .* main-1 rejoins by cloning/);
   await until("the share, because the rest is of no use to it", fits(primary));
   t.notMatch(primary.said(), "the archive");
 });

@@ -14,20 +14,20 @@ import {
 } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { AccountKeeper } from "../../src/agent/tasks/accounts/account-keeper.ts";
-import type { TaskView } from "../../src/agent/observe/task.ts";
 import type { Identity } from "../../src/agent/settings.ts";
 import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { renderAgentSql } from "../../src/mysql/accounts/accounts.ts";
-import { makeExporter } from "../../src/mysql/accounts/exporter-account.ts";
+import { ensureExporterAccount } from "../../src/mysql/accounts/exporter-account.ts";
 import { readRecoveryLogin } from "../../src/mysql/queries.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
 import { readAccounts } from "../../src/mysql/accounts/stored-accounts.ts";
 import { waitFor } from "../e2e/wait.ts";
 import * as a from "../unit/agent/builders.ts";
 import { openStage } from "./mysqlsh-stage.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(400_000);
 
@@ -54,13 +54,14 @@ class Member {
   paused = false;
   rounds = 0;
   #now = 0;
+  readonly #clock = { ...systemClock, monotonic: () => this.#now };
 
   constructor(servers: readonly Mysqld[], ordinal: number) {
     const endpointOf = (at: number) => ({ host: "127.0.0.1", port: servers[at]?.port ?? 0 });
     const identity: Identity = { ...a.identity(ordinal), local: endpointOf(ordinal), endpointOf };
     this.keeper = new AccountKeeper({
       identity,
-      clock: { ...systemClock, monotonic: () => this.#now },
+      clock: this.#clock,
       log: silentLogger,
       open: (options) => {
         if (options.server === identity.local && options.login.user === AGENT_USER) this.rounds++;
@@ -68,8 +69,8 @@ class Member {
       },
       login: () => Promise.resolve(AGENT),
       rootAccount: { login: () => Promise.resolve(ROOT) },
-      exporter: { settledPassword: () => Promise.resolve(EXPORTER.password) },
-      events: { isLockedOut: true },
+      exporter: { readAppliedPassword: () => Promise.resolve(EXPORTER.password) },
+      rootRotation: { isLockedOut: true },
       readAccounts,
     });
   }
@@ -78,7 +79,7 @@ class Member {
     this.#now += 20_000;
     const cluster = { ...a.cluster(), paused: this.paused };
     const view = { local: a.up(a.member(0)), cluster, isSteady: true, actsForGroup: false };
-    this.keeper.look(view as TaskView);
+    pollTask(this.keeper, view, this.#clock);
     for (const { message, reason } of this.keeper.findings) {
       this.reported.add(`${reason}: ${message}`);
     }
@@ -106,7 +107,11 @@ t.test("the accounts of a group", async (t) => {
     "CREATE DATABASE app",
     "CREATE VIEW app.defined_by_root AS SELECT 1",
   ))();
-  await as(primary, AGENT, (session) => makeExporter(session, EXPORTER_USER, EXPORTER.password));
+  await as(
+    primary,
+    AGENT,
+    (session) => ensureExporterAccount(session, EXPORTER_USER, EXPORTER.password),
+  );
 
   const executed = async (server: Mysqld) =>
     (await sql("SELECT @@gtid_executed executed", server))[0]?.executed;
@@ -214,7 +219,10 @@ t.test("the accounts of a group", async (t) => {
   await t.test("a dump with other passwords", async (t) => {
     load("TRUE", (dump) => dump.replace(/('(?:mysqlagent|root)',[^$]*\$A\$00.\$)\w/g, "$1-"));
     await settle();
-    t.match(reported(), /'mysqlagent'@'%' has another password, 'root'@'%' has another password/);
+    t.match(
+      reported(),
+      /'mysqlagent'@'%' has an unexpected password, 'root'@'%' has an unexpected password/,
+    );
     t.ok(await everyLoginWorks());
   });
 

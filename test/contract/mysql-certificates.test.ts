@@ -10,6 +10,7 @@ import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { openSession, SqlError } from "../../src/mysql/session.ts";
 import { waitFor } from "../e2e/wait.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 const SUBJECTS = ["first", "second"];
 
@@ -56,7 +57,10 @@ t.test("a renewed certificate", async (t) => {
   const authorities = at("authorities.crt");
   writeFileSync(authorities, readFileSync(at("tls", "ca.crt"))); // as `agent init` does
   const certificates = new Certificates({
-    ...{ directory: at("tls"), authorities, clock, log },
+    directory: at("tls"),
+    caFile: authorities,
+    clock,
+    log,
     local: {
       withSession: async (work) => {
         const session = await open(authorities);
@@ -66,7 +70,7 @@ t.test("a renewed certificate", async (t) => {
   });
   const serves = async (name: string) =>
     await waitFor(`${name} served`, 30_000, async () => {
-      certificates.look(true);
+      pollTask(certificates, { local: { server: "up" } }, clock);
       const session = await open(at(name, "tls.crt"));
       session.close();
       return true;
@@ -79,7 +83,7 @@ t.test("a renewed certificate", async (t) => {
   t.ok(error instanceof SqlError);
   await waitFor("both to be trusted", 30_000, async () => {
     // The look that has the new certificate may have seen the old authority: the files change one after the other.
-    certificates.look(true);
+    pollTask(certificates, { local: { server: "up" } }, clock);
     const trusted = readFileSync(authorities, "utf8").match(/BEGIN/g)?.length;
     return trusted === 2 || `${trusted}`;
   });

@@ -1,13 +1,14 @@
 // The users' events after a change of primary: they run at the new one, as their definers, and nowhere else.
 import t from "tap";
-import { EventKeeper } from "../../src/agent/tasks/scheduled-events.ts";
+import { ScheduledEventSync } from "../../src/agent/tasks/scheduled-events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { resumeEventScheduler, suspendEventScheduler } from "../../src/mysql/event-scheduler.ts";
 import { waitFor } from "../e2e/wait.ts";
-import { login, openTestSession, withSession } from "./mysql-session.ts";
+import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(800_000);
 
@@ -34,14 +35,8 @@ t.test("events follow the primary", async (t) => {
   ) await first.query(sql);
   await stage.eventuallySome(4102, "information_schema.EVENTS WHERE EVENT_NAME = 'off'");
   const keeperOf = (server: typeof first) =>
-    new EventKeeper({
-      ...{ clock, log },
-      root: {
-        open: async () => ({ session: await openTestSession(server, clock), hasOld: false }),
-        remember: () => Promise.resolve(login),
-      },
-    });
-  keeperOf(first).look(true);
+    new ScheduledEventSync({ log, root: { openSession: () => openTestSession(server, clock) } });
+  pollTask(keeperOf(first), { actsForGroup: true }, clock);
   const tags = "mysql_innodb_cluster_metadata.clusters WHERE attributes->'$.tags' LIKE '%app.off%'";
   await stage.eventuallySome(4102, tags);
   await stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102");
@@ -49,7 +44,7 @@ t.test("events follow the primary", async (t) => {
     t.match(event, /SIDE_DISABLED/, "nobody runs it");
   }
 
-  keeperOf(second).look(true);
+  pollTask(keeperOf(second), { actsForGroup: true }, clock);
   await waitFor("events at the new primary", 30_000, async () => {
     const events = await eventsAt(stage, 4102);
     return events.at(-1) === "tick `1 ENABLED shop keeper@10.%" || events.join();

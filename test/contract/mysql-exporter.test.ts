@@ -10,8 +10,9 @@ import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { makeExporter } from "../../src/mysql/accounts/exporter-account.ts";
+import { ensureExporterAccount } from "../../src/mysql/accounts/exporter-account.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(120_000);
 
@@ -37,9 +38,11 @@ t.test("a metrics exporter's account", async (t) => {
   const keep = async (password: Secret | undefined, wanted: readonly unknown[]) => {
     const readExporterPassword = () => Promise.resolve(password);
     const account = new ExporterAccount({
-      ...{ local: { open, withSession }, readExporterPassword, clock: systemClock, log },
+      local: { open, withSession },
+      readExporterPassword,
+      log,
     });
-    account.look(true);
+    pollTask(account, { actsForGroup: true }, systemClock);
     const areLetIn = async () => [await isLetIn(first), await isLetIn(second)];
     await eventually(
       10_000,
@@ -74,7 +77,7 @@ t.test("a metrics exporter's account", async (t) => {
           return await session.query(...args);
         },
       };
-      await t.rejects(makeExporter(ends as Session, EXPORTER_USER, first), /ends here/);
+      await t.rejects(ensureExporterAccount(ends as Session, EXPORTER_USER, first), /ends here/);
     });
     await keep(first, [1, ACCESS_DENIED]);
     await keep(undefined, [ACCESS_DENIED, ACCESS_DENIED]);

@@ -5,7 +5,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER } from "../../fixtures/mysqld/mod.ts";
-import { OwnPassword } from "../../src/agent/tasks/accounts/agent-password.ts";
+import { AgentPasswordRotation } from "../../src/agent/tasks/accounts/agent-password.ts";
 import { SecretLogin } from "../../src/agent/tasks/accounts/secret-login.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -15,6 +15,7 @@ import { type Login, openSession } from "../../src/mysql/session.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { agentFile } from "./mysqlsh-account.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 t.setTimeout(800_000);
 
@@ -30,23 +31,24 @@ class Pod {
   readonly #port: number;
   #known: readonly string[] = [];
   #now = 0;
-  readonly #keeper: OwnPassword;
+  readonly #clock = { ...systemClock, monotonic: () => this.#now };
+  readonly #keeper: AgentPasswordRotation;
 
   constructor(stage: Stage, port: number) {
     this.#stage = stage;
     this.#port = port;
-    const clock = { ...systemClock, monotonic: () => this.#now };
+    const clock = this.#clock;
     const openAs = (login: Login) => this.open(login);
     const account = new SecretLogin({
       ...{ clock, log, open: openAs },
       login: () => Promise.resolve(this.#login()),
-      past: {
+      history: {
         read: () => Promise.resolve(this.#known),
         write: (passwords) => Promise.resolve(void (this.#known = passwords)),
       },
     });
     const adopt = (password: Secret) => Promise.resolve(void (this.adopted = password.reveal()));
-    this.#keeper = new OwnPassword({ account, openAs, adopt, clock, log });
+    this.#keeper = new AgentPasswordRotation({ account, openAs, adoptPassword: adopt });
   }
 
   #login(): Login {
@@ -69,7 +71,10 @@ class Pod {
   async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
     await waitFor(what, 30_000, async () => {
       this.#now += 60_000;
-      this.#keeper.look({ isUp: true, isPrimary: this.isPrimary, isWhole: this.isWhole });
+      // The metadata lists one member, which is missing from the view unless the group is whole.
+      const members = this.isWhole ? [{ state: "ONLINE" }] : [];
+      const local = { server: "up", member: { members }, data: { metadata: { instances: [{}] } } };
+      pollTask(this.#keeper, { actsForGroup: this.isPrimary, local }, this.#clock);
       return await isSo() || "not yet";
     });
   }

@@ -38,7 +38,7 @@ t.test("another password in root's Secret", async (t) => {
         return open(login.password.reveal());
       },
       login: () => Promise.resolve({ user: "root", password: new Secret(secret) }),
-      past: {
+      history: {
         read: () => Promise.resolve(known),
         write: (passwords) => Promise.resolve(void (known = passwords)),
       },
@@ -46,7 +46,7 @@ t.test("another password in root's Secret", async (t) => {
     });
   };
   const other = agent();
-  await other.remember();
+  await other.recordPassword();
   const primary = agent();
   (await primary.open()).session.close();
   t.equal(tries, 1);

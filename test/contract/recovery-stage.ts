@@ -16,6 +16,7 @@ import { FolderStore } from "../../src/objectstore/folder.ts";
 import type { SealKey } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { login, openTestSession } from "./mysql-session.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
 
 export const ROOT = "db.main.0a1b2c3d";
 export const EPOCH = "aaaaaaaa-0";
@@ -42,6 +43,13 @@ export async function releasedPrograms(folder: string): Promise<typeof CURRENT> 
   const files = ["agent/act/archive", "backup/create", "backup/restore", "backup/replay"];
   const modules = await Promise.all(files.map((file) => import(`${folder}/src/${file}.ts`)));
   return Object.assign({}, ...modules);
+}
+
+/** Polls an archiver as the primary's agent does. The released one has `look` instead of `poll`. */
+export function pollArchiver(archiver: LogArchive, history: object): void {
+  const released = archiver as unknown as { look?: (role: string, history: object) => void };
+  if (released.look !== undefined) released.look("primary", history);
+  else pollTask(archiver, { archiveRole: "primary", cluster: history }, clock);
 }
 
 export async function executed(server: Mysqld): Promise<string> {
@@ -119,7 +127,7 @@ export class Recovery {
     try {
       await waitFor("the archive", 60_000, async () => {
         if (reached >= now) return true;
-        archiver.look("primary", options.history ?? HISTORY);
+        pollArchiver(archiver, options.history ?? HISTORY);
         return archiver.failure || "not yet";
       }, 100);
       return { lacksBackup: archiver.lacksBackup, window: archiver.window };

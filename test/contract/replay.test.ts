@@ -8,7 +8,15 @@ import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { safety } from "../safety.ts";
 import { openStage } from "./mysqlsh-stage.ts";
-import { executed, HISTORY, Recovery, releasedPrograms, ROOT, write } from "./recovery-stage.ts";
+import {
+  executed,
+  HISTORY,
+  pollArchiver,
+  Recovery,
+  releasedPrograms,
+  ROOT,
+  write,
+} from "./recovery-stage.ts";
 
 t.setTimeout(1_200_000);
 const signal = AbortSignal.timeout(1_100_000);
@@ -132,7 +140,7 @@ t.test("each moment after a backup can be restored", async (t) => {
     const acknowledged: { id: number; at: number }[] = [];
     const end = Date.now() + 5_000;
     for (let id = 100; Date.now() < end; id++) {
-      archiver.look("primary", HISTORY);
+      pollArchiver(archiver, HISTORY);
       await second.query(`INSERT INTO shop.t VALUES (${id})`);
       acknowledged.push({ id, at: Date.now() });
     }
@@ -154,8 +162,12 @@ t.test("each moment after a backup can be restored", async (t) => {
     const { replay, server } = await current.unpack(t, backup);
     const limit = "The last restorable time with this backup is 20";
     const rows: [string, string, RegExp][] = [
-      ["before the backup", early.after, /the backup is of .*, which is later: take an earlier/],
-      ["a transaction that the backup has", early.gtid, /the backup has transaction .* already/],
+      [
+        "before the backup",
+        early.after,
+        /was taken at .*, after the recovery target: use an earlier/,
+      ],
+      ["a transaction that the backup has", early.gtid, /the backup already contains transaction /],
       ["later than the archive", "2050-01-01T00:00:00Z", RegExp(`2050.* ends before.*${limit}`)],
       [
         "an unknown transaction",

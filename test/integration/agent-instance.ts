@@ -295,9 +295,9 @@ exec ${SHELL} "$@"`,
   /** The address of the agent's probes. */
   async url(path: string): Promise<string> {
     await waitFor(`${this.pod}'s agent listens`, 10_000, () => {
-      return Promise.resolve(this.lines.some(({ msg }) => msg === "agent runs") || "not yet");
+      return Promise.resolve(this.lines.some(({ msg }) => msg === "agent started") || "not yet");
     });
-    const port = this.lines.findLast(({ msg }) => msg === "agent runs")?.port;
+    const port = this.lines.findLast(({ msg }) => msg === "agent started")?.port;
     return `http://127.0.0.1:${port}${path}`;
   }
 

@@ -7,7 +7,7 @@ import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { KubeClient } from "../../src/kube/client.ts";
 import type { ExecRequest, ExecResult } from "../../src/mysql/exec.ts";
-import type { AgentPorts } from "../../src/agent-io.ts";
+import type { AgentIo } from "../../src/agent-io.ts";
 import { type AgentOptions, assemble, REQUEST_MS } from "../../src/run-agent.ts";
 import { simulatedTransport } from "./api-server.ts";
 import { Process, ProcessClock } from "./clock.ts";
@@ -37,7 +37,7 @@ const NEVER = {
 const LOGIN = { user: AGENT_USER, password: new Secret("secret") };
 const ACCOUNT = {
   login: () => Promise.resolve(LOGIN),
-  past: { read: () => Promise.resolve([]), write: () => Promise.resolve() },
+  history: { read: () => Promise.resolve([]), write: () => Promise.resolve() },
 };
 
 const settingsOf = (multiPrimary: boolean) =>
@@ -135,7 +135,7 @@ export class AgentRun {
     });
   }
 
-  #ports(): AgentPorts {
+  #ports(): AgentIo {
     const { process } = this;
     const [world, home] = [this.#world, this.#home];
     const find = ({ host, port }: { host: string; port: number }) =>
@@ -145,9 +145,9 @@ export class AgentRun {
       exec: (request) => this.#exec(request),
       open: (options) => openSimulated(dialler, options),
       login: () => Promise.resolve(LOGIN),
-      ownAccount: ACCOUNT,
+      agentAccount: ACCOUNT,
       rootAccount: ACCOUNT,
-      adopt: () => Promise.resolve(),
+      adoptPassword: () => Promise.resolve(),
       readExporterPassword: () => Promise.resolve(undefined),
       isRunning: () => Promise.resolve(home.server.status !== "down"),
       countRestarts: () => home.restarts,

@@ -1,5 +1,6 @@
-// What would keep the group from being started again after a complete outage, and what stands in the way of the next series of
-// servers. The primary looks, now and then and beside the loop, with a session of its own: many tables take a while.
+// Finds what would block a reboot from complete outage, or an upgrade to the next MySQL series. The
+// primary checks periodically in the background, on a separate session, because the queries are
+// slow with many tables.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -21,41 +22,43 @@ export type Obstacles = {
 };
 
 const NONE: Obstacles = { restart: [], upgrade: [] };
-const EVERY_MS = 60_000;
-/** Of the server's time, at most one part in so many. */
-const SHARE = 100;
+const INTERVAL_MS = 60_000;
+/** The pause is at least this many times the check's duration, which caps its load at 1 %. */
+const PAUSE_FACTOR = 100;
 
 export class ObstacleObserver {
   readonly #options: ObstacleOptions;
   readonly #rounds: Rounds;
-  #known: Obstacles = NONE;
+  #lastResult: Obstacles = NONE;
 
   constructor(options: ObstacleOptions) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
   }
 
-  /** What is known, and begins the next look if it is time; nothing unless this is the primary. */
-  look(isPrimary: boolean): Obstacles {
-    if (isPrimary) this.#rounds.begin(() => this.#read());
+  /** Returns the last result and starts a check if one is due. Empty except on the primary. */
+  poll(isPrimary: boolean): Obstacles {
+    if (isPrimary) this.#rounds.startIfDue(() => this.#read());
     else {
-      this.#known = NONE;
+      this.#lastResult = NONE;
       this.#rounds.hurry();
     }
-    return this.#known;
+    return this.#lastResult;
   }
 
   async #read(): Promise<number> {
     const { clock, local, log } = this.#options;
-    const began = clock.monotonic();
+    const startedAt = clock.monotonic();
     try {
-      this.#known = await local.withSession(async (session) => ({
+      this.#lastResult = await local.withSession(async (session) => ({
         restart: await readRestartObstacles(session),
         upgrade: await readUpgradeObstacles(session),
       }));
     } catch (error) {
-      log.debug("tables not looked at", { err: describeError(error) });
+      log.debug("cannot check the tables for reboot and upgrade obstacles", {
+        err: describeError(error),
+      });
     }
-    return Math.max(EVERY_MS, SHARE * (clock.monotonic() - began));
+    return Math.max(INTERVAL_MS, PAUSE_FACTOR * (clock.monotonic() - startedAt));
   }
 }

@@ -1,37 +1,40 @@
-// Which settings have changed since the server's files were written. Kubernetes brings a changed ConfigMap to the agent
-// within two minutes; the server reads its file when its Pod is made.
+// Finds the mysqld settings that have changed since my.cnf was written, and so need a restart.
+// Kubernetes updates a mounted ConfigMap within two minutes, but my.cnf is written only when the
+// Pod is created.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
-import { withoutRefusal } from "../../mysql/client-fencing.ts";
+import { withoutFenceMarker } from "../../mysql/client-fencing.ts";
 import type { UserSettings } from "../../mysql/config/my-cnf.ts";
 import { parseOptionFile } from "../../mysql/config/option-file.ts";
 
 export type ServerFile = {
-  /** As the server has it, and as it would be written now. */
+  /** The content of the option file. */
   readonly text: string;
-  /** What that version sets by itself, whatever anybody asks for; Pods of early versions do not tell. */
+  /**
+   * The operator's built-in settings in that version. Pods of early versions do not record them.
+   */
   readonly own?: string | undefined;
 };
 export type ServerFiles = () => Promise<{
   readonly written: ServerFile;
   readonly wanted: ServerFile;
-  /** Stands for what it is made from. */
+  /** Hash of the inputs from which `wanted` was rendered. */
   readonly by: string;
   /** The part of `wanted` that the user wrote. */
   readonly user?: UserSettings;
 }>;
 
-const EVERY_MS = 15_000;
+const INTERVAL_MS = 15_000;
 
 export class PendingSettings {
   readonly #files: ServerFiles;
   readonly #log: Logger;
   readonly #rounds: Rounds;
   #names: readonly string[] = [];
-  #by = "";
+  #inputHash = "";
 
   constructor(
     { serverFiles, clock, log }: { serverFiles: ServerFiles; clock: Clock; log: Logger },
@@ -41,53 +44,57 @@ export class PendingSettings {
     this.#rounds = new Rounds(clock);
   }
 
-  /** What is known, and begins the next look if it is time. Names, never values: those may be secrets. */
-  look(): readonly string[] {
-    this.#rounds.begin(() => this.#read());
+  /** Returns the last result and starts a check if one is due. Only names: values may be secret. */
+  poll(): readonly string[] {
+    this.#rounds.startIfDue(() => this.#read());
     return this.#names;
   }
 
-  /** Stands for the texts by which that is known. */
-  get by(): string {
-    return this.#by;
+  /** Hash of the inputs that the last result is based on. */
+  get inputHash(): string {
+    return this.#inputHash;
   }
 
   async #read(): Promise<number> {
     try {
       const { by, written, wanted } = await this.#files();
       this.#names = changedSettings(written, wanted);
-      this.#by = by;
+      this.#inputHash = by;
     } catch (error) {
-      // A file that is just being replaced; what was known counts.
-      this.#log.debug("settings not compared", { err: describeError(error) });
+      // A mounted file may be in the middle of an update. Keep the last result.
+      this.#log.debug("cannot compare the mysqld settings", { err: describeError(error) });
     }
-    return EVERY_MS;
+    return INTERVAL_MS;
   }
 }
 
 /**
- * Names of the settings in which two option files differ because somebody has changed them, sorted. What another version sets
- * otherwise by itself is no change: an upgrade of the operator would restart every server for it.
+ * The sorted names of the settings that the user has changed between two option files. Changes in
+ * the operator's built-in settings are ignored, or every operator upgrade would restart all
+ * servers.
  */
 export function changedSettings(written: ServerFile, wanted: ServerFile): string[] {
   if (written.text === wanted.text) return [];
-  const [before, after] = [settingsOf(written.text), settingsOf(wanted.text)];
-  const [ownBefore, ownAfter] = [settingsOf(written.own ?? ""), settingsOf(wanted.own ?? "")];
-  const isOurs = (name: string) =>
-    before.get(name) === ownBefore.get(name) && after.get(name) === ownAfter.get(name);
+  const before = settingsOf(written.text);
+  const after = settingsOf(wanted.text);
+  const builtInBefore = settingsOf(written.own ?? "");
+  const builtInAfter = settingsOf(wanted.own ?? "");
+  const isBuiltIn = (name: string) =>
+    before.get(name) === builtInBefore.get(name) && after.get(name) === builtInAfter.get(name);
   const names = new Set([...before.keys(), ...after.keys()]);
-  return [...names].filter((name) => before.get(name) !== after.get(name) && !isOurs(name)).sort();
+  return [...names].filter((name) => before.get(name) !== after.get(name) && !isBuiltIn(name))
+    .sort();
 }
 
-/** By name, all values of those that may stand there several times. */
+/** The settings by name. The values of a repeated option are concatenated. */
 function settingsOf(text: string): Map<string, string> {
   const settings = new Map<string, string>();
   for (const { name, value = "" } of parseOptionFile(text, "").options) {
     const bare = name.replace(/^loose_/, "");
-    // What the agent puts in front of it is nobody's wish.
-    const wished = bare === "init_connect" ? withoutRefusal(value) : value;
-    if (bare === "init_connect" && wished === "") continue;
-    settings.set(bare, `${settings.get(bare) ?? ""}${wished}\n`);
+    // The agent's fencing prefix in init_connect is not a user setting.
+    const userValue = bare === "init_connect" ? withoutFenceMarker(value) : value;
+    if (bare === "init_connect" && userValue === "") continue;
+    settings.set(bare, `${settings.get(bare) ?? ""}${userValue}\n`);
   }
   return settings;
 }

@@ -1,5 +1,6 @@
-// The agent's metrics: the original's names with their labels, and what an on-call wants to see beside
-// them. Counters of things that happened are counted where they happen; gauges follow each observation.
+// The agent's Prometheus metrics: those of oracle/mysql-operator, with the same names and labels,
+// and additional ones for alerting. Counters are incremented when an event happens. Gauges are
+// updated after each observation.
 
 import { MetricRegistry, SECONDS_BUCKETS } from "../../base/metrics.ts";
 import type { Counter, Gauge, Histogram } from "../../base/metrics.ts";
@@ -9,8 +10,10 @@ import { hasQuorum, type LocalView, ownRow } from "../decide/facts.ts";
 import { instanceState } from "./report.ts";
 import type { Identity } from "../settings.ts";
 
-/** Counters that the original had, by what they count now. */
-const ORIGINAL: Readonly<Partial<Record<ActionType, readonly [ok: string, failed: string]>>> = {
+/** The success and failure counters of oracle/mysql-operator, by the action that they count. */
+const ACTION_COUNTERS: Readonly<
+  Partial<Record<ActionType, readonly [ok: string, failed: string]>>
+> = {
   "create-cluster": ["mysql_innodb_cluster_created", "mysql_innodb_cluster_create_error"],
   "add-instance": ["mysql_innodb_instance_added", "mysql_innodb_instance_add_error"],
   "rejoin-instance": ["mysql_innodb_instance_rejoined", "mysql_innodb_instance_rejoin_error"],
@@ -25,13 +28,13 @@ const HELP: Readonly<Record<string, string>> = {
   mysql_innodb_cluster_create_error: "Times the creation of a group failed.",
   mysql_innodb_instance_added: "Times this instance was added to its group.",
   mysql_innodb_instance_add_error: "Times adding this instance failed.",
-  mysql_innodb_instance_rejoined: "Times this instance came back into its group.",
-  mysql_innodb_instance_rejoin_error: "Times coming back failed.",
+  mysql_innodb_instance_rejoined: "Times this instance rejoined its group.",
+  mysql_innodb_instance_rejoin_error: "Times rejoining the group failed.",
 };
 
 export class AgentMetrics {
   readonly registry = new MetricRegistry();
-  /** Runs of MySQL Shell: see mysql/shell/shell.ts. */
+  /** The duration of each MySQL Shell run, recorded by mysql/shell/shell.ts. */
   readonly shellSeconds: Histogram;
   readonly #labels: { podName: string; clusterName: string };
   readonly #actions: Histogram;
@@ -43,36 +46,36 @@ export class AgentMetrics {
     "archived" | "queued" | "executed" | "members" | "restarts" | "age" | "lag",
     Gauge
   >;
-  readonly #seen = new Map<Gauge, number>();
+  readonly #lastValues = new Map<Gauge, number>();
   #executed: string | undefined;
-  #last = "";
-  /** When mysqld last answered, or was first asked. */
+  #lastState = "";
+  /** When mysqld last answered or, if it never has, when it was first polled. */
   #answeredAt: number | undefined;
 
   constructor(identity: Identity) {
     const names = ["podName", "clusterName"];
     this.#labels = { podName: identity.podName, clusterName: identity.clusterName };
     const { registry } = this;
-    for (const name of Object.keys(HELP)) this.#original(name).inc(this.#labels, 0);
+    for (const name of Object.keys(HELP)) this.#actionCounter(name).inc(this.#labels, 0);
     this.#states = registry.counter(
       "mysql_innodb_instance_status",
-      "Times a state of this instance was entered.",
+      "Times this instance entered each state.",
       [...names, "instanceStatus"],
     );
     this.#noQuorum = registry.counter(
       "mysql_innodb_cluster_no_quorum",
-      "Times this instance lost the majority.",
+      "Times this instance lost quorum.",
       names,
     );
     this.shellSeconds = registry.histogram(
       "mysql_agent_shell_seconds",
-      "Runs of MySQL Shell, by operation and outcome.",
+      "Duration of MySQL Shell runs, by operation and outcome.",
       ["operation", "outcome"],
       SECONDS_BUCKETS,
     );
     this.#actions = registry.histogram(
       "mysql_agent_action_seconds",
-      "Actions of the agent, by type and outcome.",
+      "Duration of the agent's actions, by type and outcome.",
       ["action", "outcome"],
       SECONDS_BUCKETS,
     );
@@ -82,13 +85,13 @@ export class AgentMetrics {
     this.#role = gauge("primary", "1 while the member is a primary.");
     this.#gauges = {
       queued: gauge("applier_queue", "Transactions received and not yet applied."),
-      executed: gauge("gtid_executed", "Transactions in gtid_executed at the last full look."),
+      executed: gauge("gtid_executed", "Transactions in gtid_executed when it was last read."),
       members: gauge("group_members", "Members in this instance's view of the group."),
-      restarts: gauge("mysqld_restarts", "Restarts of mysqld by the loop in its container."),
-      age: gauge("observation_age_seconds", "Age of the last answer of mysqld."),
+      restarts: gauge("mysqld_restarts", "Restarts of mysqld inside its container."),
+      age: gauge("observation_age_seconds", "Seconds since mysqld last answered the agent."),
       archived: gauge(
         "archived_until_seconds",
-        "Unix time until which the binary logs are archived.",
+        "Unix time up to which the binary logs are archived.",
       ),
       lag: gauge("applier_lag_seconds", "How far the applier is behind the original commit."),
     };
@@ -96,17 +99,19 @@ export class AgentMetrics {
 
   actionEnded(action: ActionType, outcome: string, durationMs: number): void {
     this.#actions.observe({ action, outcome }, durationMs / 1000);
-    const pair = ORIGINAL[action];
-    if (pair !== undefined) this.#original(outcome === "ok" ? pair[0] : pair[1]).inc(this.#labels);
+    const pair = ACTION_COUNTERS[action];
+    if (pair !== undefined) {
+      this.#actionCounter(outcome === "ok" ? pair[0] : pair[1]).inc(this.#labels);
+    }
   }
 
   observed(local: LocalView, restarts: number): void {
     const state = instanceState(local);
-    if (state !== this.#last) {
+    if (state !== this.#lastState) {
       this.#states.inc({ ...this.#labels, instanceStatus: state.toUpperCase() });
       if (state === "Unreachable") this.#noQuorum.inc(this.#labels);
     }
-    this.#last = state;
+    this.#lastState = state;
     this.#set(this.#gauges.restarts, restarts);
     this.#set(this.#online, state === "Online" ? 1 : 0);
     if (local.server === "up") this.#answeredAt = local.at;
@@ -123,25 +128,25 @@ export class AgentMetrics {
     this.#set(this.#gauges.executed, countTransactions(executed));
   }
 
-  /** Milliseconds since 1970. */
-  archived(until: number): void {
+  /** `until` is in milliseconds since 1970. */
+  setArchivedUntil(until: number): void {
     this.#set(this.#gauges.archived, Math.floor(until / 1000));
   }
 
-  /** To be set when the metrics are asked for; `now` by the monotonic clock. */
-  asked({ lagSeconds = 0, now }: { lagSeconds: number | undefined; now: number }): void {
+  /** Sets the gauges that are computed at scrape time. `now` is monotonic time. */
+  updateForScrape({ lagSeconds = 0, now }: { lagSeconds: number | undefined; now: number }): void {
     this.#gauges.age.set(this.#labels, (now - (this.#answeredAt ?? now)) / 1000);
     this.#gauges.lag.set(this.#labels, lagSeconds);
   }
 
-  // Most looks see what the one before saw.
+  // Skips unchanged values to save CPU, because most polls find no change.
   #set(gauge: Gauge, value: number): void {
-    if (this.#seen.get(gauge) === value) return;
-    this.#seen.set(gauge, value);
+    if (this.#lastValues.get(gauge) === value) return;
+    this.#lastValues.set(gauge, value);
     gauge.set(this.#labels, value);
   }
 
-  #original(name: string): Counter {
+  #actionCounter(name: string): Counter {
     return this.registry.counter(name, HELP[name] ?? "", ["podName", "clusterName"]);
   }
 }

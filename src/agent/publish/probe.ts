@@ -1,22 +1,24 @@
-// Pure: what the HTTP probes answer. An answer of 200 never rests on an observation older than its limit:
-// a frozen mysqld, or a frozen agent, is not ready.
+// Computes the responses to the HTTP probes. Pure. A 200 is never based on a stale observation, so
+// the Pod becomes unready if mysqld or the agent freezes.
 //
-//   /live     the loop is alive; says nothing of MySQL or the API server, so that neither restarts us
+//   /live     the loop is running; an outage of MySQL or the API server causes no restart
 //   /startup  mysqld has answered since the Pod started
-//   /ready    this member is ONLINE in a partition with quorum and lets clients in
-// The body is `{}`, or with ?full=1 a map from check to "OK" or what is wrong, as the original has it.
+//   /ready    the member is ONLINE, has quorum and accepts clients
+//
+// The body is `{}`. With ?full=1 it maps each check to "OK" or to the problem, as in
+// oracle/mysql-operator.
 
 import { instanceState } from "./report.ts";
-import { isClosed, isOnline, type LocalView, MAX_AGE_MS } from "../decide/facts.ts";
+import { isOnline, type LocalView, MAX_AGE_MS, rejectsClients } from "../decide/facts.ts";
 
-/** Ticks may be this late: a tick waits for its peers, each with a limit. */
+/** /live fails after this long without a tick. A tick can be slow while peers time out. */
 export const LIVE_LIMIT_MS = 30_000;
 
 export type ProbeState = {
   readonly now: number;
-  /** When the loop last came round. */
+  /** When the loop last completed a tick. */
   readonly tickAt: number;
-  /** The last look at the own server; none yet: undefined. */
+  /** The latest observation of the local server; undefined before the first one. */
   readonly local: LocalView | undefined;
   /** mysqld has answered at least once. */
   readonly answered: boolean;
@@ -26,7 +28,7 @@ export type ProbeAnswer = { readonly status: number; readonly body: string };
 
 const OK = "OK";
 
-/** The answer to a probe; undefined for a path that is none. */
+/** Returns the response to a probe; undefined if `path` is not a probe. */
 export function probe(path: string, state: ProbeState, full = false): ProbeAnswer | undefined {
   const checks = checksOf(path, state);
   if (checks === undefined) return undefined;
@@ -48,7 +50,7 @@ function checksOf(path: string, state: ProbeState): Record<string, string> | und
 }
 
 function loopCheck({ now, tickAt }: ProbeState): string {
-  return now - tickAt <= LIVE_LIMIT_MS ? OK : "the agent's loop does not come round";
+  return now - tickAt <= LIVE_LIMIT_MS ? OK : "the agent's loop is stuck";
 }
 
 function answeredCheck({ answered }: ProbeState): string {
@@ -56,10 +58,12 @@ function answeredCheck({ answered }: ProbeState): string {
 }
 
 function memberCheck({ local, now }: ProbeState): string {
-  if (local === undefined) return "nothing has been observed yet";
+  if (local === undefined) return "mysqld has not been observed yet";
   if (now - local.at > MAX_AGE_MS) return "the last observation of mysqld is too old";
   if (local.server === "up" && isOnline(local.member)) {
-    return isClosed(local.member) ? "the member lets no clients in yet" : OK;
+    return rejectsClients(local.member)
+      ? "the member is fenced and does not accept clients yet"
+      : OK;
   }
   return `the member is ${instanceState(local)}, not ONLINE in a partition with quorum`;
 }

@@ -1,11 +1,12 @@
-// Writes the report to the own Pod: in the background, one write at a time, only when its meaning has
-// changed. The Pod's uid goes with it, so that a Pod of the same name that came after is never touched.
+// Writes the instance report to an annotation of the agent's Pod. It writes in the background, one
+// request at a time, and only when the report has changed in more than its timestamp. The patch
+// includes the Pod's UID, so it never changes a replacement Pod with the same name.
 
 import { INSTANCE_ANNOTATION } from "../../api/labels.ts";
 import {
   type InstanceReport,
+  isSameReport,
   renderInstanceReport,
-  sameMeaning,
 } from "../../api/agent/instance-report.ts";
 import { describeError, isAbort } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
@@ -18,7 +19,7 @@ const RETRY_MS = 2_000;
 export class Publisher {
   readonly #options: PublisherOptions;
   #published: InstanceReport | undefined;
-  /** A write failed: it may have been done all the same. */
+  /** True after a failed write, which the API server may have applied nevertheless. */
   #uncertain = false;
   #writing = false;
   #notBefore = -Infinity;
@@ -28,14 +29,16 @@ export class Publisher {
     this.#options = options;
   }
 
-  /** The last report that the API server has. */
+  /** The last report that was written successfully. */
   get published(): InstanceReport | undefined {
     return this.#published;
   }
 
-  /** Sees to it that the API server has this report, soon; a later call replaces it. */
+  /**
+   * Starts writing the report if it has changed and no write is in progress. Called on every tick.
+   */
   publish(report: InstanceReport, signal: AbortSignal): void {
-    if (this.#writing || !this.#uncertain && sameMeaning(this.#published, report)) return;
+    if (this.#writing || !this.#uncertain && isSameReport(this.#published, report)) return;
     if (this.#options.clock.monotonic() < this.#notBefore) return;
     this.#writing = true;
     this.#write(report, signal).then(() => {
@@ -46,9 +49,9 @@ export class Publisher {
       this.#uncertain = true;
       this.#notBefore = this.#options.clock.monotonic() + RETRY_MS;
       if (!this.#failing && !isAbort(error)) {
-        this.#options.log.warn("report not published", { err: describeError(error) });
+        this.#options.log.warn("cannot publish the instance report", { err: describeError(error) });
       }
-      this.#failing = true; // said once; the next tick offers the report again
+      this.#failing = true; // log only once; the next tick retries
     }).finally(() => this.#writing = false);
   }
 

@@ -1,10 +1,10 @@
-// Pure: the InstanceReport of one observation. Texts in it change only when their meaning does, because
-// every change is a write to the API server: no counters, no durations.
+// Builds the InstanceReport from one observation. Pure. Every change of the report is a write to
+// the API server, so its messages contain no counters or durations.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { InstanceReport, InstanceState } from "../../api/agent/instance-report.ts";
 import { parseTime } from "../../base/clock.ts";
-import { type AgentAction, isChore, isEffect } from "../decide/actions.ts";
+import { type AgentAction, hasSideEffects, isMaintenance } from "../decide/actions.ts";
 import type { Obstacles } from "../observe/obstacles.ts";
 import { waitForDisk } from "../decide/disk.ts";
 import { nameOf } from "../decide/recovery/outage.ts";
@@ -12,42 +12,46 @@ import {
   type Facts,
   hasData,
   hasQuorum,
+  isCoordinatingPrimary,
   isPrimary,
   type LocalView,
   ownRow,
-  speaksForAll,
   stateOf,
 } from "../decide/facts.ts";
 
 const SETTLING_MS = 2_000;
 
-export type ReportInput = {
-  readonly facts: Facts;
-  readonly decision: AgentAction;
-  /** What is being done, since when (RFC 3339), and the how manieth time. */
-  readonly running?: { readonly type: string; readonly since: string; readonly attempt: number };
-  /** Of a clone into this server. */
-  readonly progress?: string | undefined;
-  /** Settings that the server does not have yet. */
+/** The inputs of the report that background tasks provide. */
+export type TaskReport = {
+  /** The names of changed settings that take effect only after a restart. */
   readonly pending?: readonly string[];
-  /** Stands for the texts by which that was found. */
+  /** The hash of the configuration files from which `pending` was computed. */
   readonly pendingBy?: string;
-  /** What would keep the group from being started again, or from the next series of servers. */
+  /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: Obstacles;
   readonly schemasEqual?: boolean;
   readonly switchover?: InstanceReport["switchover"];
-  readonly findings?: readonly Finding[];
-  /** Why the binary logs are not archived; "" if they are, or need not be. */
+  /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
   readonly archive?: string;
-  /** No backup could go on by what is archived. */
+  /** True if no backup exists on top of which the archived binary logs can be replayed. */
   readonly lacksBackup?: boolean;
   readonly archived?: InstanceReport["archived"];
-  /** The Lease is somebody else's. */
+};
+
+export type ReportInput = TaskReport & {
+  readonly facts: Facts;
+  readonly decision: AgentAction;
+  /** The running action, its start time (RFC 3339) and its attempt number. */
+  readonly running?: { readonly type: string; readonly since: string; readonly attempt: number };
+  /** The progress of this server's clone or distributed recovery. */
+  readonly progress?: string | undefined;
+  readonly findings?: readonly Finding[];
+  /** The holder of the Lease, if that is another agent. */
   readonly leaseHolder?: string | undefined;
   readonly mysqldRestarts: number;
-  /** Whether data was ever seen; kept while the server is down. */
+  /** Whether the server has ever been seen with data. Stays true while the server is down. */
   readonly everHadData: boolean;
-  /** RFC 3339. */
+  /** The current time, in RFC 3339 format. */
   readonly time: string;
   readonly before?: InstanceReport | undefined;
 };
@@ -60,7 +64,7 @@ export function renderReport(input: ReportInput): InstanceReport {
     observedAt: time,
     state: instanceState(local),
     ...identityOf(local, input.before),
-    ...groupOf(local, isSettled(input)),
+    ...groupOf(local, mayReportReadOnly(input)),
     ...clusterNameOf(facts),
     ...registeredOf(facts),
     hasData: input.everHadData || (local.server === "up" && !!local.data && hasData(local.data)),
@@ -77,12 +81,12 @@ export function renderReport(input: ReportInput): InstanceReport {
     ...(input.archive ? { archive: input.archive } : {}),
     ...(input.lacksBackup ? { lacksBackup: true } : {}),
     ...(input.archived && { archived: input.archived }),
-    ...(waiting === undefined ? {} : { waiting: sinceBefore(waiting, input) }),
+    ...(waiting === undefined ? {} : { waiting: withStartTime(waiting, input) }),
     ...planOf(input),
   };
 }
 
-/** The state word of the report. */
+/** Returns the value of the report's `state` field. */
 export function instanceState(local: LocalView): InstanceState {
   switch (local.server) {
     case "down":
@@ -125,13 +129,16 @@ type GroupPart = Pick<
   "quorum" | "members" | "role" | "readOnly" | "viewId" | "groupName"
 >;
 
-/** Who has just become the primary is read-only for a moment more, which is nothing to tell. */
-function isSettled({ before, time }: ReportInput): boolean {
+/**
+ * A new primary stays read-only for a moment, which is normal. So `readOnly` is reported only if
+ * the member has been the primary for SETTLING_MS, or was already reported as read-only.
+ */
+function mayReportReadOnly({ before, time }: ReportInput): boolean {
   const age = (parseTime(time) ?? 0) - (parseTime(before?.observedAt) ?? 0);
   return before?.readOnly === true || before?.role === "primary" && age >= SETTLING_MS;
 }
 
-function groupOf(local: LocalView, settled: boolean): GroupPart {
+function groupOf(local: LocalView, reportsReadOnly: boolean): GroupPart {
   if (local.server !== "up" || stateOf(local.member) === "OFFLINE") {
     return { quorum: false, members: [] };
   }
@@ -148,7 +155,7 @@ function groupOf(local: LocalView, settled: boolean): GroupPart {
       role,
     })),
     ...(online ? { role: own.role === "PRIMARY" ? "primary" as const : "secondary" as const } : {}),
-    ...(settled && isPrimary(member) && member.superReadOnly ? { readOnly: true } : {}),
+    ...(reportsReadOnly && isPrimary(member) && member.superReadOnly ? { readOnly: true } : {}),
     ...(member.viewId === "" ? {} : { viewId: member.viewId }),
     ...(data === undefined || data.groupName === "" ? {} : { groupName: data.groupName }),
   };
@@ -159,10 +166,13 @@ function clusterNameOf({ local }: Facts): { clusterName?: string } {
   return name === undefined ? {} : { clusterName: name };
 }
 
-/** Whoever is neither here nor in the group has left it. */
+/**
+ * The members in MySQL Shell's metadata, which only the primary reports. A member that is neither
+ * listed here nor in the group's view has been removed.
+ */
 function registeredOf(facts: Facts): Pick<InstanceReport, "registered"> {
   const { local } = facts;
-  const entries = local.server === "up" && speaksForAll(local.member)
+  const entries = local.server === "up" && isCoordinatingPrimary(local.member)
     ? local.data?.metadata?.instances
     : undefined;
   if (entries === undefined) return {};
@@ -180,8 +190,8 @@ function waitingOf(input: ReportInput): Omit<Waiting, "since"> | undefined {
   }
   if (running !== undefined) return undefined;
   if (decision.type === "wait") return { reason: decision.reason, message: decision.message };
-  if (isEffect(decision) && !isChore(decision) && leaseHolder !== undefined) {
-    const message = `to ${decision.type}; at the moment ${leaseHolder} has the Lease`;
+  if (hasSideEffects(decision) && !isMaintenance(decision) && leaseHolder !== undefined) {
+    const message = `${decision.type} needs the Lease, which ${leaseHolder} holds`;
     return { reason: "WaitingForLease", message };
   }
   return undefined;
@@ -192,7 +202,7 @@ function planOf({ decision, running }: ReportInput): Pick<InstanceReport, "plan"
   return { plan: decision.plan };
 }
 
-function sinceBefore(waiting: Omit<Waiting, "since">, input: ReportInput): Waiting {
+function withStartTime(waiting: Omit<Waiting, "since">, input: ReportInput): Waiting {
   const before = input.before?.waiting;
   const same = before?.reason === waiting.reason;
   return { ...waiting, since: same ? before.since : input.time };

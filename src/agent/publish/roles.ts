@@ -1,10 +1,12 @@
-// Makes role labels and the primary Service what decide/role.ts says: in the background, one pass at a
-// time, when the plan has changed and now and then to be sure.
+// Applies the role labels and the primary Service's selector that decide/role.ts has planned. It
+// writes in the background, one update at a time, when the plan changes and periodically to correct
+// drift.
 //
-// Moving the Service: read it, ahead of an election if there is one, look at the own server once more, write with the
-// Service's resourceVersion. A successor becomes primary after that look at the earliest, and then its write either
-// comes later or makes ours fail; the view in the annotation stops whoever slept in between. Why this matters: a
-// Service that points to a demoted server fails every write until somebody looks again.
+// A Service that points to a demoted server fails every write, so the Service is moved in three
+// steps: read it (already during an election, to save time), confirm that the local server is still
+// the primary, and patch it with the resourceVersion that was read. A successor can become the
+// primary only after that confirmation, so its patch either comes later or makes ours conflict. The
+// view ID in the Service's annotation stops an agent that was paused and has an older view.
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
@@ -24,66 +26,75 @@ export const POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name";
 const RETRY_MS = 1_000;
 const HOLD_MS = 5_000;
 const REFRESH_MS = 30_000;
-/** The own label, without a role and for a while after every change: others may still have an older view, and label by it. */
+/**
+ * How often the agent rechecks its own Pod's label while it has no role, and for a while after each
+ * change. Other agents may still have an older view and overwrite the label.
+ */
 const UNSURE_REFRESH_MS = 5_000;
 
 export type RolesOptions = Uses<"client" | "identity" | "primaryService" | "clock" | "log"> & {
-  /** Looks at the own server now: whether it is the primary of a majority. */
+  /** Queries the local server. True if it is the primary of a group that has quorum. */
   readonly confirmPrimary: (signal: AbortSignal) => Promise<boolean>;
 };
 
 export class Roles {
   readonly #options: RolesOptions;
-  #done: RolePlan | undefined;
-  #doneAt = -Infinity;
+  #appliedPlan: RolePlan | undefined;
+  #appliedAt = -Infinity;
   #changedAt = -Infinity;
-  #ownAt = -Infinity;
+  #ownLabelCheckedAt = -Infinity;
   #notBefore = -Infinity;
   #working = false;
   #wanted: RolePlan | undefined;
   #failing = false;
   #heldUntil = -Infinity;
-  /** The primary Service as it was before an election. */
-  #ahead: Promise<Service | undefined> | undefined;
+  /** The primary Service, read during an election to save a request afterwards. */
+  #prefetchedService: Promise<Service | undefined> | undefined;
 
   constructor(options: RolesOptions) {
     this.#options = options;
   }
 
-  /** Sees to it that the plan becomes true, soon; a later call replaces it. */
+  /** Starts applying the plan if a write is due and none is in progress. Called on every tick. */
   want(plan: RolePlan, signal: AbortSignal): void {
     this.#wanted = plan;
-    if (plan.mayBeNext) this.#ahead ??= this.#readService(signal).catch(() => undefined);
-    else if (plan.primary === undefined) this.#ahead = undefined;
+    if (plan.mayBeElected) {
+      this.#prefetchedService ??= this.#readService(signal).catch(() => undefined);
+    } else if (plan.primary === undefined) this.#prefetchedService = undefined;
     const now = this.#options.clock.monotonic();
     const outside = plan.labels.get(this.#options.identity.podName) === null;
-    const isNew = !isSame(plan, this.#done);
+    const isNew = !isSamePlan(plan, this.#appliedPlan);
     if (isNew) this.#changedAt = now;
-    const isOwnDue = (outside || now - this.#changedAt < REFRESH_MS) &&
-      now - this.#ownAt >= UNSURE_REFRESH_MS;
-    const isDue = isNew || now - this.#doneAt >= REFRESH_MS;
-    // Who is outside takes its label away at once.
+    const isOwnLabelDue = (outside || now - this.#changedAt < REFRESH_MS) &&
+      now - this.#ownLabelCheckedAt >= UNSURE_REFRESH_MS;
+    const isDue = isNew || now - this.#appliedAt >= REFRESH_MS;
+    // A member outside the group removes its own label even while writes are suspended.
     const held = now < this.#heldUntil && !outside;
-    if (!(isDue || isOwnDue) || held || this.#working || now < this.#notBefore) return;
+    if (!(isDue || isOwnLabelDue) || held || this.#working || now < this.#notBefore) return;
     this.#working = true;
-    this.#ownAt = now;
-    const work = isDue ? this.#apply(plan, signal) : this.#labelOwn(plan, signal);
+    this.#ownLabelCheckedAt = now;
+    const work = isDue ? this.#apply(plan, signal) : this.#labelOwnPod(plan, signal);
     work.then(() => {
-      this.#done = plan;
-      if (isDue) this.#doneAt = now;
+      this.#appliedPlan = plan;
+      if (isDue) this.#appliedAt = now;
       this.#failing = false;
     }, (error: unknown) => {
-      this.#done = undefined; // a part of it may have been written
-      if (isAbort(error) || isConflict(error)) return; // the next tick's plan says what is right by then
+      this.#appliedPlan = undefined; // the plan may be partly applied
+      if (isAbort(error) || isConflict(error)) return; // the next tick makes a new plan
       this.#notBefore = now + RETRY_MS;
       if (!this.#failing) {
-        this.#options.log.warn("roles not written", { err: describeError(error) });
+        this.#options.log.warn("cannot update the role labels or the primary Service", {
+          err: describeError(error),
+        });
       }
-      this.#failing = true; // said once; tried again by the next tick
+      this.#failing = true; // log only once; the next tick retries
     }).finally(() => this.#working = false);
   }
 
-  /** Nothing is written but by pointPrimary until `release()`, or for a while: labels must not be wrong for long. */
+  /**
+   * Suspends all writes except pointPrimary until `release()`. The suspension expires after
+   * HOLD_MS, because labels must not stay wrong for long.
+   */
   hold(): void {
     this.#heldUntil = this.#options.clock.monotonic() + HOLD_MS;
   }
@@ -95,18 +106,18 @@ export class Roles {
   /** Points the primary Service to a Pod that was just made primary. @throws ApiError */
   async pointPrimary(pod: string, viewId: string, signal: AbortSignal): Promise<void> {
     const move = () => this.#moveService({ pod, viewId }, () => Promise.resolve(true), signal);
-    // The Pod's own agent was first, mostly.
+    // A conflict usually means that the new primary's agent has moved the Service already.
     await move().catch((error: unknown) => isConflict(error) ? move() : Promise.reject(error));
   }
 
-  async #labelOwn({ labels }: RolePlan, signal: AbortSignal): Promise<void> {
+  async #labelOwnPod({ labels }: RolePlan, signal: AbortSignal): Promise<void> {
     const { podName } = this.#options.identity;
     const role = labels.get(podName);
     if (role !== undefined) await this.#label(podName, role, signal);
   }
 
   async #apply(plan: RolePlan, signal: AbortSignal): Promise<void> {
-    // The Service first: it is what clients wait for.
+    // Move the Service before the labels, because clients are waiting for it.
     if (plan.primary !== undefined) {
       await this.#moveService(plan.primary, this.#options.confirmPrimary, signal);
     }
@@ -119,14 +130,14 @@ export class Roles {
     signal: AbortSignal,
   ): Promise<void> {
     const { client, log } = this.#options;
-    const ahead = await this.#ahead;
-    this.#ahead = undefined;
-    // That it leads there already only a fresh look can tell.
-    const isOfUse = ahead !== undefined && podOf(ahead) !== to.pod;
-    const service = isOfUse ? ahead : await this.#readService(signal);
-    if (service === undefined || podOf(service) === to.pod) return;
+    const prefetched = await this.#prefetchedService;
+    this.#prefetchedService = undefined;
+    // A prefetched copy may be stale, so it cannot prove that the Service is already correct.
+    const isUsable = prefetched !== undefined && selectedPod(prefetched) !== to.pod;
+    const service = isUsable ? prefetched : await this.#readService(signal);
+    if (service === undefined || selectedPod(service) === to.pod) return;
     const seen = service.metadata.annotations?.[PRIMARY_VIEW_ANNOTATION] ?? "";
-    // Nor are labels written by it: this server does not know yet that the group has gone on.
+    // This server's view of the group is outdated. Throwing also skips the role labels.
     if (isOlderView(to.viewId, seen)) throw abortReason("a newer view is known");
     if (!await confirm(signal)) throw abortReason("no longer the primary");
     const body = {
@@ -151,34 +162,37 @@ export class Roles {
     const ref = { namespace: identity.namespace, name: pod };
     try {
       const live = await client.of(pods).get(ref, signal);
-      const role = live && isHomeOf(live, this.#wanted?.servers?.get(pod)) ? wanted : null;
+      const role = live && runsServer(live, this.#wanted?.servers?.get(pod)) ? wanted : null;
       if (live === undefined || (live.metadata.labels?.[ROLE_LABEL] ?? null) === role) return;
       const own = pod === identity.podName && identity.podUid !== "";
       if (own && live.metadata.uid !== identity.podUid) return;
-      // The answer may have taken long: what is wanted now counts.
+      // The read may have been slow, so skip the write if the plan has changed meanwhile.
       if (this.#wanted?.labels.get(pod) !== wanted) return;
       const body = { metadata: { uid: live.metadata.uid, labels: { [ROLE_LABEL]: role } } };
       await client.of(pods).patch(ref, { body }, signal);
       log.info("role label written", { pod, role });
     } catch (error) {
-      // A Pod beyond spec.members is no longer ours to touch.
+      // The agents' Role does not allow access to a Pod beyond spec.members.
       if (!isForbidden(error) || pod === identity.podName) throw error;
     }
   }
 }
 
-/** False: the member runs on in the Pod before, which was deleted by force, and this one has another server. */
-function isHomeOf({ metadata: { annotations } }: Pod, server: string | undefined): boolean {
+/**
+ * Whether the Pod runs the server with this UUID. False if the member still runs in a force-deleted
+ * Pod and this replacement Pod has a different server.
+ */
+function runsServer({ metadata: { annotations } }: Pod, server: string | undefined): boolean {
   const { serverUuid = server } = parseInstanceReport(annotations?.[INSTANCE_ANNOTATION]) ?? {};
   return server === undefined || serverUuid === server;
 }
 
-/** The one that the primary Service leads to. */
-function podOf(service: Service): string | undefined {
+/** The name of the Pod that the primary Service selects. */
+function selectedPod(service: Service): string | undefined {
   return service.spec.selector?.[POD_NAME_LABEL];
 }
 
-function isSame(a: RolePlan, b: RolePlan | undefined): boolean {
+function isSamePlan(a: RolePlan, b: RolePlan | undefined): boolean {
   return b !== undefined && a.primary?.pod === b.primary?.pod &&
     a.primary?.viewId === b.primary?.viewId && a.labels.size === b.labels.size &&
     [...a.labels].every(([pod, role]) => b.labels.get(pod) === role);

@@ -1,102 +1,91 @@
-// Certificates that are renewed while mysqld runs. Kubernetes brings the new files into the Pod; the server reads them
-// again only when it is told to. Beside the loop, at every member, with nobody's agreement.
+// Reloads renewed TLS certificates without restarting mysqld. The kubelet updates the mounted
+// files, but the server rereads them only on ALTER INSTANCE RELOAD TLS. Each member does this on
+// its own.
 //
-// The members do not get them at the same moment, and with some issuers each renewal has another authority: for a while the
-// one before counts too, or agents would lock each other out.
+// Members receive the new files at different times, and some issuers use a new CA for each renewal.
+// So the previous CA stays trusted for a while. Otherwise agents would reject their peers'
+// certificates.
 
 import { readFile, rename, writeFile } from "node:fs/promises";
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { Rounds } from "../../base/rounds.ts";
 import { reloadTls } from "../../mysql/statements.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
+import type { LocalTaskView, Task, TaskRounds } from "./task.ts";
 
 export type CertificateOptions = {
-  /** With ca.crt, tls.crt and tls.key; undefined: the server has made its own. */
+  /** The directory with ca.crt, tls.crt and tls.key; undefined if the server generates its own. */
   readonly directory: string | undefined;
-  /** File with every authority that is trusted, for the agent and for MySQL Shell. */
-  readonly authorities: string;
+  /** The bundle of trusted CA certificates, which the agent and MySQL Shell use. */
+  readonly caFile: string;
   readonly local: Pick<LocalObserver, "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
 };
 
-const EVERY_MS = 5_000;
-/** Much longer than Kubernetes takes to bring a Secret to every Pod. */
-const TRUSTED_MS = 60 * 60_000;
+const INTERVAL_MS = 5_000;
+/** How long a replaced CA stays trusted: much longer than a Secret takes to reach every Pod. */
+const OLD_CA_TRUSTED_MS = 60 * 60_000;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
-export class Certificates {
+export class Certificates implements Task<LocalTaskView> {
+  readonly name = "certificates";
+  readonly retryMs = INTERVAL_MS;
   readonly #options: CertificateOptions;
-  readonly #rounds: Rounds;
-  /** What the server was last told to read. */
+  /** The contents of the three files at the last successful reload. */
   #loaded: string | undefined;
-  #refused = "";
   readonly #failure = new RepeatedFailure(
     "reloading the TLS certificates",
     "The server still uses the previous ones. Check ca.crt, tls.crt and tls.key in the Secret of spec.sslSecret",
   );
-  /** When each authority was last in use. */
+  /** For each trusted CA certificate, when it was last seen in ca.crt. */
   readonly #trusted = new Map<string, number>();
 
   constructor(options: CertificateOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  /** Begins a look if it is time. Waits for nothing. */
-  look(isUp: boolean): void {
-    const { directory, log } = this.#options;
+  poll({ local }: Pick<LocalTaskView, "local">, rounds: TaskRounds): void {
+    const { directory } = this.#options;
     if (directory === undefined) return;
-    this.#rounds.begin(async () => {
-      await this.#keep(directory, isUp).catch((error: unknown) => {
-        log.warn("certificates not read", { err: describeError(error) });
-        this.#failure.failed(error);
-      });
-      return EVERY_MS;
+    rounds.startIfDue(async () => {
+      await this.#failure.track(this.#reloadIfChanged(directory, local.server === "up"));
+      return INTERVAL_MS;
     });
   }
 
-  async #keep(directory: string, isUp: boolean): Promise<void> {
+  async #reloadIfChanged(directory: string, isUp: boolean): Promise<void> {
     const { local, log } = this.#options;
     const names = ["ca.crt", "tls.crt", "tls.key"];
     const files = await Promise.all(names.map((name) => readFile(`${directory}/${name}`, "utf8")));
-    await this.#trust(files[0] ?? "");
+    await this.#updateCaFile(files[0] ?? "");
     const text = files.join("\n");
-    if (!isUp || text === this.#loaded) return this.#failure.succeeded();
-    try {
-      await local.withSession(reloadTls);
-      if (this.#loaded !== undefined) log.info("server has read the renewed certificates");
-      this.#loaded = text;
-      this.#refused = "";
-      this.#failure.succeeded();
-    } catch (error) {
-      // It goes on with what it has.
-      const why = describeError(error);
-      if (why !== this.#refused) log.error("server refuses the certificates", { err: error });
-      this.#refused = why;
-      this.#failure.failed(error);
-    }
+    if (!isUp || text === this.#loaded) return;
+    // If the server refuses the new files, it keeps using the previous certificates.
+    await local.withSession(reloadTls);
+    if (this.#loaded !== undefined) log.info("server reloaded the renewed certificates");
+    this.#loaded = text;
   }
 
-  async #trust(current: string): Promise<void> {
-    const { authorities: file, clock } = this.#options;
+  async #updateCaFile(current: string): Promise<void> {
+    const { caFile: file, clock } = this.#options;
     const now = clock.monotonic();
-    const known = await readFile(file, "utf8").catch(() => ""); // written by the first look
-    for (const one of certificatesOf(known)) {
-      if (!this.#trusted.has(one)) this.#trusted.set(one, now);
+    const known = await readFile(file, "utf8").catch(() => ""); // created below if it is missing
+    for (const pem of certificatesOf(known)) {
+      if (!this.#trusted.has(pem)) this.#trusted.set(pem, now);
     }
-    for (const one of certificatesOf(current)) this.#trusted.set(one, now);
-    for (const [one, at] of this.#trusted) if (now - at > TRUSTED_MS) this.#trusted.delete(one);
-    // The newest first.
-    const all = [...this.#trusted].sort(([, a], [, b]) => b - a).map(([one]) => `${one}\n`).join(
+    for (const pem of certificatesOf(current)) this.#trusted.set(pem, now);
+    for (const [pem, at] of this.#trusted) {
+      if (now - at > OLD_CA_TRUSTED_MS) this.#trusted.delete(pem);
+    }
+    // The most recently seen certificate comes first.
+    const all = [...this.#trusted].sort(([, a], [, b]) => b - a).map(([pem]) => `${pem}\n`).join(
       "",
     );
     if (all === known) return;

@@ -1,36 +1,36 @@
-// Keeps the local server reachable for the agents, MySQL Shell and joining members when clients have
-// used up max_connections, and reports that. The limits to restore are kept in a file on the Pod's
-// memory volume, so that an agent can close the reserve that its predecessor opened.
+// Keeps the local server reachable for the agents, MySQL Shell and joining members when clients
+// have used up max_connections, and reports the exhaustion. To open the reserve, it raises the
+// connection limits temporarily. The original limits are saved on the Pod's memory volume, so that
+// a restarted agent can restore them.
 
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import type { Finding } from "../../api/agent/findings.ts";
-import { Rounds } from "../../base/rounds.ts";
 import {
   changeConnectionLimits,
   type ConnectionLimits,
   readConnectionUse,
   withReserve,
 } from "../../mysql/config/connection-limits.ts";
-import { isFull, type Session } from "../../mysql/session.ts";
+import { isConnectionLimitError, type Session } from "../../mysql/session.ts";
 import type { Uses } from "../context.ts";
 import { needsReserve } from "../decide/reserve.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
-import type { Task, TaskView } from "../observe/task.ts";
+import type { Task, TaskRounds, TaskView } from "./task.ts";
 
 export type ReserveOptions = Uses<"identity" | "open" | "login" | "clock" | "log"> & {
-  readonly config: { readonly runDirectory: string };
+  readonly runDirectory: string;
   readonly local: Pick<LocalObserver, "anySession">;
 };
 
-const EVERY_MS = 2_000;
+const INTERVAL_MS = 2_000;
 const TIMEOUT_MS = 3_000;
-/** The finding outlasts the last refusal, so that a server at its limit does not flap. */
+/** The finding stays for this long after the last refused connection, so that it does not flap. */
 const REPORTED_MS = 30_000;
 
 export class ConnectionReserve implements Task {
+  readonly name = "connection-reserve";
   readonly #options: ReserveOptions;
-  readonly #rounds: Rounds;
   readonly #file: string;
   readonly #failure = new RepeatedFailure(
     "reserving connections for the agents",
@@ -38,14 +38,13 @@ export class ConnectionReserve implements Task {
   );
   /** The limits without the reserve, while it is open; "unread" until the file has been read. */
   #original: ConnectionLimits | undefined | "unread" = "unread";
-  #refused = Infinity;
+  #refusedCount = Infinity;
   #fullAt = -Infinity;
   #limit = 0;
 
   constructor(options: ReserveOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
-    this.#file = `${options.config.runDirectory}/connection-limits.json`;
+    this.#file = `${options.runDirectory}/connection-limits.json`;
   }
 
   get findings(): readonly Finding[] {
@@ -57,27 +56,27 @@ export class ConnectionReserve implements Task {
     return [{ reason: "ConnectionsExhausted", message }, ...findings];
   }
 
-  look({ cluster, local }: TaskView): void {
-    const isLockedOut = local.server === "unusable" && isFull(local.errno);
+  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+    const isLockedOut = local.server === "unusable" && isConnectionLimitError(local.errno);
     if (local.server !== "up" && !isLockedOut) return this.#failure.succeeded();
-    this.#rounds.begin(() => this.#round(cluster?.paused === true));
+    rounds.startIfDue(() => this.#round(cluster?.paused === true));
   }
 
   async #round(isPaused: boolean): Promise<number> {
-    let own: Session | undefined;
+    let adminSession: Session | undefined;
     try {
-      const session = this.#options.local.anySession ?? (own = await this.#openAdmin());
+      const session = this.#options.local.anySession ?? (adminSession = await this.#openAdmin());
       if (session !== undefined) await this.#adjust(session, isPaused);
       this.#failure.succeeded();
     } catch (error) {
       this.#failure.failed(error);
     } finally {
-      own?.close();
+      adminSession?.close();
     }
-    return this.#original === undefined ? EVERY_MS : 0;
+    return this.#original === undefined ? INTERVAL_MS : 0;
   }
 
-  /** A server without an admin interface is no failure: the wait TooManyConnections reports it. */
+  /** A missing admin interface is not an error here: the reason TooManyConnections reports it. */
   async #openAdmin(): Promise<Session | undefined> {
     const { clock, identity: { admin: server }, log, login, open } = this.#options;
     if (server === undefined) return undefined;
@@ -94,31 +93,31 @@ export class ConnectionReserve implements Task {
     const now = this.#options.clock.monotonic();
     // A restart of mysqld, or an administrator, has replaced the raised limit.
     const isStale = original !== undefined && use.total !== withReserve(original).total;
-    if (isStale) return await this.#close(session, original);
+    if (isStale) return await this.#closeReserve(session, original);
     const limit = (original ?? use).total;
-    if (use.connected >= limit || use.refused > this.#refused) {
+    if (use.connected >= limit || use.refused > this.#refusedCount) {
       this.#fullAt = now;
       this.#limit = limit;
     }
-    this.#refused = use.refused;
+    this.#refusedCount = use.refused;
     const isOpen = original !== undefined;
     const isNeeded = !isPaused &&
       needsReserve({ isOpen, limit, connected: use.connected, sinceFullMs: now - this.#fullAt });
-    if (isOpen && !isNeeded) await this.#close(session, original);
+    if (isOpen && !isNeeded) await this.#closeReserve(session, original);
     if (!isOpen && isNeeded) {
-      await this.#open(session, { total: limit, perAccount: use.perAccount });
+      await this.#openReserve(session, { total: limit, perAccount: use.perAccount });
     }
   }
 
-  async #open(session: Session, original: ConnectionLimits): Promise<void> {
+  async #openReserve(session: Session, original: ConnectionLimits): Promise<void> {
     writeFileSync(`${this.#file}.new`, JSON.stringify(original));
     renameSync(`${this.#file}.new`, this.#file);
     this.#original = original;
     await changeConnectionLimits(session, { from: original, to: withReserve(original) });
-    this.#options.log.warn("connections are used up; opened the reserve", original);
+    this.#options.log.warn("max_connections reached; opened the connection reserve", original);
   }
 
-  async #close(session: Session, original: ConnectionLimits): Promise<void> {
+  async #closeReserve(session: Session, original: ConnectionLimits): Promise<void> {
     await changeConnectionLimits(session, { from: withReserve(original), to: original });
     rmSync(this.#file, { force: true });
     this.#original = undefined;

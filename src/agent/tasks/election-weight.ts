@@ -1,67 +1,64 @@
-// Keeps a member whose disk takes no writes from being elected: as the primary it would let every commit wait. For a while
-// after, too, because its server looks for room only once a minute. Of the own server only, with nobody's agreement.
+// Lowers the local member's election weight while its disk is full or stalled, because as the
+// primary it would block every commit. The weight stays low for a while afterwards, because mysqld
+// checks for free space only once a minute.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
-import { Rounds } from "../../base/rounds.ts";
-import { weighAgain, weighLeast } from "../../mysql/statements.ts";
-import type { DiskTrouble } from "../decide/facts.ts";
+import { lowerElectionWeight, restoreElectionWeight } from "../../mysql/statements.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
+import type { LocalTaskView, Task, TaskRounds } from "./task.ts";
 
 type WeightOptions = {
   readonly local: Pick<LocalObserver, "withSession">;
   readonly clock: Clock;
-  readonly log: Logger;
 };
 
-const EVERY_MS = 5_000;
-/** Until a server that waited for room has gone on. */
+const INTERVAL_MS = 5_000;
+/** How long mysqld can take to resume after disk space has been freed. */
 const RECOVERY_MS = 70_000;
 
-export class ElectionWeight {
+export class ElectionWeight implements Task<LocalTaskView> {
+  readonly name = "election-weight";
+  readonly retryMs = INTERVAL_MS;
   readonly #options: WeightOptions;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
-    "setting the member's weight in elections",
-    "A member with a full disk can be elected meanwhile; see the log of its agent",
+    "setting the member's election weight",
+    "Until then, this member can be elected primary despite its disk problem. See its agent's log",
   );
-  #troubledAt = -Infinity;
-  /** The server has the weight that its settings say; an agent before this one may have left the other. */
+  #diskProblemAt = -Infinity;
+  /** True once the configured weight is in effect. A previous agent process may have lowered it. */
   #isRestored = false;
 
   constructor(options: WeightOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  /** Begins a look if it is time. Waits for nothing. */
-  look(isUp: boolean, disk: DiskTrouble | undefined): void {
+  poll({ disk, local }: Pick<LocalTaskView, "disk" | "local">, rounds: TaskRounds): void {
+    const isUp = local.server === "up";
     const now = this.#options.clock.monotonic();
-    if (disk !== undefined) this.#troubledAt = now;
-    const isTroubled = now - this.#troubledAt < RECOVERY_MS;
-    if (isTroubled) this.#isRestored = false;
+    if (disk !== undefined) this.#diskProblemAt = now;
+    const hasDiskProblem = now - this.#diskProblemAt < RECOVERY_MS;
+    if (hasDiskProblem) this.#isRestored = false;
     if (!isUp) this.#failure.succeeded();
-    if (isUp && !this.#isRestored) this.#rounds.begin(() => this.#weigh(isTroubled));
+    if (isUp && !this.#isRestored) rounds.startIfDue(() => this.#setWeight(hasDiskProblem));
   }
 
-  async #weigh(isTroubled: boolean): Promise<number> {
-    const { local, log } = this.#options;
+  async #setWeight(hasDiskProblem: boolean): Promise<number> {
+    const { local } = this.#options;
     try {
-      await local.withSession(isTroubled ? weighLeast : weighAgain);
-      this.#isRestored = !isTroubled;
+      await local.withSession(hasDiskProblem ? lowerElectionWeight : restoreElectionWeight);
+      this.#isRestored = !hasDiskProblem;
       this.#failure.succeeded();
     } catch (error) {
       // Group Replication refuses its variables while it starts, which can take a minute.
-      if (isTroubled) this.#failure.failed(error);
-      log.warn("weight in elections not set", { err: describeError(error) });
+      if (hasDiskProblem) this.#failure.failed(error);
+      throw error;
     }
-    return EVERY_MS;
+    return INTERVAL_MS;
   }
 }

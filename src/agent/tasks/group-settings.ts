@@ -1,75 +1,74 @@
-// spec.groupReplication at a member that runs: of the own server only, with nobody's agreement. What stands in its option
-// file (the time without a majority) comes with a restart.
+// Applies spec.groupReplication to the running local server. Each member does this on its own. The
+// exception is unreachableMajorityTimeoutSeconds, which is in the option file and needs a restart.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { Rounds } from "../../base/rounds.ts";
 import {
   type GroupSettings,
-  readOtherSettings,
+  readDifferingSettings,
   setGroupSettings,
 } from "../../mysql/config/group-settings.ts";
-import type { ClusterFacts } from "../decide/facts.ts";
+import { isOnline } from "../decide/facts.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
+import type { LocalTaskView, Task, TaskRounds } from "./task.ts";
 
 type Options = {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
-  readonly clock: Clock;
   readonly log: Logger;
 };
 
-const EVERY_MS = 30_000;
+const INTERVAL_MS = 30_000;
 
-export class GroupSettingsKeeper {
+export class GroupSettingsSync implements Task<LocalTaskView> {
+  readonly name = "group-settings";
+  readonly retryMs = INTERVAL_MS;
   readonly #options: Options;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
     "applying spec.groupReplication",
-    "Correct that value, or see the log of this member's agent",
+    "Correct that value, or see the agent's log on this member",
   );
   /** The settings at the last tick, as JSON; "" while none are applied. */
   #wanted = "";
 
   constructor(options: Options) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  /** Begins a look if it is time. Waits for nothing. */
-  look(isOnline: boolean, cluster: ClusterFacts | undefined): void {
+  poll({ cluster, local }: Pick<LocalTaskView, "cluster" | "local">, rounds: TaskRounds): void {
+    const isMember = local.server === "up" && isOnline(local.member);
     const wanted = cluster?.groupReplication;
-    if (!isOnline || wanted === undefined || cluster?.paused || cluster?.deleting) {
+    if (!isMember || wanted === undefined || cluster?.paused || cluster?.deleting) {
       this.#wanted = "";
       return this.#failure.succeeded();
     }
-    // Also after a rejoin or a reboot, for which MySQL Shell sets the transaction size limit itself.
+    // The settings are also reapplied after a rejoin or a reboot from complete outage, for which
+    // MySQL Shell overwrites the transaction size limit.
     const text = JSON.stringify(wanted);
-    if (text !== this.#wanted) this.#rounds.hurry();
+    if (text !== this.#wanted) rounds.hurry();
     this.#wanted = text;
-    this.#rounds.begin(() => this.#set(wanted));
+    rounds.startIfDue(() => this.#apply(wanted));
   }
 
-  async #set(wanted: GroupSettings): Promise<number> {
+  async #apply(wanted: GroupSettings): Promise<number> {
     const { local, log } = this.#options;
     try {
-      // A login costs more than ten statements. Only a write needs one: it may wait for the disk.
-      const others = local.session && await readOtherSettings(local.session, wanted);
-      const names = others?.length === 0
+      // Read on the shared session, because a login costs more than ten statements. A write gets
+      // its own session, because it may block on the disk.
+      const differing = local.session && await readDifferingSettings(local.session, wanted);
+      const names = differing?.length === 0
         ? []
         : await local.withSession((session) => setGroupSettings(session, wanted));
       this.#failure.succeeded();
-      if (names.length > 0) log.info("settings of the group changed", { settings: names });
+      if (names.length > 0) log.info("Group Replication settings changed", { settings: names });
     } catch (error) {
       this.#failure.failed(error);
-      log.warn("settings of the group not changed", { err: describeError(error) });
+      throw error;
     }
-    return EVERY_MS;
+    return INTERVAL_MS;
   }
 }

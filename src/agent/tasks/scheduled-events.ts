@@ -1,34 +1,31 @@
-// Events of the users (CREATE EVENT). A server runs only those that were made or enabled on itself: whoever becomes the
-// primary has them all, and runs none. So its agent enables those that ran on the one before. Of several primaries the
-// first runs all of them.
+// Keeps scheduled events (CREATE EVENT) running after a failover or switchover. MySQL runs an event
+// only on the server where it was created or enabled, and disables the replicated copies. So the
+// new primary's agent enables the events that ran on the previous primary. In a multi-primary
+// group, the coordinating member runs all events.
 //
-// As root, by its Secret: the agents' account sees no events.
+// This task logs in as root, because the agents' account cannot see events.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import type { Clock } from "../../base/clock.ts";
-import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { Rounds } from "../../base/rounds.ts";
-import { ACCESS_DENIED, type Session, sqlErrno } from "../../mysql/session.ts";
-import { keepEvents } from "../../mysql/scheduled-events.ts";
+import type { Session } from "../../mysql/session.ts";
+import { syncScheduledEvents } from "../../mysql/scheduled-events.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import { isRefusal } from "./accounts/account-keeper.ts";
-import type { SecretLogin } from "./accounts/secret-login.ts";
+import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
+import type { Task, TaskRounds, TaskView } from "./task.ts";
 
 type EventOptions = {
-  readonly root: Pick<SecretLogin, "open" | "remember">;
-  readonly clock: Clock;
+  readonly root: Pick<RootPasswordRotation, "openSession">;
   readonly log: Logger;
 };
 
-const EVERY_MS = 15_000;
+const INTERVAL_MS = 15_000;
 
-export class EventKeeper {
+export class ScheduledEventSync implements Task {
+  readonly name = "scheduled-events";
+  readonly retryMs = INTERVAL_MS;
   readonly #options: EventOptions;
-  readonly #rounds: Rounds;
   #wasPrimary = false;
-  #failed = "";
-  #isLockedOut = false;
   readonly #failure = new RepeatedFailure(
     "enabling scheduled events on the primary",
     "Until that is fixed, enable them there with ALTER EVENT",
@@ -36,56 +33,37 @@ export class EventKeeper {
 
   constructor(options: EventOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  /** Whether root's password in the Secret is another than the server's. */
-  get isLockedOut(): boolean {
-    return this.#isLockedOut;
-  }
-
-  /** Begins a look if it is time. Waits for nothing. */
-  look(isPrimary: boolean): void {
-    if (isPrimary && !this.#wasPrimary) this.#rounds.hurry();
-    this.#wasPrimary = isPrimary;
-    this.#rounds.begin(() => isPrimary ? this.#keep() : this.#wait());
-  }
-
-  async #wait(): Promise<number> {
-    const { log, root } = this.#options;
-    this.#isLockedOut = false;
-    this.#failure.succeeded();
-    await root.remember().catch((error: unknown) => {
-      log.debug("root's password not read", { err: describeError(error) });
+  poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
+    if (actsForGroup && !this.#wasPrimary) rounds.hurry();
+    this.#wasPrimary = actsForGroup;
+    rounds.startIfDue(async () => {
+      if (actsForGroup) await this.#enableEvents();
+      else this.#failure.succeeded();
+      return INTERVAL_MS;
     });
-    return EVERY_MS;
   }
 
-  async #keep(): Promise<number> {
+  async #enableEvents(): Promise<void> {
     const { log, root } = this.#options;
     let session: Session | undefined;
     try {
-      ({ session } = await root.open());
-      const enabled = await keepEvents(session);
-      if (enabled.length > 0) log.info("events enabled at the new primary", { events: enabled });
-      this.#failed = "";
-      this.#isLockedOut = false;
+      session = await root.openSession();
+      const enabled = await syncScheduledEvents(session);
+      if (enabled.length > 0) log.info("enabled events on the new primary", { events: enabled });
       this.#failure.succeeded();
     } catch (error) {
-      // accounts/account-keeper.ts reports what is wrong with root, with the remedy.
+      // If root is refused, accounts/account-keeper.ts reports the cause and the remedy.
       if (isRefusal(error)) this.#failure.succeeded();
       else this.#failure.failed(error);
-      this.#isLockedOut = sqlErrno(error) === ACCESS_DENIED;
-      const why = describeError(error);
-      if (why !== this.#failed) log.warn("events of the users may not run here", { err: error });
-      this.#failed = why;
+      throw error;
     } finally {
       session?.close();
     }
-    return EVERY_MS;
   }
 }

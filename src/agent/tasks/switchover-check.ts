@@ -1,75 +1,82 @@
-// Holds a switchover that can wait for as long as it would stop writes, and reports why. It checks only
-// while one is wanted, so the long statements of a quiet Cluster cause no query and no report.
+// Postpones a non-urgent switchover while it would block writes, for example behind a long
+// transaction, and reports why. The check runs only while a switchover is wanted, so long
+// statements cause no queries and no findings at other times.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
-import { Rounds } from "../../base/rounds.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
 import { addressOf, type Facts, isPrimary, primariesOf, type UpView } from "../decide/facts.ts";
 import { isForced, wantedSwitchover } from "../decide/steady.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { Observer } from "../observe/observer.ts";
-import type { Task, TaskView } from "../observe/task.ts";
+import type { TaskReport } from "../publish/report.ts";
 import type { Actor } from "../act/actor.ts";
 import { type BlockerOptions, Blockers } from "../act/blockers.ts";
 import { candidatesOf, type Drainer } from "../act/drain.ts";
+import type { Task, TaskRounds, TaskView } from "./task.ts";
 
 export type CheckOptions = BlockerOptions & {
-  readonly observer: Pick<Observer, "light">;
-  readonly actor: Pick<Actor, "history" | "running" | "holdSwitchover">;
+  readonly observer: Pick<Observer, "localFacts">;
+  readonly actor: Pick<Actor, "history" | "running" | "setSwitchoverBlocked">;
   readonly drainer: Pick<Drainer, "draining">;
 };
 
-const EVERY_MS = 500;
+const INTERVAL_MS = 500;
 const SCHEMAS_DIFFER = "the switchover waits because the members' schemas differ, so another " +
   "primary might lack tables. Repair them, or choose the member that has the data with the " +
   `annotations ${SET_PRIMARY_ANNOTATION} and ${FORCE_SWITCHOVER_ANNOTATION}`;
 
 export class SwitchoverCheck implements Task {
+  readonly name = "switchover-check";
   readonly #options: CheckOptions;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
     "checking what would block the switchover",
     "Check that the agents can log in to every member",
   );
-  /** Stands for the switchover that is being checked; a result for another one is dropped. */
+  /**
+   * The switchover being checked, keyed by the primary's UUID. Results for an earlier one are
+   * dropped.
+   */
   #wanted: { readonly key: string; readonly blockers: Blockers } | undefined;
-  #hold: string | undefined;
+  #blockingReason: string | undefined;
   #isClear = false;
   #isRestartNext = false;
 
   constructor(options: CheckOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
-    const message = this.#hold;
+    const message = this.#blockingReason;
     return message === undefined
       ? this.#failure.findings
       : [{ reason: "SwitchoverBlocked", message }];
   }
 
-  /** The answer to the operator's question whether this primary can be restarted. */
+  /** Tells the operator's rolling restart whether this primary can switch over without blocking. */
   get switchover(): "clear" | "unchecked" {
     return this.#isRestartNext && this.#isClear ? "clear" : "unchecked";
   }
 
-  look({ findings, local }: TaskView): void {
+  get report(): TaskReport {
+    return { switchover: this.switchover };
+  }
+
+  poll({ findings, local }: TaskView, rounds: TaskRounds): void {
     const { actor, drainer, observer } = this.#options;
-    // The switchover has begun, and makes its own checks.
+    // A switchover that has already started runs its own checks.
     if (drainer.draining || actor.running?.type === "set-primary") return;
-    const facts = observer.light(local, actor.history);
+    const facts = observer.localFacts(local, actor.history);
     const { paused, switchover } = facts.cluster ?? {};
     const schemasDiffer = switchover?.schemasDiffer === true ||
       findings.some(({ reason }) => reason === "SchemasDiffer");
     this.#isRestartNext = switchover?.restartNext === facts.self.pod;
     const [primary] = local.server === "up" ? primariesOf(local.member) : [];
     const target = local.server === "up" && !paused ? this.#targetOf(facts, local) : undefined;
-    if (primary === undefined || target === undefined) this.#forget(undefined);
-    else if (schemasDiffer) this.#forget(SCHEMAS_DIFFER);
-    else this.#check(primary, target);
-    actor.holdSwitchover(schemasDiffer || this.#hold !== undefined);
+    if (primary === undefined || target === undefined) this.#reset(undefined);
+    else if (schemasDiffer) this.#reset(SCHEMAS_DIFFER);
+    else this.#check(primary, target, rounds);
+    actor.setSwitchoverBlocked(schemasDiffer || this.#blockingReason !== undefined);
   }
 
   #targetOf(facts: Facts, local: UpView): ViewMember | undefined {
@@ -81,29 +88,29 @@ export class SwitchoverCheck implements Task {
     return local.member.members.find((row) => addressOf(row) === to);
   }
 
-  #forget(hold: string | undefined): void {
+  #reset(hold: string | undefined): void {
     this.#wanted?.blockers.close();
     this.#wanted = undefined;
-    this.#hold = hold;
+    this.#blockingReason = hold;
     this.#isClear = false;
     this.#failure.succeeded();
   }
 
-  #check(primary: ViewMember, target: ViewMember): void {
+  #check(primary: ViewMember, target: ViewMember, rounds: TaskRounds): void {
     if (this.#wanted?.key !== primary.uuid) {
-      this.#forget(undefined);
+      this.#reset(undefined);
       this.#wanted = { key: primary.uuid, blockers: new Blockers(this.#options, primary) };
     }
     const wanted = this.#wanted;
-    this.#rounds.begin(async () => {
-      const result = await wanted.blockers.findHold(target)
+    rounds.startIfDue(async () => {
+      const result = await wanted.blockers.findBlockingReason(target)
         .then((hold) => ({ hold }), (error: unknown) => ({ error }));
       if (wanted !== this.#wanted) return 0;
-      this.#hold = "hold" in result ? result.hold : undefined;
+      this.#blockingReason = "hold" in result ? result.hold : undefined;
       this.#isClear = "hold" in result && result.hold === undefined;
       if ("hold" in result) this.#failure.succeeded();
       else this.#failure.failed(result.error);
-      return EVERY_MS;
+      return INTERVAL_MS;
     });
   }
 }

@@ -55,7 +55,7 @@ t.test("heavy writes with an archive and an absent member", async (t) => {
   await reported(`BinaryLogsRetained: .*${away} still needs`);
   t.ok(await logBytes(database, staying) > SHARE_BYTES, "a secondary keeps the logs too");
   await churn(database, primary, 2200);
-  await reported(`BinaryLogsPurged: .*${away} returns by a clone`);
+  await reported(`BinaryLogsPurged: .*${away} rejoins by cloning`);
   const written = Date.now();
   const expected = await sql(database, primary, CHECKSUM);
   t.match(expected, [/^3000\t/], safety("every update is there"));

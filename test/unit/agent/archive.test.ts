@@ -8,6 +8,7 @@ import type { Session } from "../../../src/mysql/session.ts";
 import { type Body, type ObjectStore, StoreError } from "../../../src/objectstore/object-store.ts";
 import { UUID } from "../backup/binlog-builder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
+import { pollTask } from "./poll-task.ts";
 
 const HISTORY = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" } };
 
@@ -54,7 +55,7 @@ function start(t: Test) {
   const windows = new Set<string>();
   const run = async (seconds: number, role: "primary" | "secondary" = "primary") => {
     for (let second = 0; second < seconds; second++) {
-      archive.look(role, HISTORY);
+      pollTask(archive, { archiveRole: role, cluster: HISTORY }, clock);
       await clock.advance(1_000);
       if (archive.window) windows.add(archive.window.latest);
     }

@@ -4,7 +4,7 @@ import t from "tap";
 import { ConfinedShell } from "../../../src/agent/observe/confine.ts";
 import { MetadataObserver } from "../../../src/agent/observe/metadata.ts";
 import { SchemaObserver } from "../../../src/agent/tasks/drift/schemas.ts";
-import type { Task, TaskView } from "../../../src/agent/observe/task.ts";
+import type { Task } from "../../../src/agent/tasks/task.ts";
 import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
@@ -29,6 +29,7 @@ import {
   up,
   uuidOf,
 } from "./builders.ts";
+import { pollTask } from "./poll-task.ts";
 
 type Server = {
   version?: string;
@@ -83,7 +84,7 @@ function world(...servers: Server[]) {
     local: {
       session: sessionOf(0),
       withSession: <T>(work: (session: Session) => Promise<T>) => work(sessionOf(0)),
-      forgetData() {},
+      invalidateData() {},
     },
   };
   /** The reasons of the task's findings after this many seconds. */
@@ -94,10 +95,10 @@ function world(...servers: Server[]) {
     facts = cluster(),
   ) => {
     for (let second = 0; second < seconds; second++) {
-      task.look({ local, cluster: facts } as TaskView);
+      pollTask(task, { local, cluster: facts }, clock);
       await clock.advance(1_000);
     }
-    return task.findings.map(({ reason }) => reason);
+    return (task.findings ?? []).map(({ reason }) => reason);
   };
   return { after, parts, statements };
 }

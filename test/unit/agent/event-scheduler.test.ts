@@ -1,10 +1,10 @@
 import t from "tap";
 import { EventSchedulerSwitch } from "../../../src/agent/tasks/event-scheduler.ts";
 import type { LocalView } from "../../../src/agent/decide/facts.ts";
-import type { TaskView } from "../../../src/agent/observe/task.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { cluster, member, outside, up } from "./builders.ts";
+import { pollTask } from "./poll-task.ts";
 
 t.test("the event scheduler is off while the server is outside the group", async (t) => {
   const clock = new FakeClock();
@@ -15,9 +15,9 @@ t.test("the event scheduler is off while the server is outside the group", async
   };
   const withSession = <T>(work: (session: Session) => Promise<T>) =>
     work({ query } as unknown as Session);
-  const task = new EventSchedulerSwitch({ clock, local: { withSession } });
+  const task = new EventSchedulerSwitch({ local: { withSession } });
   const after = async (local: LocalView, paused = false) => {
-    task.look({ local, cluster: cluster({ paused }) } as TaskView);
+    pollTask(task, { local, cluster: cluster({ paused }) }, clock);
     await clock.advance(100);
     return state;
   };

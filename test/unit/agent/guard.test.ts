@@ -1,6 +1,6 @@
 import t from "tap";
-import { BEGUN_MS } from "../../../src/agent/decide/guards.ts";
-import { type GuardOptions, type Known, ServerGuard } from "../../../src/agent/act/guard.ts";
+import { GROUP_START_GRACE_MS } from "../../../src/agent/decide/guards.ts";
+import { type GuardContext, type GuardOptions, ServerGuard } from "../../../src/agent/act/guard.ts";
 import { AgentLoop, type LoopOptions } from "../../../src/agent/loop.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { MemberFacts } from "../../../src/mysql/queries.ts";
@@ -60,7 +60,11 @@ function ownServer(member: MemberFacts) {
 }
 
 /** Nobody has anything to say of the own server. */
-const calm = { asks: false, doubts: false, judge: (member: MemberFacts) => member };
+const calm = {
+  isSuspected: false,
+  awaitsConfirmation: false,
+  check: (member: MemberFacts) => member,
+};
 const closed = { offlineMode: true };
 const opened = { ...a.outside(1), superReadOnly: false };
 
@@ -69,17 +73,13 @@ t.test("a peer that hangs keeps it from nothing", async (t) => {
   const { open, server } = ownServer({ ...a.outside(1), ...closed });
   const stop = new AbortController();
   let asked = 0;
-  const local = { open, session: undefined, look: () => Promise.resolve(a.up(server.member)) };
+  const local = { open, session: undefined, observe: () => Promise.resolve(a.up(server.member)) };
   const hangs = () => new Promise(() => asked++);
   const loop = new AgentLoop({
-    tasks: [],
+    tasks: { pollEarly: () => {} },
     ...{ local, expulsion: calm, clock, log: silentLogger },
-    observer: { full: hangs },
-    certificates: { look: () => {} },
-    weight: { look: () => {} },
-    exporter: { look: () => {} },
-    groupSettings: { look: () => {} },
-    disk: { look: () => undefined },
+    observer: { allFacts: hangs },
+    disk: { poll: () => undefined },
     cluster: { read: () => Promise.resolve(), facts: { bootstrap: { at: "then" } } },
     actor: { ranSince: () => false, history: {} },
     drainer: { closed: false, noteStopped: () => {} },
@@ -105,7 +105,7 @@ t.test("a peer that hangs keeps it from nothing", async (t) => {
 
 function guarded(
   member: MemberFacts,
-  known: Partial<Known> = {},
+  known: Partial<GuardContext> = {},
   expulsion: GuardOptions["expulsion"] = calm,
 ) {
   const clock = new FakeClock();
@@ -114,7 +114,7 @@ function guarded(
   const all = { ...idle, ...known };
   const stop = new AbortController();
   const guard = new ServerGuard({
-    ...{ open, known: () => all, expulsion, clock, log: silentLogger },
+    ...{ open, context: () => all, expulsion, clock, log: silentLogger },
   });
   t.teardown(() => stop.abort());
   void guard.run(stop.signal);
@@ -123,11 +123,11 @@ function guarded(
 
 t.test("the guard of a healthy member checks for an expulsion twice a second", async (t) => {
   let checks = 0;
-  const judge = (member: MemberFacts): MemberFacts => {
+  const check = (member: MemberFacts): MemberFacts => {
     checks++;
     return member;
   };
-  const { clock } = guarded(a.member(1), {}, { ...calm, judge });
+  const { clock } = guarded(a.member(1), {}, { ...calm, check });
   await clock.advance(1_000);
   checks = 0;
   await clock.advance(10_000);
@@ -156,7 +156,7 @@ t.test("every time that MySQL Shell opens it, what it starts is given its time",
   for (let time = 0; time < 3; time++) {
     await clock.advance(5_000);
     server.member = { ...server.member, offlineMode: false };
-    await clock.advance(BEGUN_MS - 200);
+    await clock.advance(GROUP_START_GRACE_MS - 200);
     t.same(server.told, [], "nobody came in, and administrators are left alone");
     await clock.advance(400);
     t.equal(server.told.splice(0).at(-1), "offline_mode ON");
@@ -183,9 +183,9 @@ t.test("a primary that the others expelled lets nobody in, and is not fenced", a
   const member = a.member(0, { members: [a.row(0), a.row(1, { state: "UNREACHABLE" }), a.row(2)] });
   const said: { expelledIn?: string } = {};
   const expulsion = {
-    asks: true,
-    doubts: false,
-    judge: (read: MemberFacts): MemberFacts => ({ ...read, ...said }),
+    isSuspected: true,
+    awaitsConfirmation: false,
+    check: (read: MemberFacts): MemberFacts => ({ ...read, ...said }),
   };
   const { clock, server } = guarded(member, {}, expulsion);
   await clock.advance(5_000);
@@ -198,11 +198,11 @@ t.test("a primary that the others expelled lets nobody in, and is not fenced", a
 });
 
 t.test("a member is let in when the others have said that it is one", async (t) => {
-  const expulsion = { ...calm, asks: true, doubts: true };
+  const expulsion = { ...calm, isSuspected: true, awaitsConfirmation: true };
   const { clock, server } = guarded(a.member(1, closed), {}, expulsion);
   await clock.advance(2_000);
   t.same(server.told, []);
-  expulsion.doubts = false;
+  expulsion.awaitsConfirmation = false;
   await clock.advance(200);
   t.same(server.told, ["offline_mode OFF"]);
 });

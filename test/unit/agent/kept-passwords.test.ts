@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { KeptPasswords } from "../../../src/agent/tasks/accounts/password-history.ts";
+import { EncryptedPasswordHistory } from "../../../src/agent/tasks/accounts/password-history.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
 
@@ -13,12 +13,12 @@ function pod(volume: string, secrets = { root: "today's", agents: "the agents'" 
     user,
     password: new Secret(secrets[user]),
   });
-  const past = {
+  const history = {
     read: async () => known,
     write: async (passwords: readonly string[]) => void (known = passwords),
   };
-  const [account, agents] = [{ login: login("root"), past }, { login: login("agents") }];
-  return new KeptPasswords({ account, agents, file: join(volume, "kept"), log });
+  const [account, agents] = [{ login: login("root"), history }, { login: login("agents") }];
+  return new EncryptedPasswordHistory({ account, agents, file: join(volume, "kept"), log });
 }
 
 const BEFORE = ["the first one", 'it\'s "zwölf"'];

@@ -3,7 +3,10 @@
 import { linkSync, mkdirSync } from "node:fs";
 import t from "tap";
 import { waitForDisk } from "../../../src/agent/decide/disk.ts";
-import { AllowanceObserver, memoryOf } from "../../../src/agent/tasks/limits/granted-resources.ts";
+import {
+  GrantedResourcesObserver,
+  memoryOf,
+} from "../../../src/agent/tasks/limits/granted-resources.ts";
 import { ARCHIVE, LogReaders } from "../../../src/agent/tasks/limits/log-readers.ts";
 import { deriveOutOfMemory } from "../../../src/agent/tasks/limits/out-of-memory.ts";
 import { describeContents, Volume } from "../../../src/agent/observe/volume.ts";
@@ -47,7 +50,13 @@ t.test("the allowance follows the Pod and the claim, and outlasts the API server
   const get = ({ name }: { name: string }) =>
     objects.has(name) ? Promise.resolve(objects.get(name)) : Promise.reject(new Error("down"));
   const client = { of: () => ({ get }) } as unknown as KubeClient;
-  const observer = new AllowanceObserver({ client, clock, dataClaim: "data", identity, log });
+  const observer = new GrantedResourcesObserver({
+    client,
+    clock,
+    dataClaim: "data",
+    identity,
+    log,
+  });
   const later = async () => {
     await clock.advance(60_000);
     observer.look();

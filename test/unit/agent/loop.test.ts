@@ -1,6 +1,7 @@
 import t from "tap";
 import type { Facts, LocalView } from "../../../src/agent/decide/facts.ts";
 import { AgentLoop, type LoopOptions } from "../../../src/agent/loop.ts";
+import { TaskRunner } from "../../../src/agent/tasks/task-runner.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
@@ -9,7 +10,7 @@ import * as a from "./builders.ts";
 function looping(local: LocalView, peers: Facts["peers"]) {
   const clock = new FakeClock();
   const told = {
-    pulse: [] as (string | undefined)[],
+    heartbeat: [] as (string | undefined)[],
     returning: [] as boolean[],
     speaks: [] as boolean[],
     stopped: 0,
@@ -19,33 +20,30 @@ function looping(local: LocalView, peers: Facts["peers"]) {
     a.facts(1, { now: clock.monotonic(), local: world.local, peers: world.peers });
   const nothing = () => {};
   const loop = new AgentLoop({
-    tasks: [],
+    tasks: new TaskRunner({
+      early: [],
+      regular: [{ name: "spy", poll: ({ actsForGroup }) => told.speaks.push(actsForGroup) }],
+    }, { clock, log: silentLogger }),
     clock,
     log: silentLogger,
     identity: a.identity(1),
     local: {
-      look: () => Promise.resolve({ ...world.local, at: clock.monotonic() }),
+      observe: () => Promise.resolve({ ...world.local, at: clock.monotonic() }),
       open: () => Promise.reject(new Error("the guard has nothing to do here")),
     },
-    observer: { full: () => Promise.resolve(facts()), light: () => ({ ...facts(), peers: [] }) },
+    observer: {
+      allFacts: () => Promise.resolve(facts()),
+      localFacts: () => ({ ...facts(), peers: [] }),
+    },
     actor: {
-      consider: nothing,
+      startIfIdle: nothing,
       history: a.facts(1).history,
       noteAutoRejoin: (returns: boolean) => told.returning.push(returns),
     },
-    pulse: { want: (primary?: string) => told.pulse.push(primary) },
+    heartbeat: { setPrimary: (primary?: string) => told.heartbeat.push(primary) },
     cluster: { read: () => Promise.resolve(), refresh: nothing, facts: a.cluster() },
     peers: { close: nothing },
-    pending: { look: () => [] },
-    obstacles: { look: () => ({ restart: [], upgrade: [] }) },
-    certificates: { look: nothing, findings: [] },
-    disk: { look: nothing },
-    weight: { look: nothing, findings: [] },
-    archive: { look: nothing, failure: "", lacksBackup: false, window: undefined },
-    exporter: { look: nothing, findings: [] },
-    groupSettings: { look: nothing, findings: [] },
-    ownPassword: { look: nothing, findings: [] },
-    events: { look: (speaks: boolean) => told.speaks.push(speaks), findings: [] },
+    disk: { poll: nothing },
     roles: { want: nothing },
     publisher: { publish: nothing },
     metrics: { observed: nothing },
@@ -61,25 +59,25 @@ t.test("while a server comes back by itself, the primary of its group is written
   const returning = a.up(a.outside(1, "ERROR"), a.data({ starting: "autoRejoin" }));
   const { clock, ended, stop, told, world } = looping(returning, []);
   await settle();
-  t.same(told.pulse, [undefined], "there is no group yet");
+  t.same(told.heartbeat, [undefined], "there is no group yet");
   world.peers = [a.peer(0), a.peer(2)];
   await clock.advance(100);
-  t.equal(told.pulse.at(-1), a.addressOfOrdinal(0));
+  t.equal(told.heartbeat.at(-1), a.addressOfOrdinal(0));
   t.equal(told.returning.at(-1), true);
   world.local = a.up(a.outside(1, "ERROR"));
   await clock.advance(100);
-  t.equal(told.pulse.at(-1), undefined, "it has given up");
+  t.equal(told.heartbeat.at(-1), undefined, "it has given up");
   world.local = returning;
   await clock.advance(100);
-  t.equal(told.pulse.at(-1), a.addressOfOrdinal(0));
+  t.equal(told.heartbeat.at(-1), a.addressOfOrdinal(0));
   world.local = a.up(a.member(1));
   await clock.advance(100);
-  t.equal(told.pulse.at(-1), undefined, "it is back");
+  t.equal(told.heartbeat.at(-1), undefined, "it is back");
   world.local = returning;
   await clock.advance(1_000);
   stop.abort();
   await ended;
-  t.equal(told.pulse.at(-1), undefined, "nor after the agent's end");
+  t.equal(told.heartbeat.at(-1), undefined, "nor after the agent's end");
 });
 
 t.test("a mysqld that has stopped is no longer kept closed for its end", async (t) => {

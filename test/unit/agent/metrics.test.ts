@@ -5,7 +5,7 @@ import * as a from "./builders.ts";
 t.test("the age is that of the last answer, however often a server was asked since", (t) => {
   const metrics = new AgentMetrics(a.identity(1));
   const ageAt = (now: number): string | undefined => {
-    metrics.asked({ now, lagSeconds: undefined });
+    metrics.updateForScrape({ now, lagSeconds: undefined });
     return /^mysql_agent_observation_age_seconds\S* (\S+)$/m.exec(metrics.registry.render())?.[1];
   };
   const silent = (at: number) => ({ server: "unusable", at, detail: "no answer" }) as const;

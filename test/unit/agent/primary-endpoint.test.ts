@@ -4,13 +4,14 @@ import t from "tap";
 import {
   PrimaryEndpoint,
   type PrimaryEndpointOptions,
-} from "../../../src/agent/publish/primary-endpoint.ts";
+} from "../../../src/agent/tasks/primary-endpoint.ts";
 import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { formatTime } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { MemberFacts } from "../../../src/mysql/queries.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
+import { pollTask } from "./poll-task.ts";
 
 const POD_NAME = "statefulset.kubernetes.io/pod-name";
 
@@ -76,13 +77,7 @@ function start(multiPrimary = false) {
       for (const ordinal of alive) {
         const member = a.member(ordinal, ordinal === 0 ? first : {});
         const local = { ...a.up(member), at: clock.monotonic() };
-        agents[ordinal]?.look({
-          local,
-          cluster: a.cluster(),
-          isSteady: true,
-          actsForGroup: false,
-          findings: [],
-        });
+        pollTask(agents[ordinal]!, { local, cluster: a.cluster() }, clock);
       }
       await settle();
     }

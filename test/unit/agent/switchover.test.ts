@@ -5,13 +5,13 @@ import { type CheckOptions, SwitchoverCheck } from "../../../src/agent/tasks/swi
 import { describeBlockers, findBlockers } from "../../../src/agent/decide/blockers.ts";
 import type { ClusterFacts } from "../../../src/agent/decide/facts.ts";
 import { needsReserve } from "../../../src/agent/decide/reserve.ts";
-import type { TaskView } from "../../../src/agent/observe/task.ts";
 import type { Finding } from "../../../src/api/agent/findings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { Client } from "../../../src/mysql/clients.ts";
 import { withReserve } from "../../../src/mysql/config/connection-limits.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
+import { pollTask } from "./poll-task.ts";
 
 const UPDATE = { statement: "UPDATE", writes: true };
 const CLIENTS: readonly [string, Partial<Client>, string | undefined, string | undefined][] = [
@@ -80,14 +80,14 @@ function world(ordinal = 0) {
     log: silentLogger,
     login: async () => ({ user: "agent" }),
     open: async (to: { server: { host: string } }) => (server.hosts.add(to.server.host), session),
-    observer: { light: () => a.facts(ordinal, { cluster }) },
-    actor: { holdSwitchover: (isHeld: boolean) => server.isHeld = isHeld },
+    observer: { localFacts: () => a.facts(ordinal, { cluster }) },
+    actor: { setSwitchoverBlocked: (isHeld: boolean) => server.isHeld = isHeld },
     drainer: { draining: false },
   } as unknown as CheckOptions);
   const look = async (changes: Partial<ClusterFacts>, findings: Finding[] = []) => {
     cluster = a.cluster(changes);
     for (let n = 0; n < 2; n++) {
-      check.look({ local: a.facts(ordinal).local, findings } as unknown as TaskView);
+      pollTask(check, { local: a.facts(ordinal).local, findings }, clock);
       await settle();
       await clock.advance(1_000);
     }
@@ -117,7 +117,7 @@ t.test("a request is held by a statement, then by the new primary's backlog", as
 
 t.test("a secondary that is to take over checks the primary's server", async (t) => {
   const w = world(1);
-  t.match(await w.look({ heir: "main-1" }), /connection 7 .* on main-0/);
+  t.match(await w.look({ upgradeCandidate: "main-1" }), /connection 7 .* on main-0/);
   t.strictSame([...w.server.hosts], [a.hostOf(0)]);
 });
 

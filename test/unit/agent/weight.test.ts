@@ -2,12 +2,12 @@
 
 import t from "tap";
 import { ElectionWeight } from "../../../src/agent/tasks/election-weight.ts";
-import type { DiskTrouble } from "../../../src/agent/decide/facts.ts";
-import { silentLogger as log } from "../../../src/base/log.ts";
+import type { DiskProblem } from "../../../src/agent/decide/facts.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
+import { pollTask } from "./poll-task.ts";
 
-const FULL: DiskTrouble = { type: "full", since: 0, detail: "" };
+const FULL: DiskProblem = { type: "full", since: 0, detail: "" };
 
 /** A server with this weight, and an agent that has just started beside it. */
 function start(weight: number) {
@@ -22,11 +22,11 @@ function start(weight: number) {
   };
   const withSession = <T>(use: (session: Session) => Promise<T>) =>
     use({ query } as unknown as Session);
-  const keeper = new ElectionWeight({ local: { withSession }, clock, log });
+  const keeper = new ElectionWeight({ local: { withSession }, clock });
   /** The agent's loop for some seconds. */
-  const pass = async (seconds: number, disk?: DiskTrouble) => {
+  const pass = async (seconds: number, disk?: DiskProblem) => {
     for (let second = 0; second < seconds; second++) {
-      keeper.look(true, disk);
+      pollTask(keeper, { local: { server: "up" }, disk }, clock);
       await settle();
       await clock.advance(1_000);
     }

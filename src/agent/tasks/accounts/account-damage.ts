@@ -1,4 +1,4 @@
-// Compares a stored account with what the Cluster needs, and words the result. Pure.
+// Compares a stored account with what the Cluster needs, and describes the difference. Pure.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import {
@@ -10,11 +10,13 @@ import {
 import { SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
 import type { StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 
-/** `outdated` is no damage: the account is as an earlier operator or server has made it. */
+/**
+ * `outdated` is not reported: the account is intact, but an older operator or server created it.
+ */
 export type Damage = "missing" | "locked" | "password" | "privileges" | "outdated";
 
-/** Of root's ALL, those without which events, backups or a repair fail. */
-const ROOT_NEEDS = ["SELECT", "EVENT", "CREATE USER", "BACKUP_ADMIN"];
+/** The privileges that root needs for scheduled events, backups and account repair. */
+const REQUIRED_ROOT_PRIVILEGES = ["SELECT", "EVENT", "CREATE USER", "BACKUP_ADMIN"];
 
 export function findAccount(
   all: readonly StoredAccount[],
@@ -23,7 +25,7 @@ export function findAccount(
   return all.find((one) => one.user === user && one.host === host);
 }
 
-/** The worst difference; undefined if there is none. */
+/** Returns the most serious difference from the wanted account; undefined if there is none. */
 export function damageOf(
   wanted: AccountDefinition,
   stored: StoredAccount | undefined,
@@ -37,14 +39,14 @@ export function damageOf(
   return lacking.length > 0 ? "outdated" : undefined;
 }
 
-/** Not during a password rotation: a change of plugin discards the previous password. */
+/** False during a password rotation, because changing the plugin discards the previous password. */
 export function needsOtherPlugin({ hashes, plugin }: StoredAccount): boolean {
   return plugin !== SHA2_PLUGIN && hashes.length === 1;
 }
 
 function lackingPrivileges(wanted: AccountDefinition, stored: StoredAccount): string[] {
   return wanted.grants.flatMap(({ privileges, schema }) => {
-    const needed = privileges.flatMap((name) => name === "ALL" ? ROOT_NEEDS : [name]);
+    const needed = privileges.flatMap((name) => name === "ALL" ? REQUIRED_ROOT_PRIVILEGES : [name]);
     if (wanted.grantOption) needed.push("GRANT OPTION");
     const isHeld = (name: string): boolean =>
       ["*", schema].some((level) => stored.privileges.get(level)?.has(name));
@@ -52,10 +54,10 @@ function lackingPrivileges(wanted: AccountDefinition, stored: StoredAccount): st
   });
 }
 
-const WORDS: Readonly<Record<Damage | "refused", string>> = {
+const DESCRIPTIONS: Readonly<Record<Damage | "refused", string>> = {
   missing: "is missing from mysql.user",
   locked: "is locked or has an expired password",
-  password: "has another password",
+  password: "has an unexpected password",
   privileges: "lacks privileges",
   outdated: "lacks privileges",
   refused: "is refused by the server",
@@ -65,7 +67,9 @@ export type DamagedAccount = { readonly account: AccountName; readonly damage: D
 
 /** One finding for all of a member's damaged accounts. */
 export function damageFinding(damaged: readonly DamagedAccount[], isPaused: boolean): Finding {
-  const facts = damaged.map(({ account, damage }) => `${quoteAccount(account)} ${WORDS[damage]}`);
+  const facts = damaged.map(({ account, damage }) =>
+    `${quoteAccount(account)} ${DESCRIPTIONS[damage]}`
+  );
   const repair = isPaused
     ? "The agents repair nothing while spec.paused is set"
     : "The agents repair this within a minute; do not run FLUSH PRIVILEGES meanwhile. If this " +
@@ -88,7 +92,7 @@ const ROOT_REMEDIES: Readonly<Record<Damage, string>> = {
   outdated: GRANT_ALL,
 };
 
-/** Root as an administrator has left it. The agents do not undo that. */
+/** The finding for an administrator's change to root. The agents do not undo such a change. */
 export function rootFinding(damage: Damage): Finding {
   const remedy = `run on the primary, as an administrator: ${ROOT_REMEDIES[damage]}`;
   if (damage === "password") {
@@ -96,7 +100,8 @@ export function rootFinding(damage: Damage): Finding {
       `that. Put the server's password into the Secret, or ${remedy}`;
     return { reason: "RootPasswordDiffers", message };
   }
-  const message = `${ROOT} ${WORDS[damage]}. The group works without it, but backups, restores, ` +
+  const message =
+    `${ROOT} ${DESCRIPTIONS[damage]}. The group works without it, but backups, restores, ` +
     `kubectl mysql connect and enabling events on a new primary do not. For these, ${remedy}`;
   return { reason: "RootAccountUnusable", message };
 }

@@ -1,14 +1,13 @@
-// Reports and repairs the accounts that the Cluster needs, and grants the agent's account what a
-// newer operator or server requires. Every repair runs on the primary and is replicated, so it leaves
-// no errant transaction.
+// Reports and repairs the accounts that the Cluster needs, and grants the agents' account the
+// privileges that a newer operator or server requires. Every repair runs on the primary and is
+// replicated, so it leaves no errant transaction.
 //
-// Nothing is reported or repaired before two rounds have seen the same: a dump that is being loaded,
-// a password rotation and a join all pass through states that look like damage.
+// A problem is reported or repaired only after two consecutive rounds have found it, because
+// loading a dump, a password rotation and a join all pass through states that look like damage.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
-import { Rounds } from "../../../base/rounds.ts";
 import { agentAccount, quoteAccount, ROOT_ACCOUNT } from "../../../mysql/accounts/accounts.ts";
 import { hashPassword } from "../../../mysql/accounts/password-hash.ts";
 import { type MemberFacts, readMember } from "../../../mysql/queries.ts";
@@ -21,7 +20,7 @@ import {
   restoreRoot,
 } from "../../../mysql/accounts/stored-accounts.ts";
 import type { Uses } from "../../context.ts";
-import { isOnline, primariesOf, speaksForAll } from "../../decide/facts.ts";
+import { isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
 import {
   type DamagedAccount,
   damageFinding,
@@ -35,100 +34,101 @@ import {
   type AccountProblem,
 } from "./damaged-accounts.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
-import type { Task, TaskView } from "../../observe/task.ts";
 import { podOfMember } from "../../settings.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
 export type AccountKeeperOptions =
   & Uses<"clock" | "identity" | "log" | "open">
   & AccountObserverOptions
   & {
     /** `isLockedOut`: root's login has failed with every password that its Secret had. */
-    readonly events: { readonly isLockedOut: boolean };
+    readonly rootRotation: { readonly isLockedOut: boolean };
   };
 
-const EVERY_MS = 20_000;
+const INTERVAL_MS = 20_000;
 const CONFIRM_MS = 5_000;
-/** A secondary that lags sees a repair late, and must not ask for it in every round. */
-const REPAIR_AGAIN_MS = 60_000;
-/** Some accounts are locked after a few wrong passwords. */
-const ROOT_AGAIN_MS = 10 * 60_000;
-/** While the agent is locked out, it waits for an administrator to correct root. */
-const LOCKED_OUT_AGAIN_MS = 30_000;
-const LIMITS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
+/** A lagging secondary sees a repair late, and must not repeat the repair in every round. */
+const REPAIR_RETRY_MS = 60_000;
+/**
+ * How long a refused root password is not tried again. Repeated failed logins can lock an account.
+ */
+const ROOT_RETRY_MS = 10 * 60_000;
+/** The shorter delay while the agent is locked out and waits for an administrator to fix root. */
+const LOCKED_OUT_RETRY_MS = 30_000;
+const TIMEOUTS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
 /** Access denied (five forms), password expired (two), offline mode, account locked. */
-const REFUSALS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
+const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
 /** Unknown column, unknown table: the grant tables come from another version of MySQL. */
-const FOREIGN_TABLES = [1054, 1146];
+const GRANT_TABLE_ERRORS = [1054, 1146];
 
-export const isRefusal = (error: unknown): boolean => REFUSALS.includes(sqlErrno(error) ?? 0);
+export const isRefusal = (error: unknown): boolean => ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
 
-/** What one round works with. Its sessions are closed at its end. */
+/** The view and the open sessions of one round. The sessions are closed when the round ends. */
 type Round = { readonly view: TaskView; readonly sessions: Session[] };
 
-type Seen = {
+type Observation = {
   readonly session: Session;
   readonly member: MemberFacts;
   readonly problems: readonly AccountProblem[];
 };
 
 export class AccountKeeper implements Task {
+  readonly name = "account-repair";
   readonly #options: AccountKeeperOptions;
   readonly #observer: AccountObserver;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
     "checking or repairing the Cluster's accounts",
     "A restart of the member restores the agent's account. If a dump of another MySQL version has " +
       "replaced the mysql schema, restore a backup",
   );
   #findings: readonly Finding[] = [];
-  /** The problems of the last round, as a text. */
-  #before = "";
+  /** The problems found in the previous round, as JSON. */
+  #previousState = "";
   #repaired = { state: "", at: -Infinity };
   #rootRefused = { state: "", at: -Infinity };
 
   constructor(options: AccountKeeperOptions) {
     this.#options = options;
     this.#observer = new AccountObserver(options);
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return [...this.#findings, ...this.#failure.findings];
   }
 
-  look(view: TaskView): void {
+  poll(view: TaskView, rounds: TaskRounds): void {
     const { local } = view;
-    if (local.server === "up" ? isOnline(local.member) : REFUSALS.includes(local.errno ?? 0)) {
-      return this.#rounds.begin(() => this.#run({ view, sessions: [] }));
+    if (local.server === "up" ? isOnline(local.member) : ACCESS_ERRORS.includes(local.errno ?? 0)) {
+      return rounds.startIfDue(() => this.#run({ view, sessions: [] }));
     }
-    // A server that does not answer for a moment has the same accounts afterwards.
+    // Keep the findings while the server is briefly unresponsive: its accounts have not changed.
     if (local.server === "unusable") return;
     this.#findings = [];
-    this.#before = "";
+    this.#previousState = "";
     this.#failure.succeeded();
   }
 
   async #run(round: Round): Promise<number> {
     try {
-      return await this.#keep(round);
+      return await this.#checkAndRepair(round);
     } catch (error) {
-      if (FOREIGN_TABLES.includes(sqlErrno(error) ?? 0)) this.#failure.failed(error);
-      this.#options.log.debug("accounts not checked", { err: describeError(error) });
-      return EVERY_MS;
+      if (GRANT_TABLE_ERRORS.includes(sqlErrno(error) ?? 0)) this.#failure.failed(error);
+      this.#options.log.debug("cannot check the accounts", { err: describeError(error) });
+      return INTERVAL_MS;
     } finally {
       for (const session of round.sessions) session.close();
     }
   }
 
-  async #keep(round: Round): Promise<number> {
+  async #checkAndRepair(round: Round): Promise<number> {
     const seen = await this.#observe(round);
     const { damaged, root } = await this.#classify(round, seen);
     const state = JSON.stringify(
       damaged.map(({ account, damage }) => [account.user, damage]).concat(root ? [[root]] : []),
     );
-    const isConfirmed = state === this.#before;
-    this.#before = state;
+    const isConfirmed = state === this.#previousState;
+    this.#previousState = state;
     if (!isConfirmed && (damaged.length > 0 || root !== undefined)) return CONFIRM_MS;
     const isPaused = round.view.cluster?.paused === true;
     const reported = damaged.filter(({ damage }) => damage !== "outdated");
@@ -142,15 +142,15 @@ export class AccountKeeper implements Task {
       const problems = seen.problems.filter((problem) => damaged.includes(problem));
       await this.#repairOnce(round, { ...seen, problems }, state);
     }
-    return damaged.length > 0 ? CONFIRM_MS : EVERY_MS;
+    return damaged.length > 0 ? CONFIRM_MS : INTERVAL_MS;
   }
 
-  /** As the agent, or else as root. Undefined if the server refuses both. */
-  async #observe(round: Round): Promise<Seen | undefined> {
+  /** Reads the accounts as the agent or, failing that, as root. Undefined if both are refused. */
+  async #observe(round: Round): Promise<Observation | undefined> {
     const { identity, login } = this.#options;
     const { cluster, isSteady } = round.view;
     const isStaying = isSteady && identity.ordinal < (cluster?.members ?? 0);
-    const read = async (session: Session): Promise<Seen> => {
+    const read = async (session: Session): Promise<Observation> => {
       const member = await readMember(session);
       const checks = await this.#observer.checksOf(session, member, isStaying);
       return { session, member, problems: await this.#observer.problemsOf(session, checks) };
@@ -160,49 +160,56 @@ export class AccountKeeper implements Task {
     } catch (error) {
       if (!isRefusal(error)) throw error;
     }
-    const root = await this.#openRoot(round, "locked out", LOCKED_OUT_AGAIN_MS);
+    const root = await this.#openRoot(round, "locked out", LOCKED_OUT_RETRY_MS);
     return root && await read(root).catch((error: unknown) => {
       if (isRefusal(error)) return undefined;
       throw error;
     });
   }
 
-  /** Sets apart what an administrator did to root, and what only the lag of a secondary shows. */
+  /**
+   * Separates the damage to repair from an administrator's deliberate change to root. Ignores
+   * differences that are only due to a secondary's replication lag.
+   */
   async #classify(
     round: Round,
-    seen: Seen | undefined,
+    seen: Observation | undefined,
   ): Promise<{ damaged: DamagedAccount[]; root?: AccountProblem["damage"] }> {
     if (seen === undefined) {
       return { damaged: [{ account: agentAccount(AGENT_USER, false), damage: "refused" }] };
     }
-    const of = (role: AccountProblem["role"]) => seen.problems.find((one) => one.role === role);
+    const problemOf = (role: AccountProblem["role"]) =>
+      seen.problems.find((one) => one.role === role);
     const without = (problem: AccountProblem) => seen.problems.filter((one) => one !== problem);
-    const [root, recovery] = [of("root"), of("recovery")];
-    if (recovery !== undefined && !speaksForAll(seen.member)) {
-      // Its password changes on the primary first. If the agent is refused there, the primary reports.
-      const there = await this.#openPrimary(round, seen.member);
-      const isReal = there && (await this.#observer.problemsOf(there, [recovery])).length > 0;
+    const root = problemOf("root");
+    const recovery = problemOf("recovery");
+    if (recovery !== undefined && !isCoordinatingPrimary(seen.member)) {
+      // A recovery password changes on the primary first, so confirm the problem there. If the
+      // primary refuses the agent, the primary's own agent reports that.
+      const primary = await this.#openPrimary(round, seen.member);
+      const isReal = primary && (await this.#observer.problemsOf(primary, [recovery])).length > 0;
       if (!isReal) return { damaged: without(recovery) };
     }
     if (root === undefined) return { damaged: [...seen.problems] };
     if (root.damage === "privileges") return { damaged: without(root), root: root.damage };
-    // DROP USER and ALTER USER change the server's memory too. An overwritten table does not.
+    // If root can still log in, mysql.user was overwritten directly, for example by a dump. DROP
+    // USER and ALTER USER would also have changed the server's in-memory accounts.
     const session = await this.#openRoot(round, JSON.stringify([root.damage, root.stored?.hashes]));
     if (session !== undefined) {
       const isOverwritten = await isLoggedInAs(session, ROOT_ACCOUNT);
       return { damaged: isOverwritten ? [...seen.problems] : without(root) };
     }
-    const isRotating = root.damage === "password" && !this.#options.events.isLockedOut;
+    const isRotating = root.damage === "password" && !this.#options.rootRotation.isLockedOut;
     return { damaged: without(root), ...(!isRotating && { root: root.damage }) };
   }
 
-  async #repairOnce(round: Round, seen: Seen, state: string): Promise<void> {
+  async #repairOnce(round: Round, seen: Observation, state: string): Promise<void> {
     const { clock, log } = this.#options;
     const now = clock.monotonic();
-    if (state === this.#repaired.state && now - this.#repaired.at < REPAIR_AGAIN_MS) return;
+    if (state === this.#repaired.state && now - this.#repaired.at < REPAIR_RETRY_MS) return;
     if (!isOnline(seen.member)) return;
     try {
-      const repaired = speaksForAll(seen.member)
+      const repaired = isCoordinatingPrimary(seen.member)
         ? await this.#repairLocally(round, seen)
         : await this.#repairThroughPrimary(round, seen);
       this.#failure.succeeded();
@@ -212,18 +219,19 @@ export class AccountKeeper implements Task {
       log.info("account repair has run; the next check verifies it", { accounts });
     } catch (error) {
       this.#failure.failed(error);
-      log.warn("accounts not repaired", { err: describeError(error) });
+      log.warn("cannot repair the accounts", { err: describeError(error) });
     }
   }
 
   /** The agent's account comes first: the repair of root needs it. */
-  async #repairLocally(round: Round, seen: Seen): Promise<readonly AccountProblem[]> {
+  async #repairLocally(round: Round, seen: Observation): Promise<readonly AccountProblem[]> {
     const { identity, login, readAccounts } = this.#options;
-    // Opened before any statement: one that fails makes the server reload the overwritten tables.
+    // Log in as root before any statement: a failed statement makes the server reload the
+    // overwritten grant tables.
     const needsRoot = seen.problems.some(({ damage, role }) =>
       role === "root" || role === "agent" && damage !== "outdated"
     );
-    const root = needsRoot ? await this.#openRoot(round, "repair", LOCKED_OUT_AGAIN_MS) : undefined;
+    const root = needsRoot ? await this.#openRoot(round, "repair", LOCKED_OUT_RETRY_MS) : undefined;
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
         // The agent cannot grant itself a static privilege, and must not drop its own account.
@@ -244,19 +252,20 @@ export class AccountKeeper implements Task {
   }
 
   /**
-   * A secondary repairs its own recovery account, and asks for privileges that the primary may have
-   * received at its start, outside the binary log. The rest is the primary's, and comes first.
+   * A secondary repairs two things through the primary: its own recovery account, and agent
+   * privileges that the primary may have received at startup, outside the binary log. It waits
+   * while the primary has to repair the agent's account itself.
    */
-  async #repairThroughPrimary(round: Round, seen: Seen): Promise<readonly AccountProblem[]> {
+  async #repairThroughPrimary(round: Round, seen: Observation): Promise<readonly AccountProblem[]> {
     const primary = await this.#openPrimary(round, seen.member);
     if (primary === undefined) return [];
     const checks = await this.#observer.checksOf(seen.session, seen.member, true);
-    const there = await this.#observer.problemsOf(primary, checks);
-    if (there.some(({ role }) => role === "agent")) return [];
+    const onPrimary = await this.#observer.problemsOf(primary, checks);
+    if (onPrimary.some(({ role }) => role === "agent")) return [];
     const repaired: AccountProblem[] = [];
     for (const problem of seen.problems) {
       const { account, damage, role, stored } = problem;
-      const recovery = role === "recovery" ? there.find((one) => one.role === role) : undefined;
+      const recovery = role === "recovery" ? onPrimary.find((one) => one.role === role) : undefined;
       const lacksGrants = role === "agent" && stored !== undefined && !needsOtherPlugin(stored) &&
         (damage === "outdated" || damage === "privileges");
       if (recovery !== undefined) await this.#repair(primary, recovery);
@@ -281,7 +290,7 @@ export class AccountKeeper implements Task {
     return hashPassword(password.reveal(), seed);
   }
 
-  /** Undefined if there is none of this Cluster, or it refuses the agent. */
+  /** Opens a session on the primary. Undefined if the Cluster has none, or it refuses the agent. */
   async #openPrimary(round: Round, member: MemberFacts): Promise<Session | undefined> {
     const { identity, login } = this.#options;
     const [primary] = primariesOf(member);
@@ -294,17 +303,21 @@ export class AccountKeeper implements Task {
     }
   }
 
-  /** Undefined if root is refused. In the same `situation` the same password is not tried again soon. */
+  /**
+   * Opens a root session; undefined if root is refused. A refused password is not tried again in
+   * the same `situation` for `retryMs`.
+   */
   async #openRoot(
     round: Round,
     situation: string,
-    againMs = ROOT_AGAIN_MS,
+    retryMs = ROOT_RETRY_MS,
   ): Promise<Session | undefined> {
     const { clock, identity, rootAccount } = this.#options;
     const login = await rootAccount.login();
-    const [state, now] = [`${situation} ${login.password.reveal()}`, clock.monotonic()];
+    const state = `${situation} ${login.password.reveal()}`;
+    const now = clock.monotonic();
     const refused = this.#rootRefused;
-    if (state === refused.state && now - refused.at < againMs) return undefined;
+    if (state === refused.state && now - refused.at < retryMs) return undefined;
     try {
       return await this.#open(round, identity.local, login);
     } catch (error) {
@@ -316,7 +329,7 @@ export class AccountKeeper implements Task {
 
   async #open({ sessions }: Round, server: Endpoint, login: Login): Promise<Session> {
     const { clock, open } = this.#options;
-    const session = await open({ server, login, clock, ...LIMITS });
+    const session = await open({ server, login, clock, ...TIMEOUTS });
     sessions.push(session);
     return session;
   }

@@ -1,92 +1,77 @@
-// The agents' own password, when its Secret is changed. Kubernetes brings it to the Pods at different moments, so all agents
-// also log in with what the Secret had before. The primary's agent gives it to the servers; each of the others goes
-// over to it, with its MySQL Shell, once its own server knows it.
+// Rotates the password of the agents' account when its Secret changes. The new Secret reaches the
+// Pods at different times, so agents also try previous passwords. The primary's agent sets the new
+// password, which replicates. Each other agent starts using it for MySQL Shell once its local
+// server accepts it.
 //
-// The one before ends after ten minutes, and not while a member is away: its server has learnt of no other.
+// The previous password is discarded after ten minutes, but not while a member is missing, because
+// that member's server knows only the previous password.
 
 import type { Finding } from "../../../api/agent/findings.ts";
-import type { Clock } from "../../../base/clock.ts";
-import { describeError } from "../../../base/errors.ts";
-import type { Logger } from "../../../base/log.ts";
-import { Rounds } from "../../../base/rounds.ts";
 import type { Secret } from "../../../base/secret.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
+import { allMembersOnline } from "../../decide/facts.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { SecretLogin } from "./secret-login.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
-type OwnPasswordOptions = {
-  readonly account: Pick<SecretLogin, "open" | "remember">;
-  /** A session at the own server, by this password and no other. @throws SqlError */
+type RotationOptions = {
+  readonly account: Pick<SecretLogin, "open" | "recordPassword">;
+  /** Opens a session on the local server with exactly this login. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;
-  /** The own server knows it: MySQL Shell may use it. */
-  readonly adopt: (password: Secret) => Promise<void>;
-  readonly clock: Clock;
-  readonly log: Logger;
+  /** Called once the local server accepts the password, so that MySQL Shell can use it. */
+  readonly adoptPassword: (password: Secret) => Promise<void>;
 };
 
-/** What the agent sees of its server and its group. */
-export type OwnPlace = {
-  readonly isUp: boolean;
-  /** The one that speaks for the group. */
-  readonly isPrimary: boolean;
-  /** Everybody who ever joined is there. */
-  readonly isWhole: boolean;
-};
+const INTERVAL_MS = 10_000;
 
-const EVERY_MS = 10_000;
-
-export class OwnPassword {
-  readonly #options: OwnPasswordOptions;
-  readonly #rounds: Rounds;
-  /** For which password, and in which role, there is nothing left to do. */
-  #settled = "";
-  #failed = "";
+export class AgentPasswordRotation implements Task {
+  readonly name = "agent-password-rotation";
+  readonly retryMs = INTERVAL_MS;
+  readonly #options: RotationOptions;
+  /** The role and the password for which the rotation is complete. */
+  #completedState = "";
   readonly #failure = new RepeatedFailure(
-    "giving the agents' account the password of its Secret",
+    "rotating the password of the agents' account",
     "If a password policy refuses it, put another password, or the previous one, into the Secret",
   );
 
-  constructor(options: OwnPasswordOptions) {
+  constructor(options: RotationOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  /** Begins a look if it is time. Waits for nothing. */
-  look(place: OwnPlace): void {
-    if (!place.isUp) return this.#failure.succeeded();
-    this.#rounds.begin(async () => {
-      let why = "";
+  poll(
+    { actsForGroup: isPrimary, local }: Pick<TaskView, "actsForGroup" | "local">,
+    rounds: TaskRounds,
+  ): void {
+    if (local.server !== "up") return this.#failure.succeeded();
+    rounds.startIfDue(async () => {
       try {
-        await this.#keep(place);
+        await this.#rotate(isPrimary, allMembersOnline(local));
         this.#failure.succeeded();
+        return INTERVAL_MS;
       } catch (error) {
-        why = describeError(error);
         // A secondary is refused until the Secret has reached the primary, which takes minutes.
-        if (!place.isPrimary && sqlErrno(error) === ACCESS_DENIED) this.#failure.succeeded();
+        if (!isPrimary && sqlErrno(error) === ACCESS_DENIED) this.#failure.succeeded();
         else this.#failure.failed(error);
+        throw error;
       }
-      if (why !== "" && why !== this.#failed) {
-        this.#options.log.warn("the agents' password is not yet that of its Secret", { err: why });
-      }
-      this.#failed = why;
-      return EVERY_MS;
     });
   }
 
-  async #keep({ isPrimary, isWhole }: OwnPlace): Promise<void> {
-    const { account, adopt, openAs } = this.#options;
-    const login = await account.remember();
+  async #rotate(isPrimary: boolean, mayDiscardOld: boolean): Promise<void> {
+    const { account, adoptPassword, openAs } = this.#options;
+    const login = await account.recordPassword();
     const state = `${isPrimary} ${login.password.reveal()}`;
-    if (state === this.#settled) return;
+    if (state === this.#completedState) return;
     const { session, hasOld } = isPrimary
-      ? await account.open(isWhole)
+      ? await account.open(mayDiscardOld)
       : { session: await openAs(login), hasOld: false };
     session.close();
-    await adopt(login.password);
-    if (!hasOld) this.#settled = state;
+    await adoptPassword(login.password);
+    if (!hasOld) this.#completedState = state;
   }
 }

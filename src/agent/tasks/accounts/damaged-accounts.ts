@@ -1,5 +1,6 @@
-// Finds the damaged accounts of one server. Every member checks the agent's account and its own
-// recovery account, whose password no other member has. The primary also checks root and the exporter.
+// Finds the damaged accounts on one server. Every member checks the agents' account and its own
+// recovery account, whose password no other member has. The primary also checks root and the
+// exporter's account.
 
 import { AGENT_USER, EXPORTER_USER } from "../../../api/names.ts";
 import type { Secret } from "../../../base/secret.ts";
@@ -14,13 +15,13 @@ import { matchesHash } from "../../../mysql/accounts/password-hash.ts";
 import { type MemberFacts, readRecoveryLogin } from "../../../mysql/queries.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
 import type { readAccounts, StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
-import { speaksForAll } from "../../decide/facts.ts";
+import { isCoordinatingPrimary } from "../../decide/facts.ts";
 import { type Damage, damageOf, findAccount, needsOtherPlugin } from "./account-damage.ts";
 
 export type AccountCheck = {
   readonly role: "agent" | "root" | "recovery" | "exporter";
   readonly account: AccountDefinition;
-  /** The first is the wanted one; the others are those of a rotation. */
+  /** The current password, followed by previous ones that are acceptable during a rotation. */
   readonly passwords: readonly [Secret, ...Secret[]];
 };
 
@@ -32,25 +33,28 @@ export type AccountProblem = AccountCheck & {
 export type AccountObserverOptions = {
   readonly login: () => Promise<Login>;
   readonly rootAccount: { readonly login: () => Promise<Login> };
-  /** The password with which the exporter's account was set up; undefined before that, or without one. */
-  readonly exporter: { settledPassword(): Promise<Secret | undefined> };
+  /**
+   * Provides the exporter's password; undefined until its account is set up, or without an
+   * exporter.
+   */
+  readonly exporter: { readAppliedPassword(): Promise<Secret | undefined> };
   readonly readAccounts: typeof readAccounts;
 };
 
 const OLDEST_VERSION_SQL = "SELECT MEMBER_VERSION version FROM " +
   "performance_schema.replication_group_members WHERE MEMBER_VERSION REGEXP '^8[.][012][.]'";
-const REMEMBERED_HASHES = 32;
+const MAX_CACHED_HASHES = 32;
 
 export class AccountObserver {
   readonly #options: AccountObserverOptions;
-  /** A comparison takes 5,000 rounds of SHA-256, and its result does not change. */
+  /** Caches password comparisons, because each one takes 5,000 rounds of SHA-256. */
   readonly #matches = new Map<string, boolean>();
 
   constructor(options: AccountObserverOptions) {
     this.#options = options;
   }
 
-  /** The accounts that this member answers for. `isStaying`: it is steady and not being removed. */
+  /** The accounts that this member must check. `isStaying`: it is steady and not being removed. */
   async checksOf(
     session: Session,
     member: MemberFacts,
@@ -64,21 +68,22 @@ export class AccountObserver {
     const checks: AccountCheck[] = [
       { role: "agent", account: agent, passwords: [password, ...others] },
     ];
-    if (speaksForAll(member)) {
+    if (isCoordinatingPrimary(member)) {
       const root = await rootAccount.login();
       checks.push({ role: "root", account: ROOT_ACCOUNT, passwords: [root.password] });
-      const known = await exporter.settledPassword();
+      const known = await exporter.readAppliedPassword();
       const account = exporterAccount(EXPORTER_USER);
       if (known !== undefined) checks.push({ role: "exporter", account, passwords: [known] });
     }
     // While a member joins, MySQL Shell replaces the recovery accounts and their passwords.
     if (!isStaying || member.members.some(({ state }) => state !== "ONLINE")) return checks;
-    const [account, used] = [recoveryAccount(member.serverId), await readRecoveryLogin(session)];
+    const account = recoveryAccount(member.serverId);
+    const used = await readRecoveryLogin(session);
     if (used?.user !== account.user) return checks;
     return [...checks, { role: "recovery", account, passwords: [used.password] }];
   }
 
-  /** Of the server behind `session`, which may be another member. @throws SqlError */
+  /** Checks the accounts on the server of `session`, which may be a peer. @throws SqlError */
   async problemsOf(session: Session, checks: readonly AccountCheck[]): Promise<AccountProblem[]> {
     const all = await this.#options.readAccounts(
       session,
@@ -87,16 +92,17 @@ export class AccountObserver {
     return checks.flatMap((check) => {
       const stored = findAccount(all, check.account);
       const found = damageOf(check.account, stored, (one) => this.#hasPassword(one, check));
-      // Root's plugin may be a choice for old clients, and a recovery account's is MySQL Shell's.
-      const isOurs = check.role === "agent" || check.role === "exporter";
+      // Only these two accounts are moved to another authentication plugin. Root's plugin may have
+      // been chosen for old clients, and MySQL Shell chooses that of a recovery account.
+      const managesPlugin = check.role === "agent" || check.role === "exporter";
       const damage = found ??
-        (isOurs && stored && needsOtherPlugin(stored) ? "outdated" : undefined);
+        (managesPlugin && stored && needsOtherPlugin(stored) ? "outdated" : undefined);
       return damage === undefined ? [] : [{ ...check, damage, stored }];
     });
   }
 
   #hasPassword({ hashes, plugin }: StoredAccount, { passwords }: AccountCheck): boolean {
-    if (this.#matches.size > REMEMBERED_HASHES) this.#matches.clear();
+    if (this.#matches.size > MAX_CACHED_HASHES) this.#matches.clear();
     return passwords.some((password) =>
       hashes.some((hash) => {
         const key = JSON.stringify([plugin, hash, password.reveal()]);

@@ -1,35 +1,36 @@
-// The account of a metrics exporter (spec.metrics): the primary's agent makes it, by the password in the exporter's own Secret,
-// and removes it when there is no exporter any more. It sees the server's state and no table of the users'.
+// Manages the metrics exporter's account (spec.metrics). The primary's agent creates it with the
+// password in the exporter's Secret, and drops it when the exporter is removed. The account can
+// read the server's status but no user tables.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { EXPORTER_USER } from "../../../api/names.ts";
-import type { Clock } from "../../../base/clock.ts";
-import { describeError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/log.ts";
-import { Rounds } from "../../../base/rounds.ts";
 import type { Secret } from "../../../base/secret.ts";
-import { dropExporter, makeExporter } from "../../../mysql/accounts/exporter-account.ts";
+import {
+  dropExporterAccount,
+  ensureExporterAccount,
+} from "../../../mysql/accounts/exporter-account.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
 type Options = {
   readonly local: Pick<LocalObserver, "open" | "withSession">;
-  /** Undefined: there is no exporter. */
+  /** Resolves to undefined if the Cluster has no metrics exporter. */
   readonly readExporterPassword: () => Promise<Secret | undefined>;
-  readonly clock: Clock;
   readonly log: Logger;
 };
 
-const EVERY_MS = 10_000;
-const drop = (session: Session) => dropExporter(session, EXPORTER_USER);
+const INTERVAL_MS = 10_000;
+const drop = (session: Session) => dropExporterAccount(session, EXPORTER_USER);
 
-export class ExporterAccount {
+export class ExporterAccount implements Task {
+  readonly name = "exporter-account";
+  readonly retryMs = INTERVAL_MS;
   readonly #options: Options;
-  readonly #rounds: Rounds;
-  /** The password for which there is nothing left to do; "" for none. */
-  #settled: string | undefined;
-  #failed = "";
+  /** The password that the account is known to have; "" once the account has been dropped. */
+  #appliedPassword: string | undefined;
   readonly #failure = new RepeatedFailure(
     "setting up the metrics exporter's account",
     "If a password policy refuses it, put a password that meets the policy into the exporter's Secret",
@@ -37,49 +38,41 @@ export class ExporterAccount {
 
   constructor(options: Options) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  /** The Secret's password, once the account has been set up with it. account-keeper.ts then watches it. */
-  async settledPassword(): Promise<Secret | undefined> {
+  /** The Secret's password, once the account has it. account-keeper.ts then checks the account. */
+  async readAppliedPassword(): Promise<Secret | undefined> {
     const password = await this.#options.readExporterPassword();
-    return password?.reveal() === this.#settled ? password : undefined;
+    return password?.reveal() === this.#appliedPassword ? password : undefined;
   }
 
-  /** Begins a look if it is time and the own server speaks for the group. Waits for nothing. */
-  look(speaks: boolean): void {
-    if (!speaks) return this.#failure.succeeded();
-    this.#rounds.begin(async () => {
-      const why = await this.#keep().then(() => "", describeError);
-      if (why !== "" && why !== this.#failed) {
-        this.#options.log.warn("the metrics exporter has no account yet", { err: why });
-      }
-      this.#failed = why;
-      if (why === "") this.#failure.succeeded();
-      else this.#failure.failed(why);
-      return EVERY_MS;
+  poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
+    if (!actsForGroup) return this.#failure.succeeded();
+    rounds.startIfDue(async () => {
+      await this.#failure.track(this.#syncAccount());
+      return INTERVAL_MS;
     });
   }
 
-  async #keep(): Promise<void> {
+  async #syncAccount(): Promise<void> {
     const { local, log, readExporterPassword } = this.#options;
     const password = await readExporterPassword();
     const state = password?.reveal() ?? "";
-    if (state === this.#settled) return;
+    if (state === this.#appliedPassword) return;
     if (password === undefined) {
-      if (await local.withSession(drop)) log.info("the metrics exporter's account is gone");
-    } else if (!await this.#isLetIn(password)) {
-      await local.withSession((session) => makeExporter(session, EXPORTER_USER, password));
-      log.info("the metrics exporter has an account", { user: EXPORTER_USER });
+      if (await local.withSession(drop)) log.info("dropped the metrics exporter's account");
+    } else if (!await this.#canLogIn(password)) {
+      await local.withSession((session) => ensureExporterAccount(session, EXPORTER_USER, password));
+      log.info("set up the metrics exporter's account", { user: EXPORTER_USER });
     }
-    this.#settled = state;
+    this.#appliedPassword = state;
   }
 
-  async #isLetIn(password: Secret): Promise<boolean> {
+  async #canLogIn(password: Secret): Promise<boolean> {
     try {
       const session = await this.#options.local.open(() =>
         Promise.resolve({ user: EXPORTER_USER, password })

@@ -1,7 +1,9 @@
-// What an account's Secret had, kept on the volume for the member's next Pod. That one may find another password: the Secret
-// was changed while the Cluster was stopped, or the spec names another Secret. Only the password before lets it tell the servers.
+// Stores an account's password history on the data volume, for the member's next Pod. That Pod may
+// start with a different password, because the Secret was changed while the Cluster was stopped or
+// the spec names another Secret. It then needs the previous password to log in and set the new one.
 //
-// The file is encrypted with the agents' password, so the volume alone gives nothing away.
+// The file is encrypted with the agents' password, so the volume alone does not reveal any
+// password.
 
 import { pbkdf2, randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -10,10 +12,10 @@ import { describeError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/log.ts";
 import { seal, type SealKey, unseal } from "../../../objectstore/seal.ts";
 import { replaceFile } from "../../init/init.ts";
-import type { Account, PastPasswords } from "./secret-login.ts";
+import type { Account, PasswordHistory } from "./secret-login.ts";
 
 type Options = {
-  /** With what this Pod remembers. */
+  /** The account, with the history that this Pod keeps on its memory volume. */
   readonly account: Account;
   readonly agents: Pick<Account, "login">;
   readonly file: string;
@@ -22,30 +24,32 @@ type Options = {
 
 const NAME = "passwords";
 const SALT_BYTES = 16;
-/** A guess costs more than one at the hash in mysql.user, which is on the same volume. */
-const ROUNDS = 50_000;
+/**
+ * PBKDF2 iterations. A guess costs more than one against mysql.user, which is on the same volume.
+ */
+const PBKDF2_ITERATIONS = 50_000;
 
-export class KeptPasswords implements PastPasswords {
+export class EncryptedPasswordHistory implements PasswordHistory {
   readonly #options: Options;
-  /** Stands for what the file has. */
-  #kept = "";
-  #failed = "";
+  /** The history and the key that were last written, to avoid rewriting the file unchanged. */
+  #lastWritten = "";
+  #lastError = "";
 
   constructor(options: Options) {
     this.#options = options;
   }
 
   async read(): Promise<readonly string[]> {
-    const { past } = this.#options.account;
-    let known = await past.read();
-    if (known.length === 0) await past.write(known = await this.#load());
-    if (known.length > 0) await this.#keep(known); // the agents' password may be another by now
+    const { history } = this.#options.account;
+    let known = await history.read();
+    if (known.length === 0) await history.write(known = await this.#load());
+    if (known.length > 0) await this.#save(known); // re-encrypt if the agents' password has changed
     return known;
   }
 
   async write(passwords: readonly string[]): Promise<void> {
-    await this.#options.account.past.write(passwords);
-    await this.#keep(passwords);
+    await this.#options.account.history.write(passwords);
+    await this.#save(passwords);
   }
 
   async #load(): Promise<readonly string[]> {
@@ -53,34 +57,41 @@ export class KeptPasswords implements PastPasswords {
     const secret = (await agents.login()).password.reveal();
     try {
       const bytes = await readFile(file);
-      const key = await keyOf(secret, bytes.subarray(0, SALT_BYTES));
+      const key = await deriveKey(secret, bytes.subarray(0, SALT_BYTES));
       return JSON.parse(String(await unseal(bytes.subarray(SALT_BYTES), NAME, key)));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      // Passwords have changed since the last Pod, and the group may not have been told.
+      // The file cannot be decrypted, so passwords have changed since the last Pod. Listing the
+      // password twice makes the primary set it again (see PasswordHistory in secret-login.ts).
       const password = (await account.login()).password.reveal();
       return [password, password];
     }
   }
 
-  // A full disk keeps nobody from logging in: the next look tries again.
-  async #keep(passwords: readonly string[]): Promise<void> {
+  // A write error is only logged, so that a full disk does not prevent logins. The next read
+  // retries.
+  async #save(passwords: readonly string[]): Promise<void> {
     const { agents, file, log } = this.#options;
-    const [secret, text] = [(await agents.login()).password.reveal(), JSON.stringify(passwords)];
-    if (text + secret === this.#kept) return;
+    const secret = (await agents.login()).password.reveal();
+    const text = JSON.stringify(passwords);
+    if (text + secret === this.#lastWritten) return;
     try {
       const salt = randomBytes(SALT_BYTES);
-      const sealed = await seal(Buffer.from(text), NAME, await keyOf(secret, salt));
+      const sealed = await seal(Buffer.from(text), NAME, await deriveKey(secret, salt));
       await replaceFile(file, Buffer.concat([salt, sealed]), 0o600);
-      [this.#kept, this.#failed] = [text + secret, ""];
+      this.#lastWritten = text + secret;
+      this.#lastError = "";
     } catch (error) {
       const err = describeError(error);
-      if (err !== this.#failed) log.warn("passwords not kept for the next Pod", { file, err });
-      this.#failed = err;
+      if (err !== this.#lastError) log.warn("cannot save the password history", { file, err });
+      this.#lastError = err;
     }
   }
 }
 
-async function keyOf(password: string, salt: Buffer): Promise<SealKey> {
-  return { bytes: await promisify(pbkdf2)(password, salt, ROUNDS, 32, "sha256"), id: NAME };
+async function deriveKey(password: string, salt: Buffer): Promise<SealKey> {
+  return {
+    bytes: await promisify(pbkdf2)(password, salt, PBKDF2_ITERATIONS, 32, "sha256"),
+    id: NAME,
+  };
 }

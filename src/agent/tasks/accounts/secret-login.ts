@@ -1,7 +1,9 @@
-// An account's login at the own server, by its Secret. When that has another password, the server gets it: the primary's agent
-// logs in with one that the Secret had before, and changes it for the whole group.
+// Logs in to the local server with the password in an account's Secret, and rotates the password
+// when the Secret has changed: the primary's agent logs in with a previous password and sets the
+// new one, which replicates to the group.
 //
-// Every agent remembers what the Secret had (password-history.ts): whoever is the primary when it changes knows the one before.
+// Every agent records the Secret's passwords (password-history.ts), so the previous password is
+// known on whichever member is the primary when the Secret changes.
 
 import type { Clock } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -9,50 +11,53 @@ import type { Logger } from "../../../base/log.ts";
 import { Secret } from "../../../base/secret.ts";
 import {
   changePassword,
-  endOldPassword,
+  discardOldPassword,
   isRefusedPassword,
 } from "../../../mysql/accounts/password-change.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 
 /**
- * What the Secret had, the oldest first. While the last one is there twice, the group has to be given it even if it works: it
- * may be the second password of the account, which ends, or one that no binary log has, so that a member that joins loses it.
+ * The passwords that a Secret has held, oldest first. The list is stored on the data volume.
+ *
+ * If the current password appears twice, it must be set again even though a login with it succeeds.
+ * It may be only the account's secondary password, which will be discarded. Or it may have been set
+ * outside the binary log, so that a joining member would not get it.
  */
-export type PastPasswords = {
+export type PasswordHistory = {
   readonly read: () => Promise<readonly string[]>;
   readonly write: (passwords: readonly string[]) => Promise<void>;
 };
 
 /** An account whose password is in a Secret. */
 export type Account = {
-  /** By what the Secret has now, and by nothing else. */
+  /** Returns the login with the Secret's current password, without fallback passwords. */
   readonly login: () => Promise<Login>;
-  readonly past: PastPasswords;
+  readonly history: PasswordHistory;
 };
 
-/** Those before this one, the newest first. */
-export function passwordsBefore(known: readonly string[], password: Secret): string[] {
-  return lastOfEach(known).filter((one) => one !== password.reveal()).toReversed();
+/** Returns the passwords in `known` other than `password`, newest first. */
+export function previousPasswords(known: readonly string[], password: Secret): string[] {
+  return withoutDuplicates(known).filter((one) => one !== password.reveal()).toReversed();
 }
 
-function lastOfEach(known: readonly string[]): string[] {
+function withoutDuplicates(known: readonly string[]): string[] {
   return known.filter((one, at) => known.lastIndexOf(one) === at);
 }
 
 type SecretLoginOptions = Account & {
-  /** A session at the own server. @throws SqlError */
+  /** Opens a session on the local server. @throws SqlError */
   readonly open: (login: Login) => Promise<Session>;
   readonly clock: Clock;
   readonly log: Logger;
 };
 
-const REMEMBERED = 5;
-/** Some accounts are locked after a few wrong passwords. */
-const REFUSED_MS = 10 * 60_000;
+const HISTORY_LENGTH = 5;
+/** How long a refused password is not tried again. Repeated failed logins can lock an account. */
+const RETRY_AFTER_REFUSAL_MS = 10 * 60_000;
 
 export class SecretLogin {
   readonly #options: SecretLoginOptions;
-  /** The last password that did not help, and until when it is not tried again. */
+  /** The last password that the server refused, and until when it is not tried again. */
   #refused:
     | { readonly password: string; readonly until: number; readonly error: unknown }
     | undefined;
@@ -61,45 +66,51 @@ export class SecretLogin {
     this.#options = options;
   }
 
-  /** Looks at the Secret, for the time after the next change. */
-  async remember(): Promise<Login> {
+  /** Adds the Secret's current password to the history, for use in the next rotation. */
+  async recordPassword(): Promise<Login> {
     const login = await this.#options.login();
-    await this.#note(login);
+    await this.#appendToHistory(login);
     return login;
   }
 
   /**
-   * A session at a primary, and whether the password before still works. `mayEnd`: it may end when its time is over.
-   * @throws SqlError, with ACCESS_DENIED when the server has a password that nobody knows
+   * Opens a session on the primary, after changing the account's password to the Secret's if
+   * needed. `hasOld` is true while the previous password is still valid. `mayDiscardOld` allows
+   * discarding that password once its grace period is over.
+   * @throws SqlError, with ACCESS_DENIED if neither the current nor a previous password works
    */
-  async open(mayEnd = true): Promise<{ session: Session; hasOld: boolean }> {
-    const { log, past } = this.#options;
+  async open(mayDiscardOld = true): Promise<{ session: Session; login: Login; hasOld: boolean }> {
+    const { log, history } = this.#options;
     const login = await this.#options.login();
-    const known = await this.#note(login);
-    const { isChanged, session } = await this.#logIn(login, passwordsBefore(known, login.password));
+    const known = await this.#appendToHistory(login);
+    const { isChanged, session } = await this.#logIn(
+      login,
+      previousPasswords(known, login.password),
+    );
     try {
       const password = login.password.reveal();
-      if (known.indexOf(password) < known.length - 1) {
-        if (!isChanged) await this.#give(session, login, known.at(-2) !== password);
-        await past.write(lastOfEach(known));
+      const isListedTwice = known.indexOf(password) < known.length - 1;
+      if (isListedTwice) {
+        if (!isChanged) await this.#setPassword(session, login, known.at(-2) !== password);
+        await history.write(withoutDuplicates(known));
       }
-      const old = await endOldPassword(session, login.user, mayEnd);
-      if (old === "ended") log.info("the password before does not count any more", userOf(login));
-      return { session, hasOld: old === "kept" };
+      const old = await discardOldPassword(session, login.user, mayDiscardOld);
+      if (old === "ended") log.info("discarded the previous password", logFields(login));
+      return { session, login, hasOld: old === "kept" };
     } catch (error) {
       session.close();
       throw error;
     }
   }
 
-  /** Returns what the Secret had, with what it has now. */
-  async #note(login: Login): Promise<readonly string[]> {
-    const { past } = this.#options;
+  /** Appends the login's password to the history if it has changed, and returns the history. */
+  async #appendToHistory(login: Login): Promise<readonly string[]> {
+    const { history } = this.#options;
     const password = login.password.reveal();
-    const known = await past.read();
+    const known = await history.read();
     if (known.at(-1) === password) return known;
-    const all = [...lastOfEach(known), password].slice(-REMEMBERED);
-    await past.write(all);
+    const all = [...withoutDuplicates(known), password].slice(-HISTORY_LENGTH);
+    await history.write(all);
     return all;
   }
 
@@ -116,40 +127,46 @@ export class SecretLogin {
     } catch (error) {
       if (sqlErrno(error) !== ACCESS_DENIED) throw error;
       for (const one of before) {
-        if (await this.#change({ ...login, password: new Secret(one) }, login.password)) {
+        if (
+          await this.#logInAndSetPassword({ ...login, password: new Secret(one) }, login.password)
+        ) {
           return { session: await open(login), isChanged: true };
         }
       }
-      this.#refused = { password, until: clock.monotonic() + REFUSED_MS, error };
+      this.#refused = { password, until: clock.monotonic() + RETRY_AFTER_REFUSAL_MS, error };
       throw error;
     }
   }
 
-  /** Whether the server has taken it from somebody with this login. */
-  async #change(login: Login, password: Secret): Promise<boolean> {
+  /** Logs in with `login` and sets `password`. False if the server refuses either of them. */
+  async #logInAndSetPassword(login: Login, password: Secret): Promise<boolean> {
     const session = await this.#options.open(login).catch((error: unknown) => {
       if (sqlErrno(error) === ACCESS_DENIED) return undefined;
       throw error;
     });
     if (session === undefined) return false;
-    return await this.#give(session, { ...login, password }, true).finally(() => session.close());
+    return await this.#setPassword(session, { ...login, password }, true).finally(() =>
+      session.close()
+    );
   }
 
-  /** Whether the server has taken it. @throws SqlError when it may do so another time */
-  async #give(session: Session, login: Login, retain: boolean): Promise<boolean> {
+  /**
+   * Sets the password. False if the server rejects it. @throws SqlError if the error is transient
+   */
+  async #setPassword(session: Session, login: Login, retain: boolean): Promise<boolean> {
     const { log } = this.#options;
-    const user = userOf(login);
+    const user = logFields(login);
     try {
       await changePassword(session, login, retain);
-      log.info("changed to the Secret's password; the one before works for ten minutes more", user);
+      log.info("password rotated; the previous password stays valid for ten minutes", user);
       return true;
     } catch (error) {
       if (!isRefusedPassword(error)) throw error;
       const err = describeError(error);
-      log.error("the server refuses the password of the Secret", { ...user, err });
+      log.error("the server rejected the new password in the Secret", { ...user, err });
       return false;
     }
   }
 }
 
-const userOf = ({ user }: Login) => ({ user });
+const logFields = ({ user }: Login) => ({ user });

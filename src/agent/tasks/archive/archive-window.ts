@@ -1,4 +1,5 @@
-// Finds the start of the recovery window: the oldest stored backup from which the archive is unbroken.
+// Finds the start of the point-in-time recovery window: the oldest stored backup after which the
+// binary log archive has no gap.
 
 import {
   backupFolderOf,
@@ -12,9 +13,12 @@ import {
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { listKeys } from "../../../objectstore/object-store.ts";
 import { getText } from "../../../objectstore/records.ts";
-import type { ArchivePlace } from "./archive-writer.ts";
+import type { ArchiveLocation } from "./archive-writer.ts";
 
-/** Pure. Markers of release 696730c have only a time. */
+/**
+ * True if the backup contains all transactions up to the gap. Markers that release 696730c wrote
+ * have no GTID set, so those are compared by time. Pure.
+ */
 export function reachesPastGap(backup: Marker, gap: Marker | undefined): boolean {
   if (gap === undefined) return true;
   if (gap.gtids === undefined || backup.gtids === undefined) {
@@ -24,20 +28,22 @@ export function reachesPastGap(backup: Marker, gap: Marker | undefined): boolean
 }
 
 export class BackupFinder {
-  /** Entries never change, so each is read once. */
+  /** Caches the catalog entries, which never change. */
   #entries = new Map<string, CatalogEntry>();
 
-  /** The time of that backup; undefined if there is none. @throws StoreError */
+  /**
+   * Returns the time of the oldest usable backup; undefined if there is none. @throws StoreError
+   */
   async findOldest(
-    place: ArchivePlace,
+    location: ArchiveLocation,
     epoch: string,
     signal: AbortSignal,
   ): Promise<string | undefined> {
-    const { root, store } = place;
+    const { root, store } = location;
     const folder = logsFolder(root, epoch);
     const gap = parseMarker(await getText(store, `${folder}/gap`, signal));
     const pruned = parseMarker(await getText(store, `${folder}/pruned`, signal));
-    await this.#readCatalog(place, signal);
+    await this.#readCatalog(location, signal);
     const usable = [...this.#entries]
       .filter(([, entry]) => entry.epoch === epoch)
       .filter(([, entry]) => reachesPastGap(entry, gap) && reachesPastGap(entry, pruned))
@@ -46,13 +52,14 @@ export class BackupFinder {
       const manifests = await listKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
       if (manifests.length > 0) return until;
     }
-    // Until the next backup fills the catalog, only this marker shows a backup of release 696730c.
+    // Backups of release 696730c have no catalog entry until the next backup fills the catalog.
+    // Until then, only this marker shows that one exists.
     const newest = parseMarker(await getText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     return isOld && reachesPastGap(newest, gap) ? newest.until : undefined;
   }
 
-  async #readCatalog({ root, store }: ArchivePlace, signal: AbortSignal): Promise<void> {
+  async #readCatalog({ root, store }: ArchiveLocation, signal: AbortSignal): Promise<void> {
     const entries = new Map<string, CatalogEntry>();
     for (const key of await listKeys(store, `${catalogFolder(root)}/`, signal)) {
       const entry = this.#entries.get(key) ?? parseCatalogEntry(await getText(store, key, signal));

@@ -1,11 +1,11 @@
-// Uploads one server's binary logs to one epoch of the archive, and records checkpoints. It reads the files beside the agent,
-// and asks the server only for positions and GTID sets.
+// Uploads one server's binary logs to one epoch of the archive, and records checkpoints. It reads
+// the log files from the data volume, and queries the server only for positions and GTID sets.
 
 import { open, stat } from "node:fs/promises";
 import {
   type ArchivedLog,
   type ArchiveRecord,
-  beginOf,
+  buildLogBegin,
   type Checkpoint,
   chunkName,
   logId,
@@ -22,25 +22,25 @@ import { fileOf, previousGtids, readLogPosition } from "../../../mysql/binlog/bi
 import { MAGIC } from "../../../mysql/binlog/file.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../../mysql/session.ts";
-import { unlessGone } from "../../../objectstore/folder.ts";
+import { ignoreNotFound } from "../../../objectstore/folder.ts";
 import { bodyOf, listKeys, type ObjectStore } from "../../../objectstore/object-store.ts";
 import { getText, putRecord } from "../../../objectstore/records.ts";
 import { seal, type SealKey } from "../../../objectstore/seal.ts";
 import type { Uses } from "../../context.ts";
 
-export type ArchivePlace = {
+export type ArchiveLocation = {
   readonly store: ObjectStore;
   readonly key?: SealKey | undefined;
-  /** Of this Cluster, in the store. */
+  /** The prefix of this Cluster's objects in the store. */
   readonly root: string;
   readonly intervalMs: number;
 };
 
 /** The server's state at one poll. */
 export type Sample = {
-  /** Milliseconds since 1970, taken before the rest was read. */
+  /** The time in milliseconds since 1970, taken before the other fields were read. */
   readonly at: number;
-  /** Undefined if the server had a backlog. */
+  /** The executed GTID set; undefined if the server still had transactions to apply. */
   readonly gtids: string | undefined;
   /** The current log and its size, read after `gtids`. */
   readonly number: number;
@@ -48,7 +48,7 @@ export type Sample = {
 };
 
 type WriterOptions = Uses<"clock" | "log"> & {
-  readonly place: ArchivePlace;
+  readonly location: ArchiveLocation;
   readonly epoch: string;
   readonly dataDirectory: string;
   readonly signal: AbortSignal;
@@ -68,7 +68,7 @@ export class ArchiveWriter {
   constructor(options: WriterOptions) {
     this.#options = options;
     this.epoch = options.epoch;
-    this.#epochFolder = logsFolder(options.place.root, options.epoch);
+    this.#epochFolder = logsFolder(options.location.root, options.epoch);
   }
 
   /** The newest checkpoint in the storage. */
@@ -76,17 +76,18 @@ export class ArchiveWriter {
     return this.#checkpoint;
   }
 
-  /** The transactions before the log that is being uploaded. Older logs are not read again. */
+  /** The GTID set that precedes the log being uploaded. The archive no longer needs older logs. */
   get beforeLog(): string | undefined {
     return this.#beforeLog;
   }
 
   /**
-   * Continues where the archive ends. A new primary starts with the last of its logs before which the archive has everything,
-   * so that the two overlap. If it has no such log, it records a gap.
+   * Resumes where the archive ends. A new primary starts with its newest log whose preceding
+   * transactions are all archived, so that it overlaps the previous primary's logs. If it has no
+   * such log, it records a gap.
    */
   async start(session: Session): Promise<void> {
-    const { clock, log, place: { store }, signal } = this.#options;
+    const { clock, log, location: { store }, signal } = this.#options;
     this.#checkpoint = parseCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
     const keys = await listKeys(store, `${this.#epochFolder}/`, signal);
     const archived = readListing(this.#epochFolder, keys);
@@ -95,7 +96,7 @@ export class ArchiveWriter {
     const begin = last && parseBegin(await this.#read(`${last.folder}/begin.json`));
     const isOwn = last?.isClosed === false && server.startsWith(last.server) &&
       numbers.includes(last.number);
-    // A clone keeps the server's UUID and numbers its logs from 1 again, so the sets must match too.
+    // A clone keeps the server's UUID and restarts the log numbers at 1, so also compare GTID sets.
     if (isOwn && begin?.previous === await previousGtids(session, last.number)) {
       this.#log = { folder: last.folder, number: last.number, stored: storedBytes(last) };
       this.#beforeLog = begin.previous;
@@ -110,15 +111,16 @@ export class ArchiveWriter {
       const previous = new GtidSet(await previousGtids(session, number));
       if (covered.contains(previous)) return await this.#openLog(session, number);
     }
-    log.info("the archive does not reach back to this server's logs, and needs a new backup");
-    // Rounded up: agents that compare only times must not count an earlier backup.
+    log.info("the archive has a gap before this server's binary logs, so a new backup is needed");
+    // Round up to a whole second, so that older agents, which compare only times, do not accept a
+    // backup from before the gap.
     const until = formatTime(clock.now() + 999);
     const gtids = await previousGtids(session, current);
     await this.#write(`${this.#epochFolder}/gap`, { until, gtids });
     await this.#openLog(session, current);
   }
 
-  /** Uploads the logs that the server has closed before this one. */
+  /** Uploads the rest of every log before number `current`, and marks each one as complete. */
   async closeLogsBefore(session: Session, current: number): Promise<void> {
     while (this.#log.number < current) {
       const { folder, number } = this.#log;
@@ -129,7 +131,10 @@ export class ArchiveWriter {
     }
   }
 
-  /** After the server has exited: uploads the rest, and the last sample unless a new primary has a later checkpoint. */
+  /**
+   * Call after the server has exited. Uploads the rest of the log, and stores the last sample as a
+   * checkpoint unless a new primary has already stored a later one.
+   */
   async finish(sample: Sample | undefined): Promise<void> {
     await this.#sendRest();
     const newest = parseMarker(await this.#read(`${this.#epochFolder}/alive`));
@@ -138,14 +143,17 @@ export class ArchiveWriter {
     await this.store(sample);
   }
 
-  /** Uploads what the sample saw, and then records it as a checkpoint. An idle server gets one in each interval. */
+  /**
+   * Uploads the log up to the sample's position, then records the sample as a checkpoint. An idle
+   * server also gets a checkpoint in each interval.
+   */
   async store({ at, gtids, number, position }: Sample): Promise<void> {
     const isCurrent = number === this.#log.number;
     if (isCurrent) await this.#send(position);
     if (gtids === undefined) return;
     const before = this.#checkpoint;
     const isRecent = before?.gtids === gtids &&
-      Math.abs(at - Date.parse(before.until)) < this.#options.place.intervalMs / 2;
+      Math.abs(at - Date.parse(before.until)) < this.#options.location.intervalMs / 2;
     if (isRecent) return;
     const checkpoint = {
       until: new Date(at).toISOString(),
@@ -163,16 +171,16 @@ export class ArchiveWriter {
     const name = logName({ time: formatTime(clock.now()), server, number });
     const folder = `${this.#epochFolder}/${name}`;
     const previous = await previousGtids(session, number);
-    const begin = beginOf({ previous, log: logId(folder), checkpoint: this.#checkpoint });
+    const begin = buildLogBegin({ previous, log: logId(folder), checkpoint: this.#checkpoint });
     await this.#write(`${folder}/begin.json`, begin);
     log.info("archiving a binary log", { folder });
     this.#log = { folder, number, stored: 0 };
     this.#beforeLog = previous;
   }
 
-  /** For a log that the server no longer writes. Returns its size. */
+  /** Uploads the rest of a log that the server no longer writes to. Returns the log's size. */
   async #sendRest(): Promise<number> {
-    const { size } = await stat(this.#path).catch(unlessGone) ?? {};
+    const { size } = await stat(this.#path).catch(ignoreNotFound) ?? {};
     if (size === undefined) {
       throw new Error(`binary log ${this.#log.number} was purged before it was archived`);
     }
@@ -181,7 +189,7 @@ export class ArchiveWriter {
   }
 
   async #send(until: number): Promise<void> {
-    const { place: { key, store }, signal } = this.#options;
+    const { location: { key, store }, signal } = this.#options;
     const log = this.#log;
     while (log.stored < until) {
       const to = Math.min(until, log.stored + CHUNK_BYTES);
@@ -207,15 +215,18 @@ export class ArchiveWriter {
   }
 
   #read(key: string): Promise<string | undefined> {
-    return getText(this.#options.place.store, key, this.#options.signal);
+    return getText(this.#options.location.store, key, this.#options.signal);
   }
 
   #write(key: string, record: ArchiveRecord): Promise<void> {
-    return putRecord(this.#options.place.store, { key, record }, this.#options.signal);
+    return putRecord(this.#options.location.store, { key, record }, this.#options.signal);
   }
 }
 
-/** Up to the first missing range, so that a lost chunk is uploaded again. */
+/**
+ * Counts the stored bytes only up to the first missing range, so that a lost chunk is uploaded
+ * again.
+ */
 function storedBytes({ chunks }: ArchivedLog): number {
   return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, 0);
 }

@@ -1,9 +1,9 @@
-// Archives the primary's binary logs in the background, for point-in-time recovery, and reports the recovery window. At most
-// one interval of writes is not in the storage yet.
+// Archives the primary's binary logs for point-in-time recovery, and reports the recovery window.
+// The archive is at most one interval behind the primary.
 //
-// Each round uploads what the previous round saw: bytes that the server has not synced yet could still be lost in a crash.
+// Each round uploads only up to the position that the previous round read, because newer bytes may
+// not be synced to disk yet and could be lost in a crash.
 
-import type { Role } from "../../../api/labels.ts";
 import {
   epochOf,
   type History,
@@ -13,21 +13,24 @@ import {
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { formatTime, startDeadline } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
-import { Rounds } from "../../../base/rounds.ts";
-import { readLogPosition, settledGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { readCaughtUpGtids, readLogPosition } from "../../../mysql/binlog/binary-logs.ts";
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
 import { getText } from "../../../objectstore/records.ts";
 import type { Uses } from "../../context.ts";
+import type { TaskReport } from "../../publish/report.ts";
 import { BackupFinder } from "./archive-window.ts";
-import { type ArchivePlace, ArchiveWriter, type Sample } from "./archive-writer.ts";
+import { type ArchiveLocation, ArchiveWriter, type Sample } from "./archive-writer.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
-export type { ArchivePlace } from "./archive-writer.ts";
+export type { ArchiveLocation } from "./archive-writer.ts";
 
 type ArchiveOptions = Uses<"clock" | "log"> & {
-  /** Undefined if the spec has no archive. @throws when it cannot be used */
-  readonly place: () => Promise<ArchivePlace | undefined>;
+  /**
+   * Opens the archive's storage; undefined if the spec has no archive. @throws if it is unusable
+   */
+  readonly place: () => Promise<ArchiveLocation | undefined>;
   readonly openSession: () => Promise<Session>;
   /** Whether the server's process exists. */
   readonly isRunning: () => Promise<boolean>;
@@ -38,51 +41,60 @@ type ArchiveOptions = Uses<"clock" | "log"> & {
 
 const RETRY_MS = 5_000;
 const POLL_MS = 500;
-/** Each change of the window is a write to the API server. */
+/**
+ * The published window advances only this often, because each change is a write to the API server.
+ */
 const PUBLISH_MS = 60_000;
-/** Beyond one interval, before an archive without an error counts as lagging. */
+/** The archive counts as lagging when a checkpoint is this much later than one interval. */
 const LAG_MS = 30_000;
-/** Kubernetes gives a terminating agent some seconds more than its server. */
-const LAST_MS = 5_000;
+/**
+ * The timeout of the final upload. A terminating agent has only a few seconds more than its server.
+ */
+const FINAL_UPLOAD_TIMEOUT_MS = 5_000;
 
-export class LogArchive {
+export class LogArchive implements Task {
+  readonly name = "binary-log-archive";
   readonly #options: ArchiveOptions;
-  readonly #rounds: Rounds;
   readonly #stop = new AbortController();
   readonly #backups = new BackupFinder();
   #isPrimary = false;
-  #place: ArchivePlace | undefined;
+  #location: ArchiveLocation | undefined;
   #session: Session | undefined;
   #writer: ArchiveWriter | undefined;
-  /** Whether the server has been out of the primary role, and perhaps cloned, since the writer started. */
+  /**
+   * True if the writer must be restarted: it has failed, or the server has lost the primary role
+   * since it started and may have been cloned.
+   */
   #isWriterStale = false;
   #sample: Sample | undefined;
   #error = "";
-  #isErrorOfStorage = false;
+  #hasStorageError = false;
   /** Monotonic time by which the next checkpoint must be stored. */
-  #lagsAt = Infinity;
-  #reachedAt: number | undefined;
+  #checkpointDeadline = Infinity;
+  #archivedUntil: number | undefined;
   #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
-  /** How far this agent's last writer came. While it catches up, that is beyond the stored checkpoint. */
+  /**
+   * The GTID set that this agent's last writer uploaded. During a catch-up it is ahead of the
+   * stored checkpoint.
+   */
   #uploaded: { readonly epoch: string; readonly gtids: string } | undefined;
 
   constructor(options: ArchiveOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   /** Why archiving fails or lags; "" while it works, or is not this agent's job. */
   get failure(): string {
     if (!this.#isPrimary) return "";
-    const lags = this.#options.clock.monotonic() > this.#lagsAt;
+    const lags = this.#options.clock.monotonic() > this.#checkpointDeadline;
     const cause = this.#error ||
       (lags ? "the storage is slow or does not answer, or the primary has a backlog" : "");
-    if (cause === "" || this.#reachedAt === undefined) return cause;
-    return `${cause}; the last restorable time is ${formatTime(this.#reachedAt)}`;
+    if (cause === "" || this.#archivedUntil === undefined) return cause;
+    return `${cause}; the last restorable time is ${formatTime(this.#archivedUntil)}`;
   }
 
-  /** Whether no stored backup can be replayed up to now. */
+  /** True if no stored backup can be rolled forward to the present with the archived logs. */
   get lacksBackup(): boolean {
     return this.#isPrimary && this.#oldestBackup !== undefined && !this.#oldestBackup.time;
   }
@@ -92,118 +104,132 @@ export class LogArchive {
   }
 
   /**
-   * The transactions for which the archive needs no log of this server, now or after a failover.
-   * Undefined if that is not known. @throws when the storage cannot be read
+   * Returns the transactions that are safely archived, so that this server's logs of them are not
+   * needed, even after a failover. Undefined if unknown. @throws if the storage cannot be read
    */
   async readArchived(history: History | undefined): Promise<string | undefined> {
     if (this.#writer !== undefined && !this.#isWriterStale) return this.#writer.beforeLog;
     const epoch = epochOf(history);
-    const place = epoch === undefined ? undefined : await this.#options.place();
-    if (epoch === undefined || place === undefined) return undefined;
-    const key = `${logsFolder(place.root, epoch)}/alive`;
-    const text = await getText(place.store, key, this.#stop.signal)
-      .finally(() => place.store.close());
+    const location = epoch === undefined ? undefined : await this.#options.place();
+    if (epoch === undefined || location === undefined) return undefined;
+    const key = `${logsFolder(location.root, epoch)}/alive`;
+    const text = await getText(location.store, key, this.#stop.signal)
+      .finally(() => location.store.close());
     const stored = parseCheckpoint(text)?.gtids;
     if (this.#uploaded?.epoch !== epoch) return stored;
     return unionGtidSets(this.#uploaded.gtids, stored ?? "");
   }
 
-  /** Starts a round if one is due. Does not wait. */
-  look(role: Role | undefined, history: History | undefined): void {
-    if (role === "primary" && !this.#isPrimary) this.#forgetStatus();
+  get report(): TaskReport {
+    return { archive: this.failure, lacksBackup: this.lacksBackup, archived: this.window };
+  }
+
+  poll(
+    { archiveRole: role, cluster }: Pick<TaskView, "archiveRole" | "cluster">,
+    rounds: TaskRounds,
+  ): void {
+    if (role === "primary" && !this.#isPrimary) this.#resetStatus();
     this.#isPrimary = role === "primary";
     this.#isWriterStale ||= !this.#isPrimary;
-    this.#rounds.begin(() => {
-      if (role === "primary") return this.#round(history);
-      // A secondary is in a group whose new primary has all of its transactions.
-      return role === undefined ? this.#sendLast() : this.#release();
+    rounds.startIfDue(() => {
+      if (role === "primary") return this.#round(cluster);
+      // A secondary needs no final upload, because the new primary has all of its transactions.
+      return role === undefined ? this.#finalUpload() : this.#release();
     });
   }
 
   /** Uploads the rest if the server has exited, and stops. */
   async close(): Promise<void> {
-    const limit = startDeadline(this.#options.clock, LAST_MS);
+    const limit = startDeadline(this.#options.clock, FINAL_UPLOAD_TIMEOUT_MS);
     limit.signal.addEventListener("abort", () => this.#stop.abort());
-    await this.#sendLast();
+    await this.#finalUpload();
     limit.clear();
     this.#stop.abort();
     await this.#release();
   }
 
-  /** Another primary may have archived meanwhile. */
-  #forgetStatus(): void {
+  /**
+   * Resets the status on becoming the primary, because another member may have archived meanwhile.
+   */
+  #resetStatus(): void {
     this.#error = "";
-    this.#lagsAt = Infinity;
-    this.#reachedAt = undefined;
+    this.#checkpointDeadline = Infinity;
+    this.#archivedUntil = undefined;
     this.#oldestBackup = undefined;
     this.#window = undefined;
   }
 
-  /** The last writes of a primary that has exited may exist nowhere else. */
-  async #sendLast(): Promise<number> {
+  /** The final upload after mysqld has exited. A primary's last writes may exist nowhere else. */
+  async #finalUpload(): Promise<number> {
     const { isRunning, log } = this.#options;
     const writer = this.#writer;
     if (writer === undefined || await isRunning()) return POLL_MS;
     try {
       await writer.finish(this.#sample);
     } catch (error) {
-      log.warn("the last writes are not archived", { err: describeError(error) });
+      log.warn("cannot archive the last writes", { err: describeError(error) });
     }
     return await this.#release();
   }
 
   async #release(): Promise<number> {
-    const place = this.#place;
+    const location = this.#location;
     const { beforeLog: gtids, epoch = "" } = this.#writer ?? {};
     if (gtids !== undefined) this.#uploaded = { epoch, gtids };
     this.#writer = undefined;
     this.#sample = undefined;
-    this.#place = undefined;
+    this.#location = undefined;
     this.#session?.close();
     this.#session = undefined;
-    await place?.store.close();
+    await location?.store.close();
     return POLL_MS;
   }
 
   async #round(history: History | undefined): Promise<number> {
-    const { clock, log, openSession, place } = this.#options;
+    const { clock, log, openSession, place: openLocation } = this.#options;
     const epoch = epochOf(history);
     if (epoch === undefined) return RETRY_MS;
     try {
-      // A writer that has failed is kept until now for #sendLast. Opening the place again rereads its keys.
+      // A failed writer is released only now, because #finalUpload may have needed it. Reopening
+      // the storage rereads its credentials.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
       this.#isWriterStale = false;
-      this.#place ??= await place();
-      if (this.#place === undefined) return 60_000;
-      this.#lagsAt = Math.min(this.#lagsAt, clock.monotonic() + this.#place.intervalMs + LAG_MS);
+      this.#location ??= await openLocation();
+      if (this.#location === undefined) return 60_000;
+      this.#checkpointDeadline = Math.min(
+        this.#checkpointDeadline,
+        clock.monotonic() + this.#location.intervalMs + LAG_MS,
+      );
       if (this.#session?.broken !== false) this.#session = await openSession();
-      await this.#archive(this.#place, this.#session, epoch);
-      return this.#place.intervalMs * 0.4; // two rounds fit into one interval
+      await this.#archive(this.#location, this.#session, epoch);
+      return this.#location.intervalMs * 0.4; // two rounds fit into one interval
     } catch (error) {
       this.#isWriterStale = true;
-      // Later errors differ in detail, and each change is a write to the API server. So the first one is reported, until the
-      // storage fails: that cause is the user's to repair.
-      const isOfStorage = error instanceof StoreError;
-      if (this.#error !== "" && (this.#isErrorOfStorage || !isOfStorage)) return RETRY_MS;
-      this.#isErrorOfStorage = isOfStorage;
+      // Keep reporting the first error, because later ones differ in detail and each change is a
+      // write to the API server. Only a storage error replaces it, because the user has to fix
+      // that.
+      const isStorageError = error instanceof StoreError;
+      if (this.#error !== "" && (this.#hasStorageError || !isStorageError)) return RETRY_MS;
+      this.#hasStorageError = isStorageError;
       this.#error = describeError(error);
-      log.warn("binary logs not archived", { err: this.#error });
+      log.warn("cannot archive the binary logs", { err: this.#error });
       this.#publishWindow(epoch, { isUrgent: true });
       return RETRY_MS;
     }
   }
 
-  async #archive(place: ArchivePlace, session: Session, epoch: string): Promise<void> {
+  async #archive(location: ArchiveLocation, session: Session, epoch: string): Promise<void> {
     const { clock, log, reached } = this.#options;
     const signal = this.#stop.signal;
     if (this.#writer === undefined) {
-      const writer = new ArchiveWriter({ ...this.#options, place, epoch, signal });
+      const writer = new ArchiveWriter({ ...this.#options, location, epoch, signal });
       await writer.start(session);
       this.#writer = writer;
-      this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity }; // it may have found a gap
+      // start() may have recorded a gap, so the oldest usable backup has to be looked up again.
+      this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity };
     }
     const at = clock.now();
-    const gtids = await settledGtids(session);
+    const gtids = await readCaughtUpGtids(session);
     const { number, position } = await readLogPosition(session);
     await this.#writer.closeLogsBefore(session, number);
     const previous = this.#sample;
@@ -211,26 +237,26 @@ export class LogArchive {
     if (previous === undefined) return;
     await this.#writer.store(previous);
     if (previous.gtids === undefined || this.#writer.checkpoint === undefined) return;
-    if (clock.monotonic() - (this.#oldestBackup?.readAt ?? -Infinity) >= place.intervalMs) {
-      const time = await this.#backups.findOldest(place, epoch, signal);
+    if (clock.monotonic() - (this.#oldestBackup?.readAt ?? -Infinity) >= location.intervalMs) {
+      const time = await this.#backups.findOldest(location, epoch, signal);
       this.#oldestBackup = { time, readAt: clock.monotonic() };
     }
-    this.#reachedAt = Date.parse(this.#writer.checkpoint.until);
-    this.#lagsAt = clock.monotonic() + place.intervalMs + LAG_MS;
+    this.#archivedUntil = Date.parse(this.#writer.checkpoint.until);
+    this.#checkpointDeadline = clock.monotonic() + location.intervalMs + LAG_MS;
     this.#publishWindow(epoch, { isUrgent: this.#error !== "" });
-    if (this.#error !== "") log.info("binary logs are archived again");
+    if (this.#error !== "") log.info("binary log archiving has resumed");
     this.#error = "";
-    reached(this.#reachedAt);
+    reached(this.#archivedUntil);
   }
 
   #publishWindow(epoch: string, { isUrgent }: { readonly isUrgent: boolean }): void {
-    if (this.#reachedAt === undefined) return;
+    if (this.#archivedUntil === undefined) return;
     const before = this.#window;
-    const latest = formatTime(this.#reachedAt);
+    const latest = formatTime(this.#archivedUntil);
     const oldest = this.#oldestBackup?.time;
     const earliest = oldest !== undefined && oldest <= latest ? oldest : undefined;
     const isCurrent = before?.epoch === epoch && before.earliest === earliest &&
-      Math.abs(this.#reachedAt - Date.parse(before.latest)) < PUBLISH_MS;
+      Math.abs(this.#archivedUntil - Date.parse(before.latest)) < PUBLISH_MS;
     if (isCurrent && !isUrgent) return;
     this.#window = { epoch, latest, ...(earliest !== undefined && { earliest }) };
   }

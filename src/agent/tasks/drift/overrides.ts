@@ -1,9 +1,9 @@
-// Reports variables of the local server that a statement has moved away from the spec.
+// Reports variables of the local server that SET GLOBAL or SET PERSIST has changed away from the
+// spec.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
-import { Rounds } from "../../../base/rounds.ts";
 import { describeOverrides } from "../../../mysql/config/overrides.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
 import { readVariables } from "../../../mysql/config/variable-origins.ts";
@@ -11,39 +11,41 @@ import type { Uses } from "../../context.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
 import type { ServerFiles } from "../../observe/pending.ts";
-import type { Task, TaskView } from "../../observe/task.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
 export type OverrideOptions = Uses<"clock" | "log"> & {
   readonly local: Pick<LocalObserver, "session">;
   readonly serverFiles: ServerFiles;
 };
 
-const EVERY_MS = 15_000;
-/** A new override is reported when it is still there after this long: MySQL Shell sets some variables for a moment. */
+const INTERVAL_MS = 15_000;
+/**
+ * A new override is reported only if it lasts this long, because MySQL Shell sets some variables
+ * briefly.
+ */
 const CONFIRM_MS = 2_000;
-const MOST = 10;
+const MAX_FINDINGS = 10;
 
 export class OverrideObserver implements Task {
+  readonly name = "setting-overrides";
   readonly #options: OverrideOptions;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
     "comparing the server's variables with the spec",
     "Check the privileges of the agent's account",
   );
   #overrides: readonly Finding[] = [];
-  #seen: readonly string[] = [];
+  #previousMessages: readonly string[] = [];
 
   constructor(options: OverrideOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return [...this.#overrides, ...this.#failure.findings];
   }
 
-  look({ local }: TaskView): void {
-    if (local.server === "up") this.#rounds.begin(() => this.#read());
+  poll({ local }: TaskView, rounds: TaskRounds): void {
+    if (local.server === "up") rounds.startIfDue(() => this.#read());
   }
 
   async #read(): Promise<number> {
@@ -59,18 +61,20 @@ export class OverrideObserver implements Task {
         agentUser: AGENT_USER,
       });
       this.#failure.succeeded();
-      const isStable = found.every((message) => this.#seen.includes(message));
-      this.#seen = found;
+      const isStable = found.every((message) => this.#previousMessages.includes(message));
+      this.#previousMessages = found;
       if (!isStable) return CONFIRM_MS;
-      this.#overrides = found.slice(0, MOST).map((message) => ({
+      this.#overrides = found.slice(0, MAX_FINDINGS).map((message) => ({
         reason: "SettingOverridden",
         message,
       }));
     } catch (error) {
-      // A lost connection is the loop's to report.
+      // The loop reports a lost connection, so only SQL errors count here.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
-      log.debug("variables not compared", { err: describeError(error) });
+      log.debug("cannot compare the server's variables with the spec", {
+        err: describeError(error),
+      });
     }
-    return EVERY_MS;
+    return INTERVAL_MS;
   }
 }

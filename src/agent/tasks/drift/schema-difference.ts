@@ -1,59 +1,67 @@
-// Finds the objects in which two members differ although both have applied the same transactions.
+// Finds the schema objects that differ between two members that have applied the same transactions.
 //
-// On a busy Cluster two members are never read at the same GTID set, so a difference between two readings is only a
-// suspicion. It is confirmed by reading the suspects on each member in turn, each time after that member has applied all
-// that the other had at its reading. Replicated DDL then shows as a change on one of them; a real difference stays.
+// On a busy Cluster two members are never read at the same GTID set, so a differing object is only
+// a suspect at first. To confirm it, the suspects are reread on each member alternately, each time
+// after that member has caught up with the other. Replicated DDL then shows up as a change on one
+// of the members, whereas a real difference stays the same.
 
 import { type Checksums, keyOf, objectOf, type SchemaObject } from "../../../mysql/schemas.ts";
 
-/** One member, for one comparison. */
+/** One of the two members that are being compared. */
 export type Side = {
   readonly read: (only?: readonly SchemaObject[]) => Promise<Checksums>;
-  /** Waits until it has applied all that the other member has now. */
+  /** Waits until this member has applied all transactions that the other member has now. */
   readonly catchUp: () => Promise<void>;
 };
 
 export type Difference = SchemaObject & { readonly on: "own" | "peer" | "both" };
 
-/** As many as a message names, and one to say that there are more. */
-const MOST_NAMED = 5;
-const MOST_SUSPECTS = 50;
-/** An object that is created and dropped in a loop passes one turn with a chance of at most 1 in 4. */
-const TURNS = 12;
+/** The most objects that a message names. One more is returned, to show that there are more. */
+const MAX_NAMED = 5;
+const MAX_SUSPECTS = 50;
+/**
+ * How often suspects are reread. An object that is being created and dropped in a loop survives one
+ * reread with a probability of at most 1 in 4.
+ */
+const REREADS = 12;
 
 /**
- * The first confirmed differences, sorted. `known` is the last result: those count until they are seen equal.
- * `pause` runs between two turns. @throws what the sides throw
+ * Returns the first few confirmed differences, sorted. `known` is the previous result, whose
+ * entries stay confirmed until both members are seen to agree. `pause` runs before each reread.
+ * @throws the errors of `own` and `peer`
  */
 export async function findDifferences(
   { own, peer }: { own: Side; peer: Side },
   known: readonly Difference[],
   pause: () => Promise<void>,
 ): Promise<Difference[]> {
-  const mine = await own.read();
+  const localChecksums = await own.read();
   await peer.catchUp();
-  const theirs = await peer.read();
-  const differing = [...new Set([...mine.keys(), ...theirs.keys()])]
-    .filter((key) => mine.get(key) !== theirs.get(key)).sort();
+  const peerChecksums = await peer.read();
+  const differing = [...new Set([...localChecksums.keys(), ...peerChecksums.keys()])]
+    .filter((key) => localChecksums.get(key) !== peerChecksums.get(key)).sort();
   const kept = known.map(keyOf).filter((key) => differing.includes(key));
-  // A second complete reading drops what a running migration has changed, which could crowd out a real difference.
+  // With many suspects, a second full read removes the objects that a running migration has
+  // changed. Otherwise those could displace a real difference from the list.
   let suspects = differing.filter((key) => !kept.includes(key));
-  if (suspects.length > MOST_SUSPECTS) {
+  if (suspects.length > MAX_SUSPECTS) {
     await own.catchUp();
-    suspects = unchanged(suspects, mine, await own.read());
+    suspects = unchanged(suspects, localChecksums, await own.read());
   }
-  suspects = outermost(suspects, kept).slice(0, MOST_SUSPECTS);
-  for (let turn = 0; turn < TURNS && suspects.length > 0; turn++) {
+  suspects = withoutNestedObjects(suspects, kept).slice(0, MAX_SUSPECTS);
+  for (let reread = 0; reread < REREADS && suspects.length > 0; reread++) {
     const objects = suspects.map(objectOf);
     await pause();
     await own.catchUp();
-    suspects = unchanged(suspects, mine, await own.read(objects));
+    suspects = unchanged(suspects, localChecksums, await own.read(objects));
     await peer.catchUp();
-    suspects = unchanged(suspects, theirs, await peer.read(objects));
+    suspects = unchanged(suspects, peerChecksums, await peer.read(objects));
   }
-  return outermost([...kept, ...suspects].sort(), []).slice(0, MOST_NAMED + 1).map((key) => ({
+  return withoutNestedObjects([...kept, ...suspects].sort(), []).slice(0, MAX_NAMED + 1).map((
+    key,
+  ) => ({
     ...objectOf(key),
-    on: !theirs.has(key) ? "own" : !mine.has(key) ? "peer" : "both",
+    on: !peerChecksums.has(key) ? "own" : !localChecksums.has(key) ? "peer" : "both",
   }));
 }
 
@@ -61,8 +69,8 @@ function unchanged(keys: readonly string[], before: Checksums, now: Checksums): 
   return keys.filter((key) => before.get(key) === now.get(key));
 }
 
-/** Without the contents of a database that is itself among `keys` or `others`. */
-function outermost(keys: readonly string[], others: readonly string[]): string[] {
+/** Removes the objects whose database is itself listed in `keys` or `others`. */
+function withoutNestedObjects(keys: readonly string[], others: readonly string[]): string[] {
   const databases = new Set(
     [...keys, ...others].map(objectOf).filter(({ kind }) => kind === "database")
       .map(({ schema }) => schema),
@@ -73,7 +81,10 @@ function outermost(keys: readonly string[], others: readonly string[]): string[]
   });
 }
 
-/** The message of the finding; undefined if no peer differs. Peers with the same differences share a clause. */
+/**
+ * Builds the finding's message; undefined if no peer differs. Peers with the same differences are
+ * listed together.
+ */
 export function describeDifferences(
   own: string,
   byPeer: ReadonlyMap<string, readonly Difference[]>,
@@ -90,9 +101,9 @@ export function describeDifferences(
       peer: `on ${others} but not on ${own}`,
       both: `defined differently on ${own} and on ${others}`,
     };
-    const byPlace = Map.groupBy(differences.slice(0, MOST_NAMED), ({ on }) => places[on]);
+    const byPlace = Map.groupBy(differences.slice(0, MAX_NAMED), ({ on }) => places[on]);
     const named = [...byPlace].map(([place, list]) => `${place}: ${list.map(nameOf).join(", ")}`);
-    return differences.length > MOST_NAMED ? [...named, "and more"] : named;
+    return differences.length > MAX_NAMED ? [...named, "and more"] : named;
   });
   if (clauses.length === 0) return undefined;
   return `schemas differ between members that have applied the same transactions (${
@@ -100,7 +111,7 @@ export function describeDifferences(
   }). ` +
     "Statements ran with sql_log_bin = 0, as those of a default mysqldump do. Stop writing to these objects and keep " +
     "every volume. Dump them from the member that has them (mysqldump --single-transaction " +
-    "--routines --events --set-gtid-purged=OFF --databases NAME) and load that dump through the primary; see deploy/import.md";
+    "--routines --events --set-gtid-purged=OFF --databases NAME) and load that dump through the primary; see deploy/docs/import.md";
 }
 
 function nameOf({ kind, name, schema }: SchemaObject): string {

@@ -1,8 +1,7 @@
-// Reports members whose schemas differ from the primary's. The primary compares, in the background and on sessions of its
-// own: after DDL, after a change of membership, and otherwise every few minutes.
+// Reports members whose schemas differ from the primary's. The primary's agent compares them on
+// dedicated sessions: after DDL, after a membership change, and otherwise every few minutes.
 
 import { describeError } from "../../../base/errors.ts";
-import { Rounds } from "../../../base/rounds.ts";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { ordinalOf } from "../../../api/names.ts";
 import { type MemberFacts, readMember } from "../../../mysql/queries.ts";
@@ -15,7 +14,8 @@ import {
 } from "../../../mysql/schemas.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { Uses } from "../../context.ts";
-import { addressOf, isOnline, speaksForAll } from "../../decide/facts.ts";
+import { addressOf, isCoordinatingPrimary, isOnline } from "../../decide/facts.ts";
+import type { TaskReport } from "../../publish/report.ts";
 import { podOfMember } from "../../settings.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
@@ -26,47 +26,56 @@ import {
   findDifferences,
   type Side,
 } from "./schema-difference.ts";
-import type { Task, TaskView } from "../../observe/task.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
 export type SchemaOptions = PeerOptions & Uses<"identity" | "log"> & {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
 };
 
-/** A member that is ONLINE beside this one. */
+/** Another member that is ONLINE. */
 type Peer = { readonly pod: string; readonly address: string; readonly uuid: string };
-/** The own server during one round. */
-type Own = {
+/** The local server's session, version and cached digests during one round. */
+type LocalSide = {
   readonly session: Session;
   readonly version: string;
   readonly digests: Map<string, string>;
 };
 
 const POLL_MS = 5_000;
-/** Without DDL here. Only a member that takes writes runs DDL that the others do not get. */
-const QUIET_MS = 300_000;
-/** The same while a difference is reported, a comparison failed, or several members take writes. */
-const ALERT_MS = 30_000;
-/** Reading the data dictionary takes at most one part in this many of a server's time. */
-const SHARE = 50;
-const TURN_MS = 100;
+/**
+ * The time between comparisons while the primary runs no DDL. It can be long, because only a
+ * writable member can run DDL that the other members do not get.
+ */
+const QUIET_INTERVAL_MS = 300_000;
+/**
+ * The time between comparisons while schemas differ, after a failure, or with several primaries.
+ */
+const SHORT_INTERVAL_MS = 30_000;
+/**
+ * The delay after a comparison is at least this many times its read time, to limit the server load.
+ */
+const DELAY_FACTOR = 50;
+const REREAD_PAUSE_MS = 100;
 
 export class SchemaObserver implements Task {
+  readonly name = "schema-comparison";
   readonly #options: SchemaOptions;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
     "comparing the members' schemas",
     "Until it succeeds, a difference between them goes unnoticed",
   );
-  /** By Pod. A member that is away keeps its entry: it returns with the same data, or as another server. */
+  /**
+   * The differences by Pod. An absent member keeps its entry until it returns and is compared
+   * again.
+   */
   #differences = new Map<string, readonly Difference[]>();
-  #compared = { of: "", until: -Infinity };
-  /** The view in which the last comparison reached every member. */
+  #compared = { state: "", until: -Infinity };
+  /** The ID of the group view in which the last comparison covered every member. */
   #comparedView: string | undefined;
-  #isAskedAndComplete = false;
+  #canClearWarning = false;
 
   constructor(options: SchemaOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
@@ -75,18 +84,25 @@ export class SchemaObserver implements Task {
     return message === undefined ? failures : [{ reason: "SchemasDiffer", message }, ...failures];
   }
 
-  /** The operator keeps SchemasDiffer through failovers and restarts, until a primary says this. */
+  /**
+   * The operator keeps the SchemasDiffer warning, even across failovers, until a primary reports
+   * this.
+   */
   get schemasEqual(): boolean {
-    return this.#isAskedAndComplete && this.findings.length === 0;
+    return this.#canClearWarning && this.findings.length === 0;
   }
 
-  look({ cluster, local }: TaskView): void {
-    this.#isAskedAndComplete = false;
+  get report(): TaskReport {
+    return { schemasEqual: this.schemasEqual };
+  }
+
+  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+    this.#canClearWarning = false;
     if (local.server !== "up" || !isOnline(local.member)) return;
     const { member } = local;
-    if (!speaksForAll(member)) {
+    if (!isCoordinatingPrimary(member)) {
       this.#differences = new Map();
-      this.#compared.of = "";
+      this.#compared.state = "";
       this.#comparedView = undefined;
       this.#failure.succeeded();
       return;
@@ -98,9 +114,9 @@ export class SchemaObserver implements Task {
       }
     }
     const peers = this.#peersOf(member).length;
-    this.#isAskedAndComplete = cluster?.switchover?.schemasDiffer === true &&
+    this.#canClearWarning = cluster?.switchover?.schemasDiffer === true &&
       peers + 1 >= cluster.members && (peers === 0 || this.#comparedView === member.viewId);
-    this.#rounds.begin(() => this.#round(member));
+    rounds.startIfDue(() => this.#round(member));
   }
 
   #peersOf(member: MemberFacts): Peer[] {
@@ -118,9 +134,11 @@ export class SchemaObserver implements Task {
     if (local.session === undefined || peers.length === 0) return POLL_MS;
     let readMs = 0;
     try {
-      const of = [await readDdlCount(local.session), member.viewId, peers.length].join();
-      if (of === this.#compared.of && clock.monotonic() < this.#compared.until) return POLL_MS;
-      this.#compared = { of, until: clock.monotonic() + ALERT_MS };
+      const state = [await readDdlCount(local.session), member.viewId, peers.length].join();
+      if (state === this.#compared.state && clock.monotonic() < this.#compared.until) {
+        return POLL_MS;
+      }
+      this.#compared = { state, until: clock.monotonic() + SHORT_INTERVAL_MS };
       const errors = await local.withSession(async (session) => {
         await prepareForSchemas(session);
         const began = clock.monotonic();
@@ -134,17 +152,19 @@ export class SchemaObserver implements Task {
       this.#failure.succeeded();
       const writers = member.members.filter(({ role }) => role === "PRIMARY").length;
       const isQuiet = writers === 1 && this.findings.length === 0;
-      this.#compared.until = clock.monotonic() + (isQuiet ? QUIET_MS : ALERT_MS);
+      this.#compared.until = clock.monotonic() + (isQuiet ? QUIET_INTERVAL_MS : SHORT_INTERVAL_MS);
     } catch (error) {
-      // Lag, a lost connection and a member that leaves are no failures of the comparison.
+      // Only SQL errors count as failures. Lag, a lost connection or a leaving member do not.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
-      this.#options.log.debug("schemas not compared", { err: describeError(error) });
+      this.#options.log.debug("cannot compare the members' schemas", { err: describeError(error) });
     }
-    return Math.max(POLL_MS, SHARE * readMs);
+    return Math.max(POLL_MS, DELAY_FACTOR * readMs);
   }
 
-  /** Returns the errors of the peers that could not be compared. Their last results stand. */
-  async #compareAll(own: Own, peers: readonly Peer[]): Promise<unknown[]> {
+  /**
+   * Returns the errors of the peers that could not be compared. Their previous results are kept.
+   */
+  async #compareAll(own: LocalSide, peers: readonly Peer[]): Promise<unknown[]> {
     const published = this.#differences;
     const results = new Map<string, readonly Difference[]>();
     const errors: unknown[] = [];
@@ -155,17 +175,20 @@ export class SchemaObserver implements Task {
         errors.push(error);
       }
     }
-    // All at once, so that the message changes once. After a switchover the map is no longer the published one.
+    // Store all results together, so that the message changes only once. After a switchover, `poll`
+    // has replaced the map, so these results are discarded.
     for (const [pod, differences] of results) published.set(pod, differences);
     return errors;
   }
 
-  async #compare({ digests, session: own, version }: Own, peer: Peer): Promise<Difference[]> {
+  async #compare({ digests, session: own, version }: LocalSide, peer: Peer): Promise<Difference[]> {
     const { clock } = this.#options;
     const other = await openPeer(peer.address, this.#options);
     try {
       const member = await readMember(other);
-      if (member.uuid !== peer.uuid || !isOnline(member)) throw new Error("it has left the group");
+      if (member.uuid !== peer.uuid || !isOnline(member)) {
+        throw new Error("the peer has left the group");
+      }
       await prepareForSchemas(other);
       const depth = member.version === version ? "definitions" : "names";
       if (!digests.has(depth)) digests.set(depth, await readDigest(own, depth));
@@ -177,8 +200,9 @@ export class SchemaObserver implements Task {
       return await findDifferences(
         { own: sideOf(own, other), peer: sideOf(other, own) },
         this.#differences.get(peer.pod) ?? [],
-        // Irregular, so that the turns cannot fall in step with a periodic job.
-        () => new Promise((resume) => clock.setTimer(TURN_MS * (0.5 + clock.random()), resume)),
+        // A random pause, so that the rereads cannot synchronise with a periodic job.
+        () =>
+          new Promise((resume) => clock.setTimer(REREAD_PAUSE_MS * (0.5 + clock.random()), resume)),
       );
     } finally {
       other.close();

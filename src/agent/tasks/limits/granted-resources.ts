@@ -1,6 +1,7 @@
-// What Kubernetes has granted to this member: the memory of mysqld's container and the size of the
-// claim. They are read from the Pod and the claim, because a LimitRange, a webhook or a resize can
-// make them differ from the Cluster's spec, and the agent's container cannot see mysqld's cgroup.
+// Reads the resources that Kubernetes has granted to this member: the memory of mysqld's container
+// and the size of the volume claim. They come from the Pod and the claim, because a LimitRange, a
+// webhook or a resize can make them differ from the Cluster's spec, and the agent's container
+// cannot see mysqld's cgroup.
 
 import { persistentVolumeClaims, type Pod, pods } from "../../../api/kinds.ts";
 import { dataClaimName } from "../../../api/names.ts";
@@ -10,31 +11,35 @@ import { Rounds } from "../../../base/rounds.ts";
 import type { Memory } from "../../../mysql/config/cache-sizes.ts";
 import type { Uses } from "../../context.ts";
 
-type AllowanceOptions = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
+type Options = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
-export type Allowance = { readonly memory: Memory; readonly volumeBytes: number };
+export type GrantedResources = { readonly memory: Memory; readonly volumeBytes: number };
 
-const EVERY_MS = 60_000;
+const INTERVAL_MS = 60_000;
 const RETRY_MS = 10_000;
-/** An emptyDir has no size of its own, and must not take a share of the node's whole disk. */
-const WITHOUT_CLAIM_BYTES = 10 * 2 ** 30;
-/** Until the API server has answered: the smallest caches, and no purge for a size that is a guess. */
-const UNKNOWN: Allowance = { memory: { limit: 0 }, volumeBytes: Infinity };
+/**
+ * The size assumed for an emptyDir, so that log retention is not based on the node's whole disk.
+ */
+const EMPTY_DIR_BYTES = 10 * 2 ** 30;
+/**
+ * Used until the API server answers. It gives the smallest caches, and no purge based on a guess.
+ */
+const UNKNOWN: GrantedResources = { memory: { limit: 0 }, volumeBytes: Infinity };
 
-export class AllowanceObserver {
-  readonly #options: AllowanceOptions;
+export class GrantedResourcesObserver {
+  readonly #options: Options;
   readonly #rounds: Rounds;
-  #allowance = UNKNOWN;
+  #granted = UNKNOWN;
 
-  constructor(options: AllowanceOptions) {
+  constructor(options: Options) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
   }
 
   /** The last result. Starts the next read if one is due. */
-  look(): Allowance {
-    this.#rounds.begin(() => this.#read());
-    return this.#allowance;
+  look(): GrantedResources {
+    this.#rounds.startIfDue(() => this.#read());
+    return this.#granted;
   }
 
   async #read(): Promise<number> {
@@ -44,17 +49,17 @@ export class AllowanceObserver {
       const { signal } = new AbortController();
       const pod = await client.of(pods).get({ namespace, name }, signal);
       if (pod === undefined) return RETRY_MS;
-      this.#allowance = { memory: memoryOf(pod), volumeBytes: await this.#volumeBytes(signal) };
-      return EVERY_MS;
+      this.#granted = { memory: memoryOf(pod), volumeBytes: await this.#volumeBytes(signal) };
+      return INTERVAL_MS;
     } catch (error) {
-      log.debug("memory limit and claim size not read", { err: describeError(error) });
+      log.debug("cannot read the memory limit and the claim size", { err: describeError(error) });
       return RETRY_MS;
     }
   }
 
   async #volumeBytes(signal: AbortSignal): Promise<number> {
     const { client, dataClaim, identity: { namespace, podName } } = this.#options;
-    if (dataClaim === null) return WITHOUT_CLAIM_BYTES;
+    if (dataClaim === null) return EMPTY_DIR_BYTES;
     const name = dataClaimName(dataClaim, podName);
     const claim = await client.of(persistentVolumeClaims).get({ namespace, name }, signal);
     const size = claim?.status?.capacity?.["storage"] ??
@@ -63,7 +68,10 @@ export class AllowanceObserver {
   }
 }
 
-/** Pure. During a resize the spec and the status differ, and the smaller amount is the safe one. */
+/**
+ * Returns mysqld's memory limit and request. During a resize, it takes the smaller of spec and
+ * status.
+ */
 export function memoryOf({ spec, status }: Pod): Memory {
   const containers = [...spec.containers, ...status?.containerStatuses ?? []]
     .filter(({ name }) => name === "mysql");
@@ -76,7 +84,7 @@ export function memoryOf({ spec, status }: Pod): Memory {
   return { limit: least("limits"), request: least("requests") };
 }
 
-/** Kubernetes takes a limit of 0 for none. */
+/** Returns undefined for 0, which Kubernetes treats as no limit. */
 function bytesOf(quantity: string | number | undefined): number | undefined {
   return quantityValue(quantity ?? 0) || undefined;
 }

@@ -1,25 +1,25 @@
-// Pure: the findings about binary logs, each with its cause and its remedy.
+// Builds the findings about binary log retention, each with its cause and its remedy. Pure.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
 import { ARCHIVE } from "./log-readers.ts";
 
-const GROW = "raise storage in spec.volumeClaimTemplate";
+const EXPAND_VOLUME = "raise storage in spec.volumeClaimTemplate";
 const GRANT = "Run GRANT BINLOG_ADMIN ON *.* TO mysqlagent on the primary";
 
-/** By the server's error number. */
-const OBSTACLES: ReadonlyMap<number, string> = new Map([
-  [1045, `the agent lacks a privilege, and root's Secret has another password. ${GRANT}`],
-  [1227, `the agent lacks a privilege, and root's Secret has another password. ${GRANT}`],
+/** Why a purge failed, by MySQL error number. */
+const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
+  [1045, `the agent lacks a privilege, and the password in root's Secret is refused. ${GRANT}`],
+  [1227, `the agent lacks a privilege, and the password in root's Secret is refused. ${GRANT}`],
   [4085, "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait for it, or end its connection"],
 ]);
 
-export function givenUpBy(reader: string): Finding {
+export function neededLogsPurgedFinding(reader: string): Finding {
   const consequence = reader === ARCHIVE
     ? "If the condition Archiving says NoBackup, the archive has a gap: create a Backup"
-    : `If no other member has them, ${reader} returns by a clone`;
+    : `If no other member has them, ${reader} rejoins by cloning`;
   const message = `the volume was almost full, so binary logs were purged that ${reader} may ` +
-    `still need. ${consequence}. To keep more logs, ${GROW}`;
+    `still need. ${consequence}. To keep more logs, ${EXPAND_VOLUME}`;
   return { reason: "BinaryLogsPurged", message };
 }
 
@@ -27,22 +27,22 @@ export function retainedFor(reader: string): Finding {
   const remedy = reader === ARCHIVE ? "See the condition Archiving" : `Bring ${reader} back`;
   return retained(
     `binary logs exceed their share of the volume because ${reader} still needs them. They are ` +
-      `purged when the volume is almost full. ${remedy}, or ${GROW}`,
+      `purged when the volume is almost full. ${remedy}, or ${EXPAND_VOLUME}`,
   );
 }
 
-export function retainedBySetting(variable: string): Finding {
+export function retainedBySettingFinding(variable: string): Finding {
   return retained(
     `the volume is almost full, and the agent purges no binary logs because ${variable} is set. ` +
-      `Run PURGE BINARY LOGS on this member and remove that setting, or ${GROW}`,
+      `Run PURGE BINARY LOGS on this member and remove that setting, or ${EXPAND_VOLUME}`,
   );
 }
 
-/** `error` is undefined if the server has kept logs without one. */
-export function blockedBy(error: unknown): Finding {
+/** `error` is undefined if PURGE succeeded but the server kept some of the logs. */
+export function purgeBlockedFinding(error: unknown): Finding {
   const cause = error === undefined
     ? "a replica or another client is reading the oldest one. Let it catch up, or end its connection"
-    : OBSTACLES.get(sqlErrno(error) ?? 0) ?? "see the log of this member's agent";
+    : PURGE_ERRORS.get(sqlErrno(error) ?? 0) ?? "see the agent's log on this member";
   return retained(`binary logs cannot be purged: ${cause}`);
 }
 

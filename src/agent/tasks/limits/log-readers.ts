@@ -1,8 +1,9 @@
-// Who may still need this member's binary logs, and what each already has: the other members and the
-// archive. Every member asks for itself, because any of them can become a donor or the primary.
+// Tracks the readers that may still need this member's binary logs (the other members and the
+// archive) and the GTID set that each one has. Every member does this, because any member can
+// become a donor or the primary.
 //
-// A reader that does not answer keeps its last known set. Sets only grow, so that keeps too many
-// logs and never too few.
+// A reader that does not answer keeps its last known GTID set. GTID sets only grow, so this can
+// retain too many logs but never too few.
 
 import { startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -15,42 +16,46 @@ import { openPeer, parseAddress } from "../../observe/peers.ts";
 
 export type ReadersOptions = Uses<"identity" | "login" | "open" | "clock" | "log">;
 
-/** What each reader has, by its Pod's name or ARCHIVE; undefined if it has never answered. */
+/** Each reader's GTID set, by Pod name or ARCHIVE; undefined if the reader has never answered. */
 export type Positions = ReadonlyMap<string, GtidSet | undefined>;
 
-type Ask = () => Promise<string | undefined>;
+type ReadGtids = () => Promise<string | undefined>;
 
 export const ARCHIVE = "the archive";
-/** The volume keeps filling meanwhile. A later answer is used in the next round. */
+/**
+ * How long to wait for the readers while the volume fills. A late answer is used in the next round.
+ */
 const WAIT_MS = 2_000;
 
 export class LogReaders {
   readonly #options: ReadersOptions;
   readonly #known = new Map<string, GtidSet>();
-  readonly #asking = new Map<string, Promise<void>>();
+  readonly #pendingReads = new Map<string, Promise<void>>();
 
   constructor(options: ReadersOptions) {
     this.#options = options;
   }
 
   /** `archived` is undefined if the Cluster has no archive. */
-  async read(local: UpView, archived: Ask | undefined): Promise<Positions> {
+  async read(local: UpView, archived: ReadGtids | undefined): Promise<Positions> {
     const readers = this.#peersOf(local);
     if (archived !== undefined) readers.set(ARCHIVE, archived);
-    const answers = Promise.all([...readers].map(([name, ask]) => this.#ask(name, ask)));
+    const answers = Promise.all(
+      [...readers].map(([name, readGtids]) => this.#refresh(name, readGtids)),
+    );
     const deadline = startDeadline(this.#options.clock, WAIT_MS);
     await Promise.race([answers, untilAborted(deadline.signal)]);
     deadline.clear();
     return new Map([...readers.keys()].map((name) => [name, this.#known.get(name)]));
   }
 
-  /** Those in the metadata, and those that are joining. */
-  #peersOf({ data, member }: UpView): Map<string, Ask> {
+  /** The peers that are in MySQL Shell's metadata or are joining the group. */
+  #peersOf({ data, member }: UpView): Map<string, ReadGtids> {
     const { identity } = this.#options;
     const registered = (data?.metadata?.instances ?? []).map(({ address }) =>
       parseAddress(address)
     );
-    const peers = new Map<string, Ask>();
+    const peers = new Map<string, ReadGtids>();
     for (const { host, port } of [...registered, ...member.members]) {
       const pod = podOfMember(identity, { host, port });
       if (pod === undefined || pod === identity.podName) continue;
@@ -65,16 +70,19 @@ export class LogReaders {
     return [executed, received].filter((set) => set !== "").join(",");
   }
 
-  #ask(name: string, ask: Ask): Promise<void> {
-    const asking = this.#asking.get(name) ?? ask()
+  #refresh(name: string, readGtids: ReadGtids): Promise<void> {
+    const pending = this.#pendingReads.get(name) ?? readGtids()
       .then((gtids) => {
         if (gtids !== undefined) this.#known.set(name, new GtidSet(gtids));
       })
       .catch((error: unknown) => {
-        this.#options.log.debug("position not read", { of: name, err: describeError(error) });
+        this.#options.log.debug("cannot read a binary log reader's position", {
+          reader: name,
+          err: describeError(error),
+        });
       })
-      .finally(() => this.#asking.delete(name));
-    this.#asking.set(name, asking);
-    return asking;
+      .finally(() => this.#pendingReads.delete(name));
+    this.#pendingReads.set(name, pending);
+    return pending;
   }
 }

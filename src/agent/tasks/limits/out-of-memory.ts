@@ -1,39 +1,38 @@
-// Reports that the kernel has killed mysqld for its memory while the container went on. mysqld.sh
-// (init/scripts.ts) records such kills. A container that was killed as a whole is in the Pod's status.
+// Reports that the kernel's OOM killer has killed mysqld while its container kept running.
+// mysqld.sh (init/scripts.ts) records these kills. If the whole container is killed, the Pod's
+// status shows it.
 
 import { readFile } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { type Clock, formatTime } from "../../../base/clock.ts";
-import { Rounds } from "../../../base/rounds.ts";
 import { OUT_OF_MEMORY } from "../../init/scripts.ts";
-import type { Task } from "../../observe/task.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
-const EVERY_MS = 5_000;
+const INTERVAL_MS = 5_000;
 const REPORTED_MS = 3_600_000;
 
 export class OutOfMemoryObserver implements Task {
+  readonly name = "out-of-memory";
   findings: readonly Finding[] = [];
   readonly #file: string;
   readonly #clock: Clock;
-  readonly #rounds: Rounds;
 
   constructor(runDirectory: string, clock: Clock) {
     this.#file = `${runDirectory}/restarts`;
     this.#clock = clock;
-    this.#rounds = new Rounds(clock);
   }
 
-  look(): void {
-    this.#rounds.begin(async () => {
+  poll(_view: TaskView, rounds: TaskRounds): void {
+    rounds.startIfDue(async () => {
       // The file exists only after a restart.
       const restarts = await readFile(this.#file, "utf8").catch(() => "");
       this.findings = deriveOutOfMemory(restarts, this.#clock.now());
-      return EVERY_MS;
+      return INTERVAL_MS;
     });
   }
 }
 
-/** Pure. Each line of `restarts` has the seconds since 1970 and a cause. */
+/** Each line of `restarts` holds a time in seconds since 1970 and a cause. Pure. */
 export function deriveOutOfMemory(restarts: string, now: number): Finding[] {
   const last = restarts.split("\n").findLast((line) => line.endsWith(` ${OUT_OF_MEMORY}`));
   const at = Number(last?.split(" ")[0]) * 1000;

@@ -4,29 +4,28 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
-import { Rounds } from "../../../base/rounds.ts";
-import { awaitBinaryLog, excludeOtherRounds } from "../../../mysql/binlog/binary-logs.ts";
+import { acquireTaskLock, awaitBinaryLog } from "../../../mysql/binlog/binary-logs.ts";
 import { decideCacheSizes } from "../../../mysql/config/cache-sizes.ts";
 import { logBudget } from "../../../mysql/binlog/retention.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { readVariables, setUntilRestart, type Variable } from "../../../mysql/config/variables.ts";
 import type { Uses } from "../../context.ts";
 import { isOnline } from "../../decide/facts.ts";
-import type { Allowance, AllowanceObserver } from "./granted-resources.ts";
+import type { GrantedResources, GrantedResourcesObserver } from "./granted-resources.ts";
 import { FULL_BYTES } from "../../observe/disk.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
-import type { Task, TaskView } from "../../observe/task.ts";
 import type { Volume } from "../../observe/volume.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
 
-type SizesOptions = Uses<"clock" | "log"> & {
+type SizesOptions = Uses<"log"> & {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
-  readonly allowance: Pick<AllowanceObserver, "look">;
+  readonly resources: Pick<GrantedResourcesObserver, "look">;
   readonly volume: Pick<Volume, "space">;
 };
 
-export type SizeFacts = Allowance & {
-  /** spec.groupReplication.messageCacheSize. */
+export type SizeFacts = GrantedResources & {
+  /** The value of spec.groupReplication.messageCacheSize. */
   readonly messageCacheSize: number | undefined;
 };
 
@@ -35,33 +34,31 @@ const BUFFER_POOL = "innodb_buffer_pool_size";
 const LOG_FILE = "max_binlog_size";
 const NAMES = [BUFFER_POOL, LOG_FILE, ...Object.keys(decideCacheSizes({}, 0))];
 
-const EVERY_MS = 60_000;
+const INTERVAL_MS = 60_000;
 const RETRY_MS = 2_000;
 
 export class ServerSizes implements Task {
+  readonly name = "server-sizes";
   readonly #options: SizesOptions;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
     "sizing mysqld's caches and binary log files",
-    "Set these variables in the spec instead; deploy/configure.md lists them",
+    "Set these variables in the spec instead; deploy/docs/configure.md lists them",
   );
   #last: { readonly session: Session; readonly facts: string } | undefined;
   #messageCacheSize: number | undefined;
-  #isRunning = false;
 
   constructor(options: SizesOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  look({ cluster, local }: TaskView): void {
-    const { allowance, local: { session } } = this.#options;
-    const granted = allowance.look();
-    if (session === undefined || this.#isRunning) return;
+  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+    const { resources, local: { session } } = this.#options;
+    const granted = resources.look();
+    if (session === undefined) return;
     // The spec's value stays in effect while the Cluster cannot be read, is invalid or is paused.
     if (cluster?.groupReplication !== undefined && !cluster.paused) {
       this.#messageCacheSize = cluster.groupReplication.messageCacheSize;
@@ -69,29 +66,31 @@ export class ServerSizes implements Task {
     const facts = { ...granted, messageCacheSize: this.#messageCacheSize };
     const current = { session, facts: JSON.stringify(facts) };
     // A new session can mean a new mysqld.
-    if (this.#last?.session !== session || this.#last.facts !== current.facts) this.#rounds.hurry();
+    if (this.#last?.session !== session || this.#last.facts !== current.facts) rounds.hurry();
     this.#last = current;
     const isMember = local.server === "up" && isOnline(local.member);
-    this.#rounds.begin(() => this.#round(session, facts, isMember));
+    rounds.startIfDue(() => this.#round(session, facts, isMember));
   }
 
   async #round(session: Session, facts: SizeFacts, isMember: boolean): Promise<number> {
-    this.#isRunning = true;
     try {
       const isSettled = await this.#apply(session, facts);
       this.#failure.succeeded();
-      return isSettled ? EVERY_MS : RETRY_MS;
+      return isSettled ? INTERVAL_MS : RETRY_MS;
     } catch (error) {
       // Group Replication refuses its variables while it starts or stops.
       if (isMember) this.#failure.failed(error);
-      this.#options.log.debug("server sizes not set", { err: describeError(error) });
+      this.#options.log.debug("cannot set the cache and binary log sizes", {
+        err: describeError(error),
+      });
       return RETRY_MS;
-    } finally {
-      this.#isRunning = false;
     }
   }
 
-  /** False if there was something to change: the next round reads it back. */
+  /**
+   * Sets the variables that differ. Returns false if there were any, so that a round soon verifies
+   * them.
+   */
   async #apply(shared: Session, facts: SizeFacts): Promise<boolean> {
     const { local, log, volume } = this.#options;
     const { free, total } = await volume.space();
@@ -99,7 +98,7 @@ export class ServerSizes implements Task {
     const changes = planSizes(await readVariables(shared, NAMES), { ...facts, volumeBytes });
     if (changes.size === 0) return true;
     await local.withSession(async (session) => {
-      await excludeOtherRounds(session, "sizes");
+      await acquireTaskLock(session, "sizes");
       for (const [name, value] of changes) {
         if (name === LOG_FILE) {
           if (free < FULL_BYTES) continue;
@@ -113,7 +112,7 @@ export class ServerSizes implements Task {
   }
 }
 
-/** Pure: the variables to set, with their values. */
+/** Returns the variables that need to be set, with their values. Pure. */
 export function planSizes(
   variables: ReadonlyMap<string, Variable>,
   { memory, messageCacheSize, volumeBytes }: SizeFacts,

@@ -1,8 +1,9 @@
-// Keeps a primary in NAME-primary while only a sidecar of its Pod is unready (api/cluster/sidecars.ts).
+// Keeps the primary in the Service NAME-primary when its Pod is unready only because of a sidecar.
+// It does so with a readiness override, publishNotReadyAddresses (see api/cluster/sidecars.ts).
 //
-// Only the agent of a writable primary turns the readiness override on. Every agent turns it off, so
-// that a primary whose agent is dead or whose node is lost leaves the Service without the operator.
-// Each write carries the resourceVersion of the Service that was judged.
+// Only the agent of a writable primary turns the override on. Any agent can turn it off, so that a
+// primary whose agent or node has failed leaves the Service even without the operator. Each patch
+// carries the resourceVersion of the Service on which the decision was based.
 
 import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
 import { HEARTBEAT_ANNOTATION } from "../../api/labels.ts";
@@ -17,67 +18,69 @@ import {
 } from "../../api/cluster/sidecars.ts";
 import type { Finding } from "../../api/agent/findings.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
-import { Rounds } from "../../base/rounds.ts";
-import { ApiError, isConflict, isForbidden, isTooMany } from "../../kube/api-error.ts";
+import { ApiError, isConflict, isForbidden, isTooManyRequests } from "../../kube/api-error.ts";
 import type { Uses } from "../context.ts";
-import { isClosed, isPrimary, MAX_AGE_MS } from "../decide/facts.ts";
+import { isPrimary, MAX_AGE_MS, rejectsClients } from "../decide/facts.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
-import type { Task, TaskView } from "../observe/task.ts";
-import { POD_NAME_LABEL } from "./roles.ts";
+import { POD_NAME_LABEL } from "../publish/roles.ts";
+import type { Task, TaskRounds, TaskView } from "./task.ts";
 
-/** For a primary with sidecars, and for every agent while the override is on. */
-const ALERT_MS = 1_000;
-const WITH_SIDECARS_MS = 5_000;
-const WITHOUT_SIDECARS_MS = 30_000;
+/**
+ * The poll interval on a primary that has sidecars, and on every member while the override is on.
+ */
+const FAST_POLL_MS = 1_000;
+const POLL_WITH_SIDECARS_MS = 5_000;
+const POLL_WITHOUT_SIDECARS_MS = 30_000;
 const HEARTBEAT_MS = 5_000;
 const ROUND_TIMEOUT_MS = 10_000;
 
 export type PrimaryEndpointOptions = Uses<"client" | "identity" | "multiPrimary" | "clock" | "log">;
 
 export class PrimaryEndpoint implements Task {
+  readonly name = "primary-endpoint";
   readonly #options: PrimaryEndpointOptions;
-  readonly #rounds: Rounds;
   readonly #failure = new RepeatedFailure(
     "keeping the primary in its Service despite an unready sidecar",
-    "Apply the manifests of this operator version, which hold the agents' admission policies",
+    "Apply the manifests of this operator version, which include the agents' admission policies",
   );
   #isWritablePrimary = false;
   #members = 0;
   /** A Pod's containers never change, so a Pod without sidecars is read once. */
   #hasSidecars = true;
-  #isOn = false;
+  #isOverrideOn = false;
   #serviceReadAt = -Infinity;
   #heartbeatAt = -Infinity;
 
   constructor(options: PrimaryEndpointOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
   }
 
   get findings(): readonly Finding[] {
     return this.#failure.findings;
   }
 
-  look({ cluster, local }: TaskView): void {
+  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
     const { clock } = this.#options;
     this.#isWritablePrimary = local.server === "up" && clock.monotonic() - local.at <= MAX_AGE_MS &&
-      isPrimary(local.member) && !isClosed(local.member);
+      isPrimary(local.member) && !rejectsClients(local.member);
     this.#members = cluster?.members ?? this.#members;
     if (this.#members === 0) return;
-    this.#rounds.begin(async () => {
+    rounds.startIfDue(async () => {
       const deadline = startDeadline(clock, ROUND_TIMEOUT_MS);
       try {
         await this.#check(deadline.signal);
         this.#failure.succeeded();
       } catch (error) {
-        // A lost race is decided again in the next round, and the loop reports an absent API server.
+        // The next round retries a conflict, and the loop reports an unreachable API server.
         const isRefused = error instanceof ApiError && error.httpStatus < 500;
-        if (isRefused && !isConflict(error) && !isTooMany(error)) this.#failure.failed(error);
+        if (isRefused && !isConflict(error) && !isTooManyRequests(error)) {
+          this.#failure.failed(error);
+        }
       } finally {
         deadline.clear();
       }
-      if (this.#isOn || this.#hasSidecars && this.#isWritablePrimary) return ALERT_MS;
-      return this.#hasSidecars ? WITH_SIDECARS_MS : WITHOUT_SIDECARS_MS;
+      if (this.#isOverrideOn || this.#hasSidecars && this.#isWritablePrimary) return FAST_POLL_MS;
+      return this.#hasSidecars ? POLL_WITH_SIDECARS_MS : POLL_WITHOUT_SIDECARS_MS;
     });
   }
 
@@ -85,30 +88,37 @@ export class PrimaryEndpoint implements Task {
     const { client, clock, identity: { clusterName, namespace, podName: name } } = this.#options;
     const own = this.#hasSidecars ? await this.#readPod(name, signal) : undefined;
     if (own !== undefined) this.#hasSidecars = hasSidecars(own);
-    const isHeldBack = own !== undefined && this.#isOwn(own) && unreadySidecars(own).length > 0;
-    if (isHeldBack) await this.#heartbeat(own, signal);
-    const needsOverride = isHeldBack && this.#isWritablePrimary;
-    const isDue = clock.monotonic() - this.#serviceReadAt >= WITH_SIDECARS_MS;
-    if (!needsOverride && !this.#isOn && !isDue) return;
+    const hasUnreadySidecar = own !== undefined && this.#isOwnPod(own) &&
+      unreadySidecars(own).length > 0;
+    if (hasUnreadySidecar) await this.#heartbeat(own, signal);
+    const needsOverride = hasUnreadySidecar && this.#isWritablePrimary;
+    const isDue = clock.monotonic() - this.#serviceReadAt >= POLL_WITH_SIDECARS_MS;
+    if (!needsOverride && !this.#isOverrideOn && !isDue) return;
     this.#serviceReadAt = clock.monotonic();
     const ref = { namespace, name: primaryServiceName(clusterName) };
     const service = await client.of(services).get(ref, signal);
-    this.#isOn = service !== undefined && hasOverride(service);
-    if (service === undefined || !this.#isOn && !needsOverride) return;
+    this.#isOverrideOn = service !== undefined && hasOverride(service);
+    if (service === undefined || !this.#isOverrideOn && !needsOverride) return;
     const selected = selectedPrimaries(service, await this.#readCandidates(service, signal));
-    const whyEnds = whyOverrideEnds(selected, clock.now());
-    if (this.#isOn) {
-      if (whyEnds !== undefined) await this.#set(service, { isOn: false, why: whyEnds }, signal);
+    const endReason = whyOverrideEnds(selected, clock.now());
+    if (this.#isOverrideOn) {
+      if (endReason !== undefined) {
+        await this.#setOverride(service, { isOn: false, why: endReason }, signal);
+      }
       return;
     }
     const isSelected = selected.some(({ metadata }) => metadata.name === name);
-    // The reads have taken time, and the loop has looked at mysqld meanwhile.
-    if (!isSelected || whyEnds !== undefined || !this.#isWritablePrimary) return;
-    await this.#set(service, { isOn: true, why: `a sidecar of ${name} is not ready` }, signal);
+    // Check the role again: the loop may have observed a change during the reads above.
+    if (!isSelected || endReason !== undefined || !this.#isWritablePrimary) return;
+    await this.#setOverride(
+      service,
+      { isOn: true, why: `a sidecar of ${name} is not ready` },
+      signal,
+    );
   }
 
-  /** False for a later Pod of the same name, after this one was deleted by force. */
-  #isOwn({ metadata }: Pod): boolean {
+  /** False for a replacement Pod with the same name, after this agent's Pod was force-deleted. */
+  #isOwnPod({ metadata }: Pod): boolean {
     const { podUid } = this.#options.identity;
     return podUid === "" || metadata.uid === podUid;
   }
@@ -139,13 +149,13 @@ export class PrimaryEndpoint implements Task {
     try {
       return await client.of(pods).get({ namespace, name }, signal);
     } catch (error) {
-      // The Role follows spec.members with a delay.
+      // After a scale-up, the agents' Role may not allow access to the new Pod yet.
       if (isForbidden(error)) return undefined;
       throw error;
     }
   }
 
-  async #set(
+  async #setOverride(
     { metadata: { name, namespace, resourceVersion } }: Service,
     { isOn, why }: { readonly isOn: boolean; readonly why: string },
     signal: AbortSignal,
@@ -153,7 +163,7 @@ export class PrimaryEndpoint implements Task {
     const { client, log, multiPrimary } = this.#options;
     const body = { metadata: { resourceVersion }, spec: overridePatch(isOn, multiPrimary) };
     await client.of(services).patch({ namespace, name }, { body }, signal);
-    this.#isOn = isOn;
+    this.#isOverrideOn = isOn;
     log.info(isOn ? "readiness override set" : "readiness override ended", { service: name, why });
   }
 }

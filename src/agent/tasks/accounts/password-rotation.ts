@@ -1,0 +1,79 @@
+// Rotates root's password when the password in root's Secret changes. The primary's agent logs in
+// with a previous password and sets the new one, which replicates to the group. The other agents
+// only record the Secret's password, because any of them can be the primary at the next change.
+//
+// secret-login.ts implements the steps. agent-password.ts uses them for the agents' own account.
+
+import { describeError } from "../../../base/errors.ts";
+import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
+import type { Uses } from "../../context.ts";
+import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { SecretLogin } from "./secret-login.ts";
+
+type RotationOptions = Uses<"log"> & {
+  readonly root: Pick<SecretLogin, "open" | "recordPassword">;
+  /** Opens a session on the local server with exactly this login. @throws SqlError */
+  readonly openAs: (login: Login) => Promise<Session>;
+};
+
+const INTERVAL_MS = 15_000;
+
+export class RootPasswordRotation implements Task {
+  readonly name = "root-password-rotation";
+  readonly retryMs = INTERVAL_MS;
+  readonly #options: RotationOptions;
+  #wasPrimary = false;
+  #isLockedOut = false;
+  /** The login that worked in the latest round on the primary. Rejects if that round failed. */
+  #verifiedLogin: Promise<Login> | undefined;
+
+  constructor(options: RotationOptions) {
+    this.#options = options;
+  }
+
+  /** True if the server has refused the Secret's current password and all its previous ones. */
+  get isLockedOut(): boolean {
+    return this.#isLockedOut;
+  }
+
+  poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
+    if (actsForGroup && !this.#wasPrimary) rounds.hurry();
+    this.#wasPrimary = actsForGroup;
+    rounds.startIfDue(async () => {
+      this.#verifiedLogin = actsForGroup ? this.#rotate() : undefined;
+      await (this.#verifiedLogin ?? this.#recordPassword());
+      return INTERVAL_MS;
+    });
+  }
+
+  /**
+   * Opens a root session for another task, after a running rotation has ended. If the latest round
+   * failed, this throws the same error without a login attempt, which could lock the account.
+   * @throws SqlError
+   */
+  async openSession(): Promise<Session> {
+    const { openAs, root } = this.#options;
+    return await openAs(await (this.#verifiedLogin ?? root.recordPassword()));
+  }
+
+  async #rotate(): Promise<Login> {
+    try {
+      // SecretLogin.open changes the server's password if it differs from the Secret's.
+      const { login, session } = await this.#options.root.open();
+      session.close();
+      this.#isLockedOut = false;
+      return login;
+    } catch (error) {
+      this.#isLockedOut = sqlErrno(error) === ACCESS_DENIED;
+      throw error;
+    }
+  }
+
+  async #recordPassword(): Promise<void> {
+    const { log, root } = this.#options;
+    this.#isLockedOut = false;
+    await root.recordPassword().catch((error: unknown) => {
+      log.debug("cannot read root's password", { err: describeError(error) });
+    });
+  }
+}

@@ -1,0 +1,150 @@
+// The list of the agent's background tasks, in the order in which the loop polls them.
+
+import type { Secret } from "../../base/secret.ts";
+import type { readAccounts } from "../../mysql/accounts/stored-accounts.ts";
+import type { Login, Session } from "../../mysql/session.ts";
+import type { Actor } from "../act/actor.ts";
+import type { Drainer } from "../act/drain.ts";
+import type { BaseContext } from "../context.ts";
+import type { LocalObserver } from "../observe/local.ts";
+import { MetadataObserver } from "../observe/metadata.ts";
+import type { Observer } from "../observe/observer.ts";
+import { ObstacleObserver } from "../observe/obstacles.ts";
+import { PendingSettings, type ServerFiles } from "../observe/pending.ts";
+import type { Volume } from "../observe/volume.ts";
+import type { TaskReport } from "../publish/report.ts";
+import { AccountKeeper } from "./accounts/account-keeper.ts";
+import { AgentPasswordRotation } from "./accounts/agent-password.ts";
+import { ExporterAccount } from "./accounts/exporter-account.ts";
+import { RootPasswordRotation } from "./accounts/password-rotation.ts";
+import { type Account, SecretLogin } from "./accounts/secret-login.ts";
+import type { LogArchive } from "./archive/archive.ts";
+import { Certificates } from "./certificates.ts";
+import { ConnectionReserve } from "./connection-reserve.ts";
+import { OverrideObserver } from "./drift/overrides.ts";
+import { SchemaObserver } from "./drift/schemas.ts";
+import { ElectionWeight } from "./election-weight.ts";
+import { EventSchedulerSwitch } from "./event-scheduler.ts";
+import { GroupSettingsSync } from "./group-settings.ts";
+import { GrantedResourcesObserver } from "./limits/granted-resources.ts";
+import { LogPurger } from "./limits/log-purger.ts";
+import { LogReaders } from "./limits/log-readers.ts";
+import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
+import { ServerSizes } from "./limits/server-sizes.ts";
+import { PrimaryEndpoint } from "./primary-endpoint.ts";
+import { ScheduledEventSync } from "./scheduled-events.ts";
+import { SwitchoverCheck } from "./switchover-check.ts";
+import type { TaskList } from "./task-runner.ts";
+import type { Task, TaskView } from "./task.ts";
+
+export type TaskDependencies = {
+  readonly local: LocalObserver;
+  readonly observer: Observer;
+  readonly actor: Actor;
+  readonly drainer: Drainer;
+  readonly archive: LogArchive;
+  readonly runDirectory: string;
+  /** The mounted TLS Secret; undefined if the server generates its own certificates. */
+  readonly tlsDirectory: string | undefined;
+  /** The bundle of trusted CA certificates. */
+  readonly caFile: string;
+  readonly serverFiles: ServerFiles;
+  readonly rootAccount: Account;
+  readonly agentAccount: Account;
+  /** Writes the agents' password to the files that MySQL Shell and the next mysqld start read. */
+  readonly adoptPassword: (password: Secret) => Promise<void>;
+  readonly readExporterPassword: () => Promise<Secret | undefined>;
+  /** Undefined in the simulation, whose servers have no files. */
+  readonly volume: Volume | undefined;
+  /** Undefined in the simulation, whose servers have no grant tables. */
+  readonly readAccounts: typeof readAccounts | undefined;
+};
+
+export function createTasks(context: BaseContext, deps: TaskDependencies): TaskList {
+  const { actor, adoptPassword, archive, drainer, local, observer, readAccounts } = deps;
+  const { readExporterPassword, rootAccount, runDirectory, serverFiles } = deps;
+  const openAs = (login: Login): Promise<Session> => local.open(() => Promise.resolve(login));
+  const root = new SecretLogin({ ...context, ...rootAccount, open: openAs });
+  const agent = new SecretLogin({ ...context, ...deps.agentAccount, open: openAs });
+  const rootRotation = new RootPasswordRotation({ ...context, root, openAs });
+  const exporter = new ExporterAccount({ ...context, local, readExporterPassword });
+  const accountKeeper = readAccounts &&
+    new AccountKeeper({ ...context, rootAccount, rootRotation, exporter, readAccounts });
+  const pending = new PendingSettings({ ...context, serverFiles });
+  const obstacles = new ObstacleObserver({ ...context, local });
+  return {
+    early: [
+      new Certificates({ ...context, local, directory: deps.tlsDirectory, caFile: deps.caFile }),
+      new ElectionWeight({ ...context, local }),
+      new GroupSettingsSync({ ...context, local }),
+    ],
+    regular: [
+      reportingTask(
+        "pending-settings",
+        () => ({ pending: pending.poll(), pendingBy: pending.inputHash }),
+      ),
+      reportingTask("obstacles", (view) => ({ obstacles: obstacles.poll(view.actsForGroup) })),
+      // The rotation comes first, so that ScheduledEventSync's login on a new primary waits for it.
+      rootRotation,
+      new ScheduledEventSync({ ...context, root: rootRotation }),
+      exporter,
+      archive,
+      new AgentPasswordRotation({ account: agent, openAs, adoptPassword }),
+      ...createResourceLimitTasks(context, deps),
+      new SwitchoverCheck({ ...context, rootAccount, observer, actor, drainer }),
+      new ConnectionReserve({ ...context, local, runDirectory }),
+      actionFindingsTask(actor, drainer),
+      new MetadataObserver({ ...context, local }),
+      new OverrideObserver({ ...context, local, serverFiles }),
+      new SchemaObserver({ ...context, local }),
+      ...accountKeeper === undefined ? [] : [accountKeeper],
+      new PrimaryEndpoint(context),
+      new EventSchedulerSwitch({ local }),
+    ],
+  };
+}
+
+/** The tasks that keep caches and binary logs within the container's memory and the volume. */
+function createResourceLimitTasks(context: BaseContext, deps: TaskDependencies): Task[] {
+  const { local, rootAccount, runDirectory, volume } = deps;
+  if (volume === undefined) return [];
+  const resources = new GrantedResourcesObserver(context);
+  return [
+    new ServerSizes({ ...context, local, resources, volume }),
+    new LogPurger({
+      ...context,
+      local,
+      resources,
+      volume,
+      readers: new LogReaders(context),
+      archive: context.archive === undefined ? undefined : deps.archive,
+      rootLogin: rootAccount.login,
+    }),
+    new OutOfMemoryObserver(runDirectory, context.clock),
+  ];
+}
+
+/** Adapts an observer that schedules its own reads, and publishes its latest result. */
+function reportingTask(name: string, read: (view: TaskView) => TaskReport): Task {
+  let report: TaskReport = {};
+  return {
+    name,
+    get report() {
+      return report;
+    },
+    poll(view) {
+      report = read(view);
+    },
+  };
+}
+
+/** Publishes the findings about failing actions and refused drain requests. It runs nothing. */
+function actionFindingsTask(actor: Actor, drainer: Drainer): Task {
+  return {
+    name: "action-findings",
+    get findings() {
+      return [...actor.findings, ...drainer.refusals.findings];
+    },
+    poll() {},
+  };
+}
