@@ -8,7 +8,7 @@ import { ServerGuard } from "../../src/agent/act/guard.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { closedFromTheStart } from "../../src/mysql/client-fencing.ts";
+import { withFenceMarker } from "../../src/mysql/client-fencing.ts";
 import type { MemberFacts } from "../../src/mysql/queries.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
@@ -16,7 +16,7 @@ import { openStage, type Stage } from "./mysqlsh-stage.ts";
 t.setTimeout(800_000);
 
 const APP = { user: "app", password: "app-pw-0815" };
-const options = { "offline-mode": "ON", "init-connect": closedFromTheStart("SET @mine = 1") };
+const options = { "offline-mode": "ON", "init-connect": withFenceMarker("SET @mine = 1") };
 const SWITCHES = "SELECT MEMBER_STATE state, @@global.offline_mode offline " +
   "FROM performance_schema.replication_group_members WHERE MEMBER_ID = @@server_uuid";
 
@@ -28,12 +28,12 @@ function guard(
   const login = { user: "root", password: new Secret("rootpw") };
   const limits = { connectTimeoutMs: 2_000, queryTimeoutMs: 3_000 };
   const known = { acting: false, leaving: false, recorded: true, paused: false, disk: undefined };
-  const judge = (member: MemberFacts): MemberFacts => member;
+  const check = (member: MemberFacts): MemberFacts => member;
   const stop = new AbortController();
   const ended = new ServerGuard({
     open: () => openSession({ server: { host, port }, login, ...limits, clock }),
-    known: () => known,
-    expulsion: { asks: false, doubts: false, judge },
+    context: () => known,
+    expulsion: { isSuspected: false, awaitsConfirmation: false, check },
     ...{ clock, log: silentLogger },
   }).run(stop.signal);
   t.teardown(() => stop.abort());

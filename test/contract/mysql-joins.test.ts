@@ -2,7 +2,7 @@
 // what it lacked ended with a tagged transaction, as MySQL Shell writes them right before every join: src/agent/act/join-heartbeat.ts.
 
 import t from "tap";
-import { whilePulsing } from "../../src/agent/act/join-heartbeat.ts";
+import { withJoinHeartbeat } from "../../src/agent/act/join-heartbeat.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { openSession } from "../../src/mysql/session.ts";
@@ -23,7 +23,7 @@ async function joins(stage: Stage, pulsing: boolean): Promise<{ state: unknown; 
   const start = () => joiner.query("START GROUP_REPLICATION");
   const server = { host: primary.host, port: primary.port };
   const options = { open: openSession, login: () => Promise.resolve(login), clock };
-  await (pulsing ? whilePulsing(options, server, start) : start());
+  await (pulsing ? withJoinHeartbeat(options, server, start) : start());
   for (let n = 0; n < 5; n++) await primary.query("INSERT INTO app.rows_ VALUES ()");
   const [{ executed } = {}] = await primary.query("SELECT @@global.gtid_executed executed");
   await stage.eventuallySome(

@@ -28,7 +28,7 @@ async function decided(stage: Stage) {
   const identity: Identity = { ...a.identity(1), clusterName: "c1", local: server, endpointOf };
   const base = { identity, multiPrimary: false, open, login, clock, log };
   const local = new LocalObserver({
-    ...{ ...base, server, judge: (member) => member },
+    ...{ ...base, server, checkExpulsion: (member) => member },
     ping: () => Promise.reject(new Error("not asked")),
     isRunning: () => Promise.resolve(true),
   });
@@ -41,11 +41,14 @@ async function decided(stage: Stage) {
     local,
     peers,
     cluster,
-    disk: { look: () => undefined },
+    disk: { poll: () => undefined },
     readRestored: () => Promise.resolve(undefined),
   });
   const signal = new AbortController().signal;
-  const seen = await observer.full(await local.look(signal), NO_HISTORY, { fresh: true, signal });
+  const seen = await observer.allFacts(await local.observe(signal), NO_HISTORY, {
+    fresh: true,
+    signal,
+  });
   local.close();
   peers.close();
   return { action: decide({ ...seen, now: clock.monotonic() }), relation: seen.relation };

@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { abandoned } from "../../src/agent/observe/restarts.ts";
+import { findDiscardedGtids } from "../../src/agent/observe/restarts.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { subtractGtids } from "../../src/mysql/queries.ts";
@@ -49,11 +49,19 @@ await t.test("a member that an enforced restart left behind", async (t) => {
   t.equal(await subtractGtids(session, mine, theirs), "", "its row 2 has the GTID of their row 3");
   const givenUp = await subtractGtids(session, mine, restart.gtids);
   t.match(givenUp, /^[0-9a-f-]{36}:\d+$/);
-  t.equal(await abandoned(session, { uuid, mine, theirs }, [restart]), givenUp);
-  t.equal(await abandoned(session, { uuid, mine, theirs }, []), "");
-  t.equal(await abandoned(session, { uuid, mine: theirs, theirs }, [restart]), "", "who was there");
+  t.equal(await findDiscardedGtids(session, { uuid, mine, theirs }, [restart]), givenUp);
+  t.equal(await findDiscardedGtids(session, { uuid, mine, theirs }, []), "");
+  t.equal(
+    await findDiscardedGtids(session, { uuid, mine: theirs, theirs }, [restart]),
+    "",
+    "who was there",
+  );
   const early = { uuid, mine: restart.gtids, theirs };
-  t.equal(await abandoned(session, early, [restart]), "", "who held nothing beyond the seed");
+  t.equal(
+    await findDiscardedGtids(session, early, [restart]),
+    "",
+    "who held nothing beyond the seed",
+  );
   const other = { uuid: restart.serverUuid, mine, theirs };
-  t.equal(await abandoned(session, other, [restart]), "", "who was not left out");
+  t.equal(await findDiscardedGtids(session, other, [restart]), "", "who was not left out");
 });

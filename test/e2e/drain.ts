@@ -42,7 +42,7 @@ export async function deletionSwitchesOver(
     kubectl(follow, { limitMs: 150_000 }),
     deletePod(database, primary),
   ]);
-  t.match(log, /handed over to /, `${primary} switched over when its Pod was deleted`);
+  t.match(log, /switched over to /, `${primary} switched over when its Pod was deleted`);
   const before = await writer.report();
   await waitFor("a write on the new primary", 30_000, async () => {
     return countOf(await writer.report()) > countOf(before) || "none";

@@ -187,7 +187,7 @@ t.test("two members", async (t) => {
     await untilHealthy(world, namespace, HEAL_MS);
     await untilIdle(world, namespace);
     await untilNoFinding();
-    t.equal(await drain(primary), "handed over to main-1");
+    t.equal(await drain(primary), "switched over to main-1");
   });
 });
 
@@ -215,7 +215,7 @@ async function client(program: string, args: readonly string[], input = ""): Pro
   return (await running).stdout;
 }
 
-/** The command of deploy/import.md. */
+/** The command of deploy/docs/troubleshooting.md. */
 async function adopt(primary: Instance, shell: string): Promise<void> {
   const [row] = await primary.sql("SELECT @@pid_file file, @@port port");
   const run = dirname(String(row?.file));

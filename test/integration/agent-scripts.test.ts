@@ -7,7 +7,7 @@ import t from "tap";
 import { waitFor } from "../e2e/wait.ts";
 import {
   renderInitializeScript,
-  renderMark,
+  renderOwnerFile,
   renderServerScript,
 } from "../../src/agent/init/scripts.ts";
 import { DRAIN_OFFERED, DRAIN_REQUESTED } from "../../src/agent/init/stop-signal.ts";
@@ -71,7 +71,7 @@ t.test("initialize.sh makes the data directory once", async (t) => {
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.ok(existsSync(join(root, "volume/data")));
   t.notOk(existsSync(join(root, "volume/data.initializing")), "the remains are gone");
-  t.equal(read(root, "volume/instance"), renderMark(MARK));
+  t.equal(read(root, "volume/instance"), renderOwnerFile(MARK));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.equal(read(root, "runs").trim().split("\n").length, 1, "the second run does nothing");
 });
@@ -90,10 +90,10 @@ const REFUSED: readonly [name: string, mark: string | undefined, message: RegExp
   ["data that nobody marked", undefined, /was not made by this operator/],
   [
     "another Cluster's data",
-    renderMark({ ...MARK, cluster: "db/other" }),
+    renderOwnerFile({ ...MARK, cluster: "db/other" }),
     /another Cluster: *cluster=db\/other/,
   ],
-  ["another instance's data", renderMark({ ...MARK, pod: "main-1" }), /another instance/],
+  ["another instance's data", renderOwnerFile({ ...MARK, pod: "main-1" }), /another instance/],
 ];
 
 for (const [name, mark, message] of REFUSED) {
@@ -108,7 +108,7 @@ for (const [name, mark, message] of REFUSED) {
 t.test("initialize.sh takes over the data of an earlier Cluster of the name, once", async (t) => {
   const { root, run } = place(t);
   mkdirSync(join(root, "volume/data"));
-  const earlier = renderMark({ ...MARK, clusterUid: "earlier" });
+  const earlier = renderOwnerFile({ ...MARK, clusterUid: "earlier" });
   writeFileSync(join(root, "volume/instance"), earlier);
   writeFileSync(join(root, "ends"), "7\n0\n");
   t.match(await run("initialize.sh").ended, {
@@ -117,7 +117,7 @@ t.test("initialize.sh takes over the data of an earlier Cluster of the name, onc
   });
   t.equal(read(root, "volume/instance"), earlier, "it is tried again");
   t.match(await run("initialize.sh").ended, { code: 0 });
-  t.equal(read(root, "volume/instance"), renderMark(MARK));
+  t.equal(read(root, "volume/instance"), renderOwnerFile(MARK));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.equal(read(root, "runs").trim().split("\n").length, 2, "the third run does nothing");
 });
@@ -129,7 +129,7 @@ t.test("initialize.sh takes up the data of a backup, also after it was interrupt
   t.match(await run("initialize.sh").ended, { code: 1, stderr: /could not take over/ });
   t.notOk(existsSync(join(root, "volume/data")), "nothing has its final name");
   t.match(await run("initialize.sh").ended, { code: 0, stderr: /the data of a backup/ });
-  t.equal(read(root, "volume/instance"), renderMark(MARK));
+  t.equal(read(root, "volume/instance"), renderOwnerFile(MARK));
   t.ok(existsSync(join(root, "volume/data/shop")));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.equal(read(root, "runs").trim().split("\n").length, 2, "the third run does nothing");
@@ -146,7 +146,7 @@ t.test("initialize.sh leaves the data of another group than the ended one alone"
   writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, restore));
   mkdirSync(join(root, "volume/data"));
   writeFileSync(join(root, "volume/data/mysqld-auto.cnf"), persisted("new"));
-  writeFileSync(join(root, "volume/instance"), renderMark(MARK)); // as an earlier version marks it
+  writeFileSync(join(root, "volume/instance"), renderOwnerFile(MARK)); // as an earlier version marks it
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.ok(existsSync(join(root, "volume/data")));
 });
@@ -166,14 +166,14 @@ for (const [previousData, isKept] of SET_ASIDE) {
     mkdirSync(volume("data/before"), { recursive: true });
     writeFileSync(volume("data/mysqld-auto.cnf"), persisted("old"));
     mkdirSync(volume("data.restored/shop"), { recursive: true });
-    writeFileSync(volume("instance"), renderMark(MARK));
+    writeFileSync(volume("instance"), renderOwnerFile(MARK));
     writeFileSync(join(root, "ends"), "137\n0\n");
     t.match(await script(restore), { code: 1, stderr: /could not take over/ });
     t.ok(existsSync(volume("data.before-1a2b3c4d/before")), "no server has run on the backup yet");
     t.match(await script(restore), { code: 0 }, "it goes on after an interruption");
     t.ok(existsSync(volume("data/shop")));
     t.equal(existsSync(volume("data.before-1a2b3c4d/before")), isKept);
-    t.equal(read(root, "volume/instance"), renderMark(restore));
+    t.equal(read(root, "volume/instance"), renderOwnerFile(restore));
 
     mkdirSync(volume("data.restored"));
     t.match(await script(restore), { code: 0 }, "it starts again");
@@ -190,7 +190,7 @@ t.test("initialize.sh gives a member without restored data an empty directory", 
   const restore = { ...MARK, restoreUid: "1a2b3c4d-5e6f" };
   writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, restore));
   mkdirSync(join(root, "volume/data/before"), { recursive: true });
-  writeFileSync(join(root, "volume/instance"), renderMark(MARK));
+  writeFileSync(join(root, "volume/instance"), renderOwnerFile(MARK));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.notOk(existsSync(join(root, "volume/data/before")));
   t.ok(existsSync(join(root, "volume/data.before-1a2b3c4d/before")));
@@ -221,7 +221,7 @@ t.test("initialize.sh with previousData: Delete", async (t) => {
       mkdirSync(volume("data/before"), { recursive: true });
       mkdirSync(volume("data.replaying"));
       writeFileSync(volume("data/mysqld-auto.cnf"), persisted("old"));
-      writeFileSync(volume("instance"), renderMark({ ...MARK, pod: mark.pod }));
+      writeFileSync(volume("instance"), renderOwnerFile({ ...MARK, pod: mark.pod }));
       writeFileSync(volume("restored.json"), JSON.stringify({ beside: restoreUid }));
       if (hasBackup) mkdirSync(volume("data.restored/shop"), { recursive: true });
       t.match(await run("initialize.sh").ended, { code: 0 });
@@ -247,7 +247,7 @@ for (const [ran, runs, code] of VERSIONS) {
   t.test(`initialize.sh with data of ${ran} and a server ${runs}`, async (t) => {
     const { root, run } = place(t);
     mkdirSync(join(root, "volume/data"));
-    writeFileSync(join(root, "volume/instance"), renderMark(MARK));
+    writeFileSync(join(root, "volume/instance"), renderOwnerFile(MARK));
     const history = `{"file_format":"1","upgrade_history":[{"version":"8.0.1","x":1},` +
       `{"date":"d","version":"${ran}","maturity":"LTS"}]}`;
     writeFileSync(join(root, "volume/data/mysql_upgrade_history"), history);

@@ -62,7 +62,7 @@ t.test("a switchover is never an outage", async (t) => {
     const primary = await stage.primary();
     const running = await runAll(primary);
     t.match(await stage.reportOf(primary), { switchover: "unchecked" }, "none is wanted yet");
-    t.match(await stage.drain(primary), /^handed over to/);
+    t.match(await stage.drain(primary), /^switched over to/);
     await untilOver(running);
     t.not(await stage.primary(), primary);
     await stage.settle();
@@ -83,7 +83,7 @@ t.test("a switchover is never an outage", async (t) => {
     }
     await stage.request(second);
     await stage.untilPrimary(second);
-    t.match(await stage.drain(second, directory), /^handed over to/);
+    t.match(await stage.drain(second, directory), /^switched over to/);
     for (const end of pools) await end();
     for (const instance of stage.instances) {
       await waitFor(`${instance.pod} has its limits again`, HEAL_MS, async () => {

@@ -144,7 +144,7 @@ t.test("three instances form a group and heal", { timeout: 600_000 }, async (t) 
     );
     t.equal(await isClosed(), 0);
     t.equal(await untilHealthy(world, namespace, HEAL_MS), before, "the primary stays");
-    t.match(await drain(of(before)), /^handed over to main-/);
+    t.match(await drain(of(before)), /^switched over to main-/);
     const service = await world.client.of(services).get({ namespace, name: "main-primary" }, LIMIT);
     t.not(service?.spec.selector?.["statefulset.kubernetes.io/pod-name"], before);
     t.equal(await isClosed(), 1, "no client comes in before mysqld stops");

@@ -54,7 +54,7 @@ export class Agreement {
   }
 
   /** Those in the majority of a later view that a server is not in, and perhaps does not know of; found by their names. */
-  wentOnWithout(server: Mysqld): readonly Mysqld[] {
+  provesExpulsion(server: Mysqld): readonly Mysqld[] {
     const { view } = server.group;
     const next = view?.next;
     if (!server.active || next === undefined || next.memberOf(server)?.server === server) return [];

@@ -1,6 +1,6 @@
 // What must hold at every step of a run, and what must be true at its end.
 
-import { BEGUN_MS } from "../../src/agent/decide/guards.ts";
+import { GROUP_START_GRACE_MS } from "../../src/agent/decide/guards.ts";
 import { Entrance } from "./entrance.ts";
 import type { Incarnation } from "./instance.ts";
 import { Person } from "./person.ts";
@@ -27,7 +27,7 @@ const EXPELLED_MS = 2_500;
 /** From when the server itself knows that it is outside; it gives up by itself after 10 s. */
 const OUTSIDE_MS = 8_500;
 /** A look at the Cluster, which is read every 5 s, one at the server, however slow the others are, and the time to begin. */
-const OPEN_MS = 8_000 + BEGUN_MS;
+const OPEN_MS = 8_000 + GROUP_START_GRACE_MS;
 
 export class Judge {
   readonly #paused = new Set<Incarnation>();
@@ -207,7 +207,7 @@ export class Judge {
   #expelled(instance: Incarnation): void {
     const { groups, network } = this.#world;
     const { agent, place, server } = instance;
-    const told = groups.wentOnWithout(server)
+    const told = groups.provesExpulsion(server)
       .some((other) => other.slowMs === 0 && network.connects(place, other.place));
     const watched = agent?.process.runs === true && !this.#believesPaused(instance);
     const what = "lets clients in, and the others went on without it";

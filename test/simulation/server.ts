@@ -2,7 +2,7 @@
 // Group Replication itself is in group.ts.
 
 import { enforcedSettings } from "../../src/mysql/config/enforced-settings.ts";
-import { closedFromTheStart, REFUSAL } from "../../src/mysql/client-fencing.ts";
+import { FENCE_MARKER, withFenceMarker } from "../../src/mysql/client-fencing.ts";
 import { Process } from "./clock.ts";
 import { Metadata } from "./metadata.ts";
 import { type Transaction, TransactionLog } from "./transactions.ts";
@@ -128,7 +128,7 @@ const startsWith = (variable: string): boolean =>
   enforcedSettings.find(({ name }) => name === variable)?.value === "ON";
 const STARTS_READ_ONLY = startsWith("super_read_only");
 const STARTS_OFFLINE = startsWith("offline_mode");
-const STARTS_REFUSING = closedFromTheStart().startsWith(REFUSAL);
+const STARTS_REFUSING = withFenceMarker().startsWith(FENCE_MARKER);
 
 /** A connection, to be told when the server is gone. */
 export type Listener = { lost(): void };

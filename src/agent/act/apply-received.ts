@@ -1,21 +1,21 @@
-// Applies the relay log of a server that is in no group. Only transactions that the group has
-// certified are in that log, so applying them is safe at any time.
+// Applies the relay log of a server that is in no group. That log holds only transactions that the
+// group has certified, so applying them is always safe.
 //
-// A failure leaves the applier running, as does the death of the agent: stopping it would roll a
-// long transaction back. The next attempt finds it at work, and START GROUP_REPLICATION stops it.
+// If this fails or the agent dies, the applier keeps running, since stopping it would roll back a
+// long transaction. The next attempt finds it running, and START GROUP_REPLICATION stops it.
 
 import { readApplierError, readBacklog, waitForExecuted } from "../../mysql/replication/applier.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import { startApplier, stopApplier } from "../../mysql/statements.ts";
-import { ActionError, assertMine, type Permit } from "./call.ts";
+import { ActionError, assertLeaseHeld, type Permit } from "./call.ts";
 
 /** An applier that commits nothing for this long is reported. */
 const STALLED_SECONDS = 60;
 
 /** Returns when everything received is executed. @throws ActionError, SqlError */
 export async function applyReceived(session: Session, permit: Permit): Promise<void> {
-  assertMine(permit);
+  assertLeaseHeld(permit);
   await startApplier(session);
   let backlog = await readBacklog(session);
   let idleSeconds = 0;
@@ -27,7 +27,7 @@ export async function applyReceived(session: Session, permit: Permit): Promise<v
       const rest = describeGtidSet(backlog.gtids);
       throw new ActionError("other", `the received transactions ${rest} are not applied: ${cause}`);
     }
-    assertMine(permit);
+    assertLeaseHeld(permit);
     await waitForExecuted(session, backlog.gtids, 1);
     const before = backlog.gtids;
     backlog = await readBacklog(session);

@@ -1,5 +1,5 @@
-// Finds and ends what would block a switchover. It works on the primary's server, which is another
-// member's when this one takes over for an agent upgrade.
+// Finds and kills the connections that would block a switchover. It connects to the primary, which
+// is a peer when this member takes over for an agent upgrade.
 
 import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
@@ -25,16 +25,16 @@ export type BlockerOptions = Uses<"identity" | "open" | "login" | "clock" | "log
 
 const TIMEOUT_MS = 3_000;
 const POLL_MS = 100;
-/** A new primary holds writes until it has applied its backlog, which may take this long at most. */
-const LAG_SECONDS = 2;
+/** Maximum lag of the target. A new primary blocks writes until it has applied its backlog. */
+const MAX_LAG_SECONDS = 2;
 
-/** The blockers of one primary. It keeps its sessions until it is closed. */
+/** Finds and kills blockers on one primary. Its sessions stay open until close(). */
 export class Blockers {
   readonly #options: BlockerOptions;
   readonly #primary: ViewMember;
   readonly #sessions = new Map<string, Session>();
-  readonly #ended = new Set<number>();
-  #first: ReadonlySet<number> | undefined;
+  readonly #killed = new Set<number>();
+  #initialBlockers: ReadonlySet<number> | undefined;
   #isClosed = false;
 
   constructor(options: BlockerOptions, primary: ViewMember) {
@@ -43,37 +43,35 @@ export class Blockers {
   }
 
   /** Why a switchover to `target` should wait; undefined if it need not. @throws SqlError */
-  async findHold(target: ViewMember): Promise<string | undefined> {
+  async findBlockingReason(target: ViewMember): Promise<string | undefined> {
     const blockers = await this.#find();
     if (blockers.length > 0) return describeBlockers(blockers, this.#nameOf(this.#primary));
     if (await this.catchesUp(target)) return undefined;
-    return `the switchover waits for ${
-      this.#nameOf(target)
-    }, which is more than ${LAG_SECONDS} s ` +
-      "behind the primary and would take no writes until it has caught up. Wait, or reduce the " +
-      "write load";
+    return `the switchover waits for ${this.#nameOf(target)}, which is more than ` +
+      `${MAX_LAG_SECONDS} s behind the primary and would block writes until it has ` +
+      "caught up. Wait, or reduce the write load";
   }
 
-  /** Whether `target` has, or soon has, all that the primary has committed. @throws SqlError */
+  /** Whether `target` catches up with the primary within the allowed lag. @throws SqlError */
   async catchesUp(target: ViewMember): Promise<boolean> {
     const primary = await this.#session(this.#primary);
-    return await catchesUp({ primary, secondary: await this.#session(target) }, LAG_SECONDS);
+    return await catchesUp({ primary, secondary: await this.#session(target) }, MAX_LAG_SECONDS);
   }
 
   /**
-   * Ends the blockers before a switchover. Returns those of the first call that are still there: a
-   * killed statement blocks until it has been rolled back. Later ones are ended while they are small,
-   * and waiting for them would never end if an application keeps retrying. @throws SqlError
+   * Kills the blockers before a switchover. Returns those from the first call that remain, since a
+   * killed statement blocks until it is rolled back. Later blockers are killed while still small
+   * and are not waited for, as an application may keep retrying. @throws SqlError
    */
   async end(): Promise<readonly Blocker[]> {
     const blockers = await this.#find();
-    const first = this.#first ??= new Set(blockers.map(({ id }) => id));
+    const first = this.#initialBlockers ??= new Set(blockers.map(({ id }) => id));
     await this.#kill(blockers);
     return blockers.filter(({ id }) => first.has(id));
   }
 
-  /** Ends every new blocker while a switchover runs, until this is closed. Never throws. */
-  async keepEnding(signal: AbortSignal): Promise<void> {
+  /** Kills every new blocker during a switchover, until close(). Never throws. */
+  async keepKilling(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#options;
     let refusingSince: number | undefined;
     let failure = "";
@@ -89,7 +87,7 @@ export class Blockers {
         if (err !== failure && !this.#isClosed) log.warn("cannot end blocking clients", { err });
         failure = err;
       }
-      await clock.sleep(POLL_MS, signal).catch(() => {}); // the condition sees the abort
+      await clock.sleep(POLL_MS, signal).catch(() => {}); // an abort ends the loop
     }
   }
 
@@ -105,15 +103,15 @@ export class Blockers {
 
   async #kill(blockers: readonly Blocker[]): Promise<void> {
     const { log, rootAccount } = this.#options;
-    for (const blocker of blockers.filter(({ id }) => !this.#ended.has(id))) {
+    for (const blocker of blockers.filter(({ id }) => !this.#killed.has(id))) {
       try {
         await killConnection(await this.#session(this.#primary), blocker.id);
       } catch (error) {
-        // While the primary's agent is of an earlier version, the account may not end root's.
+        // With an older agent on the primary, the agent account may not kill root's connections.
         if (sqlErrno(error) !== KILL_DENIED) throw error;
         await killConnection(await this.#session(this.#primary, rootAccount.login), blocker.id);
       }
-      this.#ended.add(blocker.id);
+      this.#killed.add(blocker.id);
       log.warn("ended a connection that blocked the switchover", blocker);
     }
   }

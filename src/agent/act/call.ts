@@ -1,4 +1,4 @@
-// What every action is made of: the Lease that permits it, a call of MySQL Shell, the error that says what went wrong.
+// Shared parts of all actions: the Lease check, the MySQL Shell call and the error types.
 
 import { suspendEventScheduler } from "../../mysql/event-scheduler.ts";
 import type { ShellCall } from "../../mysql/shell/request.ts";
@@ -9,28 +9,29 @@ import type { Facts, UpView } from "../decide/facts.ts";
 import type { ClusterReader } from "../observe/cluster.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
-import { whilePulsing } from "./join-heartbeat.ts";
+import { withJoinHeartbeat } from "./join-heartbeat.ts";
 import type { Discarded } from "./save-errant.ts";
 
 export type PerformOptions = Uses<"identity" | "shell" | "log"> & {
   readonly local: LocalObserver;
   readonly cluster: ClusterReader;
-  /** Keeps what a re-clone is going to discard; resolves to where. */
+  /** Saves the transactions that a clone will discard, and returns the directory. */
   readonly saveErrant: (session: Session, discarded: Discarded) => Promise<string>;
-  readonly pulse: PeerOptions;
-  /** Makes the member at that address the primary. @throws SwitchoverHeld */
-  readonly handOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
+  /** How to reach the primary for join heartbeats. */
+  readonly heartbeat: PeerOptions;
+  /** Makes the member at that address the primary. @throws SwitchoverPostponed */
+  readonly switchOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
 };
 
 export type SwitchoverRequest = { readonly to: string; readonly force?: boolean };
 
-/** A switchover that can wait was not started. That is no failure. */
-export class SwitchoverHeld extends Error {
-  override readonly name = "SwitchoverHeld";
+/** An optional switchover was postponed. This is not a failure. */
+export class SwitchoverPostponed extends Error {
+  override readonly name = "SwitchoverPostponed";
   readonly code = "AGENT_ACTION";
 }
 
-/** An action that did not succeed; its effect may be partial, the next observation tells. */
+/** A failed action. It may have had a partial effect, which the next observation shows. */
 export class ActionError extends Error {
   override readonly name = "ActionError";
   readonly code = "AGENT_ACTION";
@@ -42,31 +43,31 @@ export class ActionError extends Error {
   }
 }
 
-/** How an action is allowed to go on. */
+/** Tells a running action whether it may continue. */
 export type Permit = {
-  /** False once the Lease is lost, or the agent is to stop: no further effect. */
-  readonly stillMine: () => boolean;
-  /** Aborted only when the process must end; never because the Lease was lost in the middle of a step. */
+  /** False once the Lease is lost or the agent is stopping. No further step may start then. */
+  readonly isStillHeld: () => boolean;
+  /** Aborted only when the process must exit. Losing the Lease never interrupts a step. */
   readonly signal: AbortSignal;
 };
 
-export type How = { options: PerformOptions; permit: Permit };
+export type ActionContext = { options: PerformOptions; permit: Permit };
 
-/** What brings members into a group that is running; `via` is its primary. */
-const JOINS = new Set<string>(["add-instance", "rejoin-instance", "reboot-cluster"]);
+/** MySQL Shell calls that make members join a group. For these, `via` is the primary. */
+const JOINING_CALLS = new Set<string>(["add-instance", "rejoin-instance", "reboot-cluster"]);
 
-/** Runs MySQL Shell in a session at `via`. @throws ActionError */
-export async function call(
+/** Runs MySQL Shell, connected to the address `via`. @throws ActionError */
+export async function callShell(
   shellCall: ShellCall,
   via: string,
-  { options, permit }: How,
+  { options, permit }: ActionContext,
 ): Promise<void> {
-  const joins = JOINS.has(shellCall.type);
+  const joins = JOINING_CALLS.has(shellCall.type);
   if (joins) await options.local.withSession(suspendEventScheduler);
-  assertMine(permit);
+  assertLeaseHeld(permit);
   const server = parseAddress(via);
   const run = () => options.shell.run(shellCall, server, permit.signal);
-  const outcome = await (joins ? whilePulsing(options.pulse, server, run) : run());
+  const outcome = await (joins ? withJoinHeartbeat(options.heartbeat, server, run) : run());
   if (outcome.ok || outcome.failure.kind === "alreadyMember") return;
   const { code, kind, message } = outcome.failure;
   const number = code === undefined ? "" : ` (${code})`;
@@ -74,11 +75,13 @@ export async function call(
 }
 
 /** @throws ActionError when the Lease is lost */
-export function assertMine(permit: Permit): void {
-  if (!permit.stillMine()) throw new ActionError("lost", "the Lease was lost before the next step");
+export function assertLeaseHeld(permit: Permit): void {
+  if (!permit.isStillHeld()) {
+    throw new ActionError("lost", "the Lease was lost before the next step");
+  }
 }
 
 export function upView(facts: Facts): UpView {
   if (facts.local.server === "up") return facts.local;
-  throw new ActionError("other", "mysqld went away");
+  throw new ActionError("other", "mysqld no longer answers");
 }

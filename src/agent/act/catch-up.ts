@@ -1,54 +1,54 @@
-// Finds out when the own server has applied all that was acknowledged before it came ONLINE. MySQL calls a member ONLINE
-// with some of that still in its queue, and a client would read rows from before what it was told to be committed. Asked
-// beside whoever looks, because the answer takes as long as the queue.
+// Detects when the local server has applied every transaction that was acknowledged before it came
+// ONLINE. MySQL reports ONLINE while some are still queued, so a client could miss its own
+// committed writes. The check runs in the background, because it blocks until the queue is applied.
 
 import type { MemberFacts } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 import { catchUp } from "../../mysql/statements.ts";
-import { isClosed, isOnline } from "../decide/facts.ts";
+import { isOnline, rejectsClients } from "../decide/facts.ts";
 
-type Question = { done: boolean; session?: Session | undefined };
+type Attempt = { done: boolean; session?: Session | undefined };
 
-/** What one server still has to apply, each time that it is ONLINE and closed. */
+/** Tracks the backlog each time the local server is ONLINE but still fenced. */
 export class CatchUp {
   readonly #open: () => Promise<Session>;
-  /** The question that is out, or was answered; another one for each time that the member comes back. */
-  #question: Question | undefined;
+  /** The running or finished attempt. Each rejoin starts a new one. */
+  #attempt: Attempt | undefined;
 
   constructor(open: () => Promise<Session>) {
     this.#open = open;
   }
 
-  /** Whether a member that is ONLINE and closed has caught up since. Waits for nobody. */
-  judge(member: MemberFacts): boolean {
-    if (!isOnline(member) || !isClosed(member)) {
+  /** Whether a member that is ONLINE and fenced has caught up. Never blocks. */
+  check(member: MemberFacts): boolean {
+    if (!isOnline(member) || !rejectsClients(member)) {
       this.close();
       return false;
     }
-    if (this.#question === undefined) void this.#ask(this.#question = { done: false });
-    return this.#question?.done === true;
+    if (this.#attempt === undefined) void this.#run(this.#attempt = { done: false });
+    return this.#attempt?.done === true;
   }
 
-  /** Asks no more. */
+  /** Cancels the check. */
   close(): void {
-    if (this.#question !== undefined) hangUp(this.#question);
-    this.#question = undefined;
+    if (this.#attempt !== undefined) closeSession(this.#attempt);
+    this.#attempt = undefined;
   }
 
-  // Never throws: the next look asks again.
-  async #ask(question: Question): Promise<void> {
+  // Never throws. After a failure, the next call of `check` starts a new attempt.
+  async #run(attempt: Attempt): Promise<void> {
     try {
-      question.session = await this.#open();
-      if (this.#question === question) await catchUp(question.session);
-      question.done = true;
+      attempt.session = await this.#open();
+      if (this.#attempt === attempt) await catchUp(attempt.session);
+      attempt.done = true;
     } catch {
-      if (this.#question === question) this.#question = undefined;
+      if (this.#attempt === attempt) this.#attempt = undefined;
     }
-    hangUp(question);
+    closeSession(attempt);
   }
 }
 
-function hangUp(question: Question): void {
-  question.session?.close();
-  question.session = undefined;
+function closeSession(attempt: Attempt): void {
+  attempt.session?.close();
+  attempt.session = undefined;
 }

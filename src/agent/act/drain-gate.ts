@@ -1,11 +1,11 @@
-// Decides when a request for /drain may drain the Pod. The kubelet's preStop hook carries no
-// credentials, and neither its address nor its headers set it apart from other callers. So the
+// Decides whether a request for /drain may drain the Pod. The kubelet's preStop hook carries no
+// credentials, and neither its address nor its headers distinguish it from other callers. So the
 // request only prompts the agent to look for one of two proofs that the Pod is stopping:
 //
-// - The API server shows that the Pod is being deleted, or is gone.
-// - mysqld.sh reports SIGTERM (init/stop-signal.ts). The kubelet ignores the hook's 403 and sends the
-//   signal next. This covers the stops that set no deletionTimestamp (graceful node shutdown,
-//   node-pressure eviction, a container restart) and an unreachable API server.
+//  - The API server shows that the Pod is being deleted, or is gone.
+//  - mysqld.sh reports SIGTERM (init/stop-signal.ts). The kubelet ignores the hook's 403 and sends
+//    the signal next. This covers stops that set no deletionTimestamp (graceful node shutdown,
+//    node-pressure eviction, a container restart) and an unreachable API server.
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { type Pod, pods } from "../../api/kinds.ts";
@@ -23,7 +23,7 @@ export type DrainGateOptions = Uses<"identity" | "client" | "clock" | "log"> & {
 };
 export type DrainAnswer = { readonly status: number; readonly body: string };
 
-/** Includes the client's retries. It comes out of the Pod's grace period. */
+/** Timeout for reading the Pod, including retries. It uses up part of the Pod's grace period. */
 const READ_TIMEOUT_MS = 5_000;
 /** How long after a refusal the agent watches for SIGTERM, which normally follows at once. */
 const OFFER_MS = 30_000;
@@ -106,7 +106,7 @@ export class DrainGate {
       while (existsSync(this.#offer) && clock.monotonic() < (this.#offeredUntil ?? 0)) {
         await clock.sleep(POLL_MS, this.#lifetime);
       }
-      // Removed before the last check, so that mysqld.sh cannot accept the offer unnoticed.
+      // Remove the file before the last check, so that mysqld.sh cannot rename it unnoticed.
       rmSync(this.#offer, { force: true });
       if (existsSync(this.#request)) await this.#drain();
     } finally {

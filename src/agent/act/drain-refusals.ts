@@ -1,11 +1,14 @@
-// Reports requests for /drain that were refused and that no stop of the Pod explains.
+// Reports refused requests for /drain, unless the Pod turns out to be stopping.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 
-/** The kubelet's own request can be refused too. SIGTERM, and with it a drain, follows at once. */
+/** Delay before reporting. The kubelet's request can be refused too, but SIGTERM follows it. */
 const SIGTERM_MS = 5_000;
-/** Callers are not authenticated: however often they ask, they cause two reports in this time. */
+/**
+ * How long the finding lasts. Callers are not authenticated, so this limits them to causing two
+ * report updates in this time.
+ */
 const REPORTED_MS = 10 * 60_000;
 
 const FINDING: Finding = {

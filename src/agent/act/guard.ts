@@ -1,5 +1,5 @@
-// Keeps the own server's switches as decide/guards.ts says, with nobody's agreement. A loop of its own, with a session of
-// its own, so that it waits for nothing but that server: not for peers, the API server or an action.
+// Fences and unfences the local server as decide/guards.ts prescribes. The guard has its own loop
+// and session and takes no Lease, so it never waits for peers, the API server or an action.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -8,35 +8,40 @@ import { AGENT_USER } from "../../api/names.ts";
 import { type MemberFacts, readMember } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 import {
-  endClientConnections,
   enterOfflineMode,
   fence,
+  killClientConnections,
   leaveOfflineMode,
   liftFence,
   refuseClients,
 } from "../../mysql/statements.ts";
-import { BEGUN_MS, decideGuards, type Guard, isOpenOutside } from "../decide/guards.ts";
-import { type DiskTrouble, isClosed, isOnline, isPrimary, stateOf } from "../decide/facts.ts";
+import {
+  decideGuards,
+  GROUP_START_GRACE_MS,
+  type Guard,
+  isUnfencedOutsideGroup,
+} from "../decide/guards.ts";
+import { type DiskProblem, isOnline, isPrimary, rejectsClients, stateOf } from "../decide/facts.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { ExpulsionObserver } from "../observe/expulsion.ts";
-import type { OwnLook } from "../observe/local.ts";
+import type { MemberReading } from "../observe/local.ts";
 
-/** What the agent knows beside the server. */
-export type Known = {
-  /** An own action works on the server, or has since the look: that may show it outside the group that it is in by now. */
+/** The agent's state that the guard needs in addition to the server's. */
+export type GuardContext = {
+  /** An action is working on the server, or has since the observation, which may be outdated. */
   readonly acting: boolean;
-  /** That action takes it out of the group. */
+  /** The server is leaving the group or about to stop. */
   readonly leaving: boolean;
   readonly recorded: boolean;
   readonly paused: boolean;
-  readonly disk: DiskTrouble | undefined;
+  readonly disk: DiskProblem | undefined;
 };
 
 export type GuardOptions = {
   readonly open: () => Promise<Session>;
-  /** `at`: when the look began, by the monotonic clock. */
-  readonly known: (at: number) => Known;
-  readonly expulsion: Pick<ExpulsionObserver, "asks" | "doubts" | "judge">;
+  /** `at` is the monotonic time at which the observation began. */
+  readonly context: (at: number) => GuardContext;
+  readonly expulsion: Pick<ExpulsionObserver, "isSuspected" | "awaitsConfirmation" | "check">;
   readonly clock: Clock;
   readonly log: Logger;
 };
@@ -45,31 +50,34 @@ export type GuardOptions = {
  * Poll interval while the group is healthy. It also paces the queries to peers, so it must not
  * exceed their interval (observe/expulsion.ts).
  */
-const STEADY_MS = 500;
-const BUSY_MS = 200;
-/** While the others are asked whether they went on without it. */
-const DOUBT_MS = 100;
-/** Who looks so soon after somebody else began to takes the same answer. */
-const SAME_MS = 10;
-/** How long MySQL Shell keeps a server writable that it brings back; longer means that it died. */
-const WRITABLE_MS = 5_000;
-/** Another one may do that before the next look; but so does a START that fails, which restores what was before it. */
-const AGAIN_MS = 2_500;
+const STEADY_POLL_MS = 500;
+const BUSY_POLL_MS = 200;
+/** Poll interval while an expulsion is suspected. */
+const SUSPICION_POLL_MS = 100;
+/** Reads that start within this time of each other share one statement. */
+const SHARED_READ_MS = 10;
+/** How long MySQL Shell may keep a rejoining server writable. After that it is presumed dead. */
+const SHELL_WRITABLE_MS = 5_000;
+/**
+ * Grace period after the guard has set super_read_only. Another MySQL Shell may clear it before the
+ * next poll, but so does a failed START, which restores the previous value.
+ */
+const REFENCE_DELAY_MS = 2_500;
 
-const ACTS: Readonly<Record<Guard, (session: Session) => Promise<unknown>>> = {
+const STATEMENTS: Readonly<Record<Guard, (session: Session) => Promise<unknown>>> = {
   enterOfflineMode,
   leaveOfflineMode,
   refuseClients,
   fence,
   liftFence,
-  endClients: (session) => endClientConnections(session, AGENT_USER),
+  endClients: (session) => killClientConnections(session, AGENT_USER),
 };
 
 export class ServerGuard {
   readonly #options: GuardOptions;
   readonly #catchUp: CatchUp;
   #session: Session | undefined;
-  #acts = false;
+  #isApplying = false;
   #reading: { at: number; member: Promise<MemberFacts> } | undefined;
   #before: MemberFacts | undefined;
   #readOnlyAt = -Infinity;
@@ -77,44 +85,44 @@ export class ServerGuard {
   #isOwnFence = false;
   #fencedPrimarySince: number | undefined;
   #openSince: number | undefined;
-  #fencedSince: number | undefined;
-  #failed = "";
+  #fencedForDiskSince: number | undefined;
+  #lastError = "";
 
   constructor(options: GuardOptions) {
     this.#options = options;
     this.#catchUp = new CatchUp(options.open);
   }
 
-  /** Looks until aborted. */
+  /** Polls until aborted. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const pauseMs = await this.#look();
-      await this.#options.clock.rest(pauseMs, signal).catch(() => {}); // the condition sees the abort
+      const pauseMs = await this.#poll();
+      await this.#options.clock.rest(pauseMs, signal).catch(() => {}); // an abort ends the loop
     }
     this.#catchUp.close();
     this.#session?.close();
   }
 
   /**
-   * For the loop, which wakes in the same moment: a statement costs more than all that is done with its answer. Undefined
-   * while there is no session, or it sets a switch, which may take long.
+   * Shares the guard's read with the main loop, which wakes at the same moment, to save a
+   * statement. Returns undefined without a session, or while a possibly slow SET GLOBAL runs.
    */
-  share(): Promise<OwnLook> | undefined {
+  share(): Promise<MemberReading> | undefined {
     const session = this.#session;
-    return session?.broken !== false || this.#acts ? undefined : this.#read(session);
+    return session?.broken !== false || this.#isApplying ? undefined : this.#read(session);
   }
 
-  async #read(session: Session): Promise<OwnLook> {
+  async #read(session: Session): Promise<MemberReading> {
     const now = this.#options.clock.monotonic();
-    if (this.#reading === undefined || now - this.#reading.at > SAME_MS) {
+    if (this.#reading === undefined || now - this.#reading.at > SHARED_READ_MS) {
       this.#reading = { at: now, member: readMember(session) };
     }
     const { at, member } = this.#reading;
     return { at, member: await member };
   }
 
-  // How long to wait for the next look; never throws.
-  async #look(): Promise<number> {
+  // Polls once, fences as needed, and returns the delay until the next poll. Never throws.
+  async #poll(): Promise<number> {
     const { clock, expulsion, log, open } = this.#options;
     let at = clock.monotonic();
     let member: MemberFacts | undefined;
@@ -122,64 +130,78 @@ export class ServerGuard {
       if (this.#session?.broken !== false) this.#session = await open();
       const seen = await this.#read(this.#session);
       at = seen.at;
-      member = expulsion.judge(seen.member);
+      member = expulsion.check(seen.member);
     } catch {
-      this.#session?.close(); // the loop says why there is none
+      this.#session?.close(); // the main loop reports the cause
     }
     const before = this.#before;
     this.#before = member;
-    // One that stood still lets everybody in as soon as it goes on.
-    if (member === undefined || this.#session === undefined) return BUSY_MS;
-    this.#acts = true;
+    // Retry soon: a frozen server serves clients again the moment it resumes.
+    if (member === undefined || this.#session === undefined) return BUSY_POLL_MS;
+    this.#isApplying = true;
     try {
-      await this.#act(this.#session, { at, before, member });
-      this.#failed = "";
+      await this.#applyGuards(this.#session, { at, before, member });
+      this.#lastError = "";
     } catch (error) {
       const text = describeError(error);
-      if (text !== this.#failed) log.error("guard failed, and is tried again", { err: error });
-      this.#failed = text;
+      if (text !== this.#lastError) log.error("guard failed; retrying", { err: error });
+      this.#lastError = text;
     }
-    this.#acts = false;
-    if (expulsion.asks) return DOUBT_MS;
-    const calm = member.members.every(({ state }) => state === "ONLINE");
-    return calm && isOnline(member) && !isClosed(member) ? STEADY_MS : BUSY_MS;
+    this.#isApplying = false;
+    if (expulsion.isSuspected) return SUSPICION_POLL_MS;
+    const allOnline = member.members.every(({ state }) => state === "ONLINE");
+    return allOnline && isOnline(member) && !rejectsClients(member) ? STEADY_POLL_MS : BUSY_POLL_MS;
   }
 
-  async #act(
+  async #applyGuards(
     session: Session,
     { at, before, member }: { at: number; before: MemberFacts | undefined; member: MemberFacts },
   ): Promise<void> {
     if (member.superReadOnly) this.#readOnlyAt = at;
     else this.#isOwnFence = false;
-    const { acting, disk, leaving, paused, recorded } = this.#options.known(at);
-    const isShut = this.#isOwnFence && isPrimary(member) && !acting;
-    this.#fencedPrimarySince = isShut ? this.#fencedPrimarySince ?? at : undefined;
-    const fencedMs = at - (this.#fencedPrimarySince ?? at);
-    this.#openSince = isOpenOutside(member) ? this.#openSince ?? at : undefined;
-    const openMs = at - (this.#openSince ?? at);
-    // Whoever ends an outage brings the other members back: makes an account on each of them, opens and starts it.
-    const justNow = member.offlineMode || openMs < BEGUN_MS;
-    const isNew = at - this.#readOnlyAt < WRITABLE_MS || at - this.#fencedAt < AGAIN_MS;
-    const helped = justNow && isNew;
-    const busy = acting || helped;
-    const { doubts } = this.#options.expulsion;
-    // A member that leaves gets no answer from the group, and mysqld would wait a minute for it before it ends.
+    const { acting, disk, leaving, paused, recorded } = this.#options.context(at);
+    const isFencedPrimary = this.#isOwnFence && isPrimary(member) && !acting;
+    this.#fencedPrimarySince = isFencedPrimary ? this.#fencedPrimarySince ?? at : undefined;
+    const readOnlyMs = at - (this.#fencedPrimarySince ?? at);
+    this.#openSince = isUnfencedOutsideGroup(member) ? this.#openSince ?? at : undefined;
+    const unfencedMs = at - (this.#openSince ?? at);
+    // In a reboot from complete outage, the seed's MySQL Shell rejoins the other members: it
+    // creates an account on each, turns offline_mode off and starts Group Replication.
+    const mayBeStarting = member.offlineMode || unfencedMs < GROUP_START_GRACE_MS;
+    const isNewlyWritable = at - this.#readOnlyAt < SHELL_WRITABLE_MS ||
+      at - this.#fencedAt < REFENCE_DELAY_MS;
+    const isRemoteShellActive = mayBeStarting && isNewlyWritable;
+    const busy = acting || isRemoteShellActive;
+    const { awaitsConfirmation } = this.#options.expulsion;
+    // A catch-up check never completes on a leaving member, and would delay shutdown by a minute.
     if (leaving) this.#catchUp.close();
-    const caughtUp = !leaving && this.#catchUp.judge(member);
-    const own = { before, member, openMs, fencedMs, caughtUp, doubts };
-    for (const guard of decideGuards({ ...own, busy, leaving, recorded, paused })) {
-      if (guard === "fence" && this.#options.known(at).acting) return; // it has begun meanwhile
-      // Waits for the commits that wait for the disk, and so would the next one: each is a connection of the server.
+    const caughtUp = !leaving && this.#catchUp.check(member);
+    const guards = decideGuards({
+      before,
+      member,
+      unfencedMs,
+      readOnlyMs,
+      caughtUp,
+      awaitsConfirmation,
+      busy,
+      leaving,
+      recorded,
+      paused,
+    });
+    for (const guard of guards) {
+      if (guard === "fence" && this.#options.context(at).acting) return; // an action just began
+      // On a failed disk, setting super_read_only hangs behind the commits. Try only once, because
+      // every hanging attempt uses up a connection.
       if (guard === "fence" && disk !== undefined) {
-        if (this.#fencedSince === disk.since) continue;
-        this.#fencedSince = disk.since;
+        if (this.#fencedForDiskSince === disk.since) continue;
+        this.#fencedForDiskSince = disk.since;
       }
-      const result = await ACTS[guard](session);
+      const result = await STATEMENTS[guard](session);
       if (guard === "fence") {
         this.#fencedAt = this.#options.clock.monotonic();
         this.#isOwnFence = true;
       }
-      if (result === 0) continue; // there was no client
+      if (result === 0) continue; // no client was connected
       const { expelledIn } = member;
       this.#options.log.info("guard", { guard, state: stateOf(member), expelledIn, ended: result });
     }

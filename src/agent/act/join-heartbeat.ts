@@ -1,41 +1,46 @@
-// Keeps a member that joins from applying a transaction twice.
+// Works around a MySQL bug that makes a joining member apply a transaction twice.
 //
-// What a joiner lacks it gets from a donor's binary log, and must stop exactly where the group's own stream begins:
-// whatever it applies beyond gets another GTID from the joiner than from everybody else, and is applied again.
-// It stops too late if the last transaction that it lacks has a tagged GTID and is still being applied while the next one
-// is there already (Until_after_gtids in sql/rpl_replica_until_options.cc of 8.3 to 9.7 knows untagged ones only). MySQL
-// Shell tags what it writes, and writes right before a join. So while one is going on, something harmless and
-// untagged is written on the primary again and again: then that is the last.
+// A joiner fetches missing transactions from a donor's binary log, and must stop exactly where the
+// group's live stream begins. Anything that it fetches beyond that point is applied a second time,
+// under a different GTID than on the other members. It stops too late if the last missing
+// transaction has a tagged GTID and is still being applied when the next one arrives:
+// Until_after_gtids in sql/rpl_replica_until_options.cc (8.3 to 9.7) handles only untagged GTIDs.
+// MySQL Shell writes tagged transactions right before a join. So during a join the agent keeps
+// writing untagged no-op transactions (heartbeats) on the primary, which makes one of those the
+// last.
 
 import { readMember } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
-import { writeNothing } from "../../mysql/statements.ts";
+import { writeEmptyTransaction } from "../../mysql/statements.ts";
 import { isPrimary } from "../decide/facts.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
 
-/** Shorter than any START takes from the Shell's last statement to the group's new view. */
-const EVERY_MS = 200;
-const LIMIT_MS = 2_000;
+/** Shorter than the time between MySQL Shell's last statement and the group's new view. */
+const INTERVAL_MS = 200;
+const TIMEOUT_MS = 2_000;
 
-/** Does `join`, during which `primary`, as soon as it is one, is written on. Throws what `join` throws. */
-export async function whilePulsing<T>(
+/**
+ * Runs `join` while writing heartbeats on `primary`, as soon as that server is a primary. Rethrows
+ * errors from `join`.
+ */
+export async function withJoinHeartbeat<T>(
   options: PeerOptions,
   primary: Endpoint,
   join: () => Promise<T>,
 ): Promise<T> {
   const done = new AbortController();
-  const beating = pulse(options, primary, done.signal);
+  const heartbeats = writeHeartbeats(options, primary, done.signal);
   try {
     return await join();
   } finally {
     done.abort();
-    await beating;
+    await heartbeats;
   }
 }
 
-/** The same for a server that is coming back by itself, which no action brings. */
-export class ReturnPulse {
+/** Writes heartbeats during MySQL's auto-rejoin, which no action of the agent drives. */
+export class AutoRejoinHeartbeat {
   readonly #options: PeerOptions;
   #primary: string | undefined;
   #done = new AbortController();
@@ -44,35 +49,39 @@ export class ReturnPulse {
     this.#options = options;
   }
 
-  /** From now on that primary (`host:port`) is written on; undefined: nobody. */
-  want(primary: string | undefined): void {
+  /** Starts writing heartbeats on this primary (`host:port`). Undefined stops them. */
+  setPrimary(primary: string | undefined): void {
     if (primary === this.#primary) return;
     this.#primary = primary;
     this.#done.abort();
     if (primary === undefined) return;
     this.#done = new AbortController();
-    void pulse(this.#options, parseAddress(primary), this.#done.signal);
+    void writeHeartbeats(this.#options, parseAddress(primary), this.#done.signal);
   }
 }
 
 // Never throws.
-async function pulse(options: PeerOptions, server: Endpoint, signal: AbortSignal): Promise<void> {
+async function writeHeartbeats(
+  options: PeerOptions,
+  server: Endpoint,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock, login, open } = options;
-  const limits = { connectTimeoutMs: LIMIT_MS, queryTimeoutMs: LIMIT_MS };
+  const timeouts = { connectTimeoutMs: TIMEOUT_MS, queryTimeoutMs: TIMEOUT_MS };
   let session: Session | undefined;
-  let refused = false;
-  while (!signal.aborted && !refused) {
+  let writeFailed = false;
+  while (!signal.aborted && !writeFailed) {
     try {
-      session ??= await open({ server, login: await login(), ...limits, clock });
+      session ??= await open({ server, login: await login(), ...timeouts, clock });
       const primary = isPrimary(await readMember(session));
-      // One that waits for a lost majority would go on waiting there, and the next one beside it.
-      if (primary) await writeNothing(session).catch(() => refused = true);
+      // Stop after a failed write: without quorum it keeps hanging, and more would pile up.
+      if (primary) await writeEmptyTransaction(session).catch(() => writeFailed = true);
     } catch {
-      // It is restarting: the join fails for the same reason, or goes on without.
+      // The primary is probably restarting. The join then fails too, or goes on without heartbeats.
       session?.close();
       session = undefined;
     }
-    await clock.sleep(EVERY_MS, signal).catch(() => {}); // the loop's condition sees the abort
+    await clock.sleep(INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop
   }
   session?.close();
 }

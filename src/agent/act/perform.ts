@@ -1,6 +1,6 @@
-// Carries out one action: an exhaustive switch over AgentAction. Each step may be the last one of this
-// process; whoever comes next decides anew on what it sees. Under the Lease the caller has looked and
-// decided again, so the facts given here are fresh; `stillMine` is asked right before every effect.
+// Performs one action. The process may be killed after any step; its successor then decides from a
+// new observation. The caller has observed again under the Lease, so the facts are fresh. Steps
+// that affect other members first check that the Lease is still held.
 
 import { assertNever, describeError } from "../../base/errors.ts";
 import { parseGroupView } from "../../mysql/shell/group-view.ts";
@@ -9,8 +9,8 @@ import { readData } from "../../mysql/queries.ts";
 import { address, type Endpoint } from "../../mysql/shell/request.ts";
 import { sqlErrno } from "../../mysql/session.ts";
 import {
+  disablePasswordExpiry,
   enterOfflineMode,
-  expireNever,
   fence,
   startGroupReplication,
   startUnderNewAddress,
@@ -25,25 +25,25 @@ import type { LocalObserver } from "../observe/local.ts";
 import { parseAddress } from "../observe/peers.ts";
 import { applyReceived } from "./apply-received.ts";
 import {
+  type ActionContext,
   ActionError,
-  assertMine,
-  call,
-  type How,
+  assertLeaseHeld,
+  callShell,
   type PerformOptions,
   type Permit,
   upView,
 } from "./call.ts";
-import { byPlan, rebootCluster, recloneInstance } from "./forced-recovery.ts";
-import { whilePulsing } from "./join-heartbeat.ts";
+import { rebootCluster, recloneInstance, withRecordedPlan } from "./forced-recovery.ts";
+import { withJoinHeartbeat } from "./join-heartbeat.ts";
 import { ownEndpoint } from "../settings.ts";
 
-/** Does it. @throws ActionError, SqlError, ApiError */
+/** Performs the action. @throws ActionError, SqlError, ApiError */
 export async function perform(
   action: AgentAction,
   facts: Facts,
-  how: { options: PerformOptions; permit: Permit },
+  context: ActionContext,
 ): Promise<void> {
-  const { options, permit } = how;
+  const { options, permit } = context;
   const target = ownEndpoint(options.identity);
   switch (action.type) {
     case "steady":
@@ -51,57 +51,69 @@ export async function perform(
     case "wait":
       return;
     case "create-cluster":
-      return await createCluster(action.startOver, facts, how);
+      return await createCluster(action.startOver, facts, context);
     case "record-bootstrap":
-      return await recordBootstrap(action.groupName, facts, how);
+      return await recordBootstrap(action.groupName, facts, context);
     case "add-instance": {
       const { method } = action;
-      await stopFailed(facts, how);
+      await stopIfInError(facts, context);
       const label = options.identity.podName;
       const { autoRejoinTries } = facts.cluster?.groupReplication ?? {};
       const add = { type: "add-instance", target, label, method, autoRejoinTries } as const;
-      return await call(add, action.via, how);
+      return await callShell(add, action.via, context);
     }
     case "rejoin-instance":
-      return await call(
+      return await callShell(
         { type: "rejoin-instance", target, method: action.method },
         action.via,
-        how,
+        context,
       );
     case "remove-instance":
-      return await removeMissing(ownEndpoint(options.identity), action.via, how);
+      return await removeMissing(ownEndpoint(options.identity), action.via, context);
     case "remove-member": {
-      const leaver = parseAddress(action.address);
-      if (!action.online) return await removeMissing(leaver, action.via, how);
-      return await call({ type: "remove-instance", target: leaver, force: false }, action.via, how);
+      const removed = parseAddress(action.address);
+      if (!action.online) return await removeMissing(removed, action.via, context);
+      return await callShell(
+        { type: "remove-instance", target: removed, force: false },
+        action.via,
+        context,
+      );
     }
     case "set-primary":
-      assertMine(permit);
-      return await options.handOver(action, permit.signal);
+      assertLeaseHeld(permit);
+      return await options.switchOver(action, permit.signal);
     case "start-group-replication":
       return await startMember(facts, options, permit);
     case "leave-group":
-      if (mustStopFirst(upView(facts))) return await stopFailed(facts, how);
+      if (mustStopFirst(upView(facts))) return await stopIfInError(facts, context);
       return await leaveGroup(options.local);
     case "set-label": {
       const label = options.identity.podName;
-      return await call({ type: "set-label", target, label }, address(target), how);
+      return await callShell({ type: "set-label", target, label }, address(target), context);
     }
     case "keep-account":
-      return await options.local.withSession(expireNever);
+      return await options.local.withSession(disablePasswordExpiry);
     case "apply-received":
       return await options.local.withSession((session) => applyReceived(session, permit));
     case "reboot-cluster":
-      return await byPlan(action.plan, how, () => rebootCluster(action, facts, how));
+      return await withRecordedPlan(
+        action.plan,
+        context,
+        () => rebootCluster(action, facts, context),
+      );
     case "reclone-instance":
-      return await byPlan(action.plan, how, () => recloneInstance(action, how));
+      return await withRecordedPlan(action.plan, context, () => recloneInstance(action, context));
     default:
       return assertNever(action);
   }
 }
 
-async function createCluster(startOver: boolean, facts: Facts, how: How): Promise<void> {
-  const { cluster, identity, local } = how.options;
+async function createCluster(
+  startOver: boolean,
+  facts: Facts,
+  context: ActionContext,
+): Promise<void> {
+  const { cluster, identity, local } = context.options;
   const server = upView(facts).member;
   await cluster.writeStatus("bootstrap", ({ bootstrap }, now) => {
     if (bootstrap.at !== undefined) {
@@ -110,52 +122,58 @@ async function createCluster(startOver: boolean, facts: Facts, how: How): Promis
     if (bootstrap.serverUuid === server.uuid) return undefined;
     const instance = identity.podName;
     return { instance, serverUuid: server.uuid, intentAt: now, groupName: null, at: null };
-  }, how.permit.signal);
-  assertMine(how.permit);
+  }, context.permit.signal);
+  assertLeaseHeld(context.permit);
   const { restored } = facts;
   if (startOver) await local.withSession((session) => undoCreate(session, server, restored));
   const name = identity.clusterName;
-  const own = ownEndpoint(identity);
+  const endpoint = ownEndpoint(identity);
   const { groupReplication } = facts.cluster ?? {};
   if (groupReplication === undefined) throw new ActionError("other", "the spec cannot be read");
   const options = { multiPrimary: facts.self.multiPrimary, ...groupReplication };
-  await call({ type: "create-cluster", name, options }, address(own), how);
-  await recordBootstrap(await createdGroup(how.options), facts, how);
+  await callShell({ type: "create-cluster", name, options }, address(endpoint), context);
+  await recordBootstrap(await verifyCreatedGroup(context.options), facts, context);
 }
 
-// Success of MySQL Shell alone is no proof: the server must be in the group and the metadata complete.
-async function createdGroup({ identity, local }: PerformOptions): Promise<string> {
+// Verifies that the metadata is complete, since MySQL Shell's success does not prove it.
+async function verifyCreatedGroup({ identity, local }: PerformOptions): Promise<string> {
   const { creating, groupName, metadata } = await local.withSession(readData);
-  const named = metadata?.clusters.some(({ name }) => name === identity.clusterName) === true;
-  if (groupName !== "" && named && !creating) return groupName;
+  const hasClusterName =
+    metadata?.clusters.some(({ name }) => name === identity.clusterName) === true;
+  if (groupName !== "" && hasClusterName && !creating) return groupName;
   throw new ActionError("other", "create-cluster succeeded, but the metadata is not complete");
 }
 
-async function recordBootstrap(groupName: string, facts: Facts, how: How): Promise<void> {
+async function recordBootstrap(
+  groupName: string,
+  facts: Facts,
+  context: ActionContext,
+): Promise<void> {
   const { uuid } = upView(facts).member;
-  assertMine(how.permit);
-  await how.options.cluster.writeStatus("bootstrap", ({ bootstrap }, now) => {
+  assertLeaseHeld(context.permit);
+  await context.options.cluster.writeStatus("bootstrap", ({ bootstrap }, now) => {
     if (bootstrap.at !== undefined) return undefined;
-    const instance = how.options.identity.podName;
+    const instance = context.options.identity.podName;
     return { instance, serverUuid: uuid, intentAt: null, groupName, at: now };
-  }, how.permit.signal);
+  }, context.permit.signal);
 }
 
-// The AdminAPI itself must call the entry missing before it is taken out by force.
-async function removeMissing(target: Endpoint, via: string, how: How): Promise<void> {
-  const { options, permit } = how;
-  const own = address(target);
+// Force-removes a metadata entry, but only if the AdminAPI itself reports it as (MISSING).
+async function removeMissing(target: Endpoint, via: string, context: ActionContext): Promise<void> {
+  const { options, permit } = context;
+  const targetAddress = address(target);
   const outcome = await options.shell.run({ type: "status" }, parseAddress(via), permit.signal);
   const view = outcome.ok ? parseGroupView(outcome.output) : undefined;
-  const entry = view?.members.find(({ address }) => address === own);
+  const entry = view?.members.find(({ address }) => address === targetAddress);
   if (entry === undefined || entry.status !== "(MISSING)") {
     const seen = entry?.status ?? (outcome.ok ? "no entry" : outcome.failure.message);
     throw new ActionError(
       "other",
-      `the entry of ${own} is not missing: ${seen}`,
+      `cannot remove ${targetAddress} from the metadata: MySQL Shell does not report it as ` +
+        `(MISSING): ${seen}`,
     );
   }
-  await call({ type: "remove-instance", target, force: true }, via, how);
+  await callShell({ type: "remove-instance", target, force: true }, via, context);
 }
 
 async function startMember(facts: Facts, options: PerformOptions, permit: Permit): Promise<void> {
@@ -166,10 +184,10 @@ async function startMember(facts: Facts, options: PerformOptions, permit: Permit
   const join = hasLeft ? startUnderNewAddress : startGroupReplication;
   const start = () =>
     options.local.withSession(async (session) => {
-      // A START that fails restores what read-only was before it.
+      // Set super_read_only first, because a failed START restores its previous value.
       await fence(session);
       if (mustStopFirst(server)) await stopGroupReplication(session);
-      assertMine(permit);
+      assertLeaseHeld(permit);
       await join(session).catch(async (error: unknown) => {
         // The server's own message only says to read its log.
         const applier = session.broken ? undefined : await readApplierError(session);
@@ -179,28 +197,29 @@ async function startMember(facts: Facts, options: PerformOptions, permit: Permit
     });
   const primary = group.type === "group" ? group.primary : undefined;
   if (primary === undefined) return await start();
-  await whilePulsing(options.pulse, parseAddress(primary), start);
+  await withJoinHeartbeat(options.heartbeat, parseAddress(primary), start);
 }
 
-const LEAVE_MS = 10_000;
+const LEAVE_TIMEOUT_MS = 10_000;
 
-// STOP leaves within a second or two, then waits for the commits that wait for the disk before it turns the server
-// read-only; until then it lets nobody begin a write. It goes on when its session is closed. Clients go first: from the
-// moment it has left, what they read here may be old.
+// Leaves the group despite a failed disk. STOP GROUP_REPLICATION leaves within a second or two and
+// blocks new writes, but then waits for the hanging commits. It continues after its session is
+// closed, so a timeout is ignored. Clients are fenced first, because reads may be stale once the
+// member has left.
 async function leaveGroup(local: LocalObserver): Promise<void> {
   await local.withSession(async (session) => {
     await enterOfflineMode(session);
-    await stopGroupReplication(session, LEAVE_MS);
+    await stopGroupReplication(session, LEAVE_TIMEOUT_MS);
   }).catch((error: unknown) => {
     if (sqlErrno(error) !== undefined) throw error;
   });
 }
 
-// A member in ERROR counts as running: a START fails until it is stopped, which the Shell does only before
-// a rejoin.
-async function stopFailed(facts: Facts, { options, permit }: How): Promise<void> {
+// Group Replication counts as running in ERROR, so START fails until it is stopped. MySQL Shell
+// stops it only before a rejoin, not before an add.
+async function stopIfInError(facts: Facts, { options, permit }: ActionContext): Promise<void> {
   const server = upView(facts);
   if (!mustStopFirst(server)) return;
-  assertMine(permit);
+  assertLeaseHeld(permit);
   await options.local.withSession((session) => stopGroupReplication(session));
 }

@@ -1,10 +1,11 @@
-// Keeps what a re-clone will discard: a folder on the volume, beside the data directory where no clone reaches it,
-// with a list of the transactions for people and the binary and relay logs that hold them, whole. The list alone
-// has no rows; `mysqlbinlog --verbose` shows them from the logs, and `mysqlbinlog | mysql` brings them back. When
-// nobody knows which transaction has other rows than the group's, that is every log, and no list.
+// Saves the transactions that a clone will discard. They go into a directory on the volume, outside
+// the data directory, which the clone overwrites. It holds a readable list of the transactions and
+// full copies of the binary and relay logs that contain them. The list has no row data:
+// `mysqlbinlog --verbose` shows the rows, and `mysqlbinlog | mysql` replays them. If rows differ
+// and the responsible transaction is unknown, every log is saved.
 //
-// Made under another name and renamed when whole and on the disk: a folder under its own name is complete, and
-// saving the same transactions again does nothing.
+// The directory is written under a temporary name, synced and then renamed. So it is complete if it
+// exists, and saving the same transactions again does nothing.
 
 import {
   constants,
@@ -23,9 +24,12 @@ import { binaryLogEvents, binaryLogs, readData, subtractGtids } from "../../mysq
 import type { Session } from "../../mysql/session.ts";
 
 export type Discarded = {
-  /** Transactions that the group does not have. */
+  /** GTID set of the errant transactions. */
   readonly errant: string;
-  /** Not empty: why its rows cannot be the group's; any log may hold those. */
+  /**
+   * The applier error that shows that rows differ from the group's, or "". If set, all logs are
+   * saved.
+   */
   readonly conflict: string;
 };
 
@@ -38,14 +42,15 @@ export type SaveOptions = Discarded & {
 const RELAY_LOG = /-group_replication_applier\.\d+$/;
 
 /**
- * Saves them; returns the folder, which is named by what is in it: after a clone the next ones have the same GTIDs.
- * @throws when one is in no log any more, or when it cannot be written
+ * Saves the transactions and returns the directory. It is named by a hash of its content, because
+ * later errant transactions may reuse the same GTIDs after a clone.
+ * @throws if a transaction has been purged from the logs, or if writing fails
  */
 export async function saveErrant(options: SaveOptions): Promise<string> {
   const { dataDirectory, volumeDirectory } = options;
-  const logs = await logsWith(options);
+  const logs = await findLogs(options);
   const lists = await Promise.all(
-    logs.filter(({ set }) => set !== "").map((log) => listOf(log, options)),
+    logs.filter(({ set }) => set !== "").map((log) => listTransactions(log, options)),
   );
   const text = `${header(options)}${lists.flat().join("\n")}\n`;
   const sizes = await Promise.all(
@@ -53,60 +58,60 @@ export async function saveErrant(options: SaveOptions): Promise<string> {
   );
   const folder = `${volumeDirectory}/errant/${shortHash(`${text}${sizes.join()}`)}`;
   if (await stat(folder).then(() => true, () => false)) return folder;
-  const making = `${folder}.new`;
-  await rm(making, { recursive: true, force: true });
-  await mkdir(making, { recursive: true });
+  const temporary = `${folder}.new`;
+  await rm(temporary, { recursive: true, force: true });
+  await mkdir(temporary, { recursive: true });
   try {
-    for (const log of logs) await keepWhole(log, dataDirectory, making);
-    await writeWhole(`${making}/transactions.txt`, text);
-    await syncFolder(making);
-    await rename(making, folder);
+    for (const log of logs) await saveLog(log, dataDirectory, temporary);
+    await writeSynced(`${temporary}/transactions.txt`, text);
+    await syncFolder(temporary);
+    await rename(temporary, folder);
     await syncFolder(`${volumeDirectory}/errant`);
     return folder;
   } catch (error) {
-    await rm(making, { recursive: true, force: true });
+    await rm(temporary, { recursive: true, force: true });
     throw error;
   }
 }
 
 type Log = {
   readonly name: string;
-  /** What it holds of the errant transactions, as far as is known. */
+  /** The errant transactions known to be in this log. */
   readonly set: string;
-  /** Nothing is written to it any more. */
+  /** True if mysqld no longer writes to this log. */
   readonly closed: boolean;
 };
 
-/** The logs that hold any of them, or may. */
-async function logsWith(options: SaveOptions): Promise<Log[]> {
+/** The logs that contain, or may contain, the transactions to save. */
+async function findLogs(options: SaveOptions): Promise<Log[]> {
   const { conflict, dataDirectory, errant, session } = options;
   const { executed, purged } = await readData(session);
-  const gone = await common(session, errant, purged);
-  if (gone !== "") {
+  const lost = await intersectGtids(session, errant, purged);
+  if (lost !== "") {
     throw new Error(
-      `${gone} is in no binary log any more and cannot be saved; to give it up, delete this member's ` +
-        "volume claim and Pod",
+      `${lost} was purged from the binary logs and cannot be saved; to discard it, delete this ` +
+        "member's volume claim and Pod",
     );
   }
   const all = await binaryLogs(session);
   const logs: Log[] = [];
   for (const [index, { name, before }] of all.entries()) {
     const inside = await subtractGtids(session, all[index + 1]?.before ?? executed, before);
-    const set = await common(session, errant, inside);
+    const set = await intersectGtids(session, errant, inside);
     if (set !== "" || conflict !== "") logs.push({ name, set, closed: index < all.length - 1 });
   }
-  // Received and never applied: only relay logs have them.
+  // Transactions that were received but never applied are only in the relay logs.
   const applied = await subtractGtids(session, errant, executed) === "";
   if (applied && conflict === "") return logs;
   const relayLogs = (await readdir(dataDirectory)).filter((name) => RELAY_LOG.test(name)).sort();
   return [...logs, ...relayLogs.map((name) => ({ name, set: "", closed: false }))];
 }
 
-async function common(session: Session, a: string, b: string): Promise<string> {
+async function intersectGtids(session: Session, a: string, b: string): Promise<string> {
   return await subtractGtids(session, a, await subtractGtids(session, a, b));
 }
 
-async function listOf({ name, set }: Log, { session }: SaveOptions): Promise<string[]> {
+async function listTransactions({ name, set }: Log, { session }: SaveOptions): Promise<string[]> {
   const wanted = parseGtidSet(set) ?? [];
   const lines = [`\n# ${name}`];
   let keep = false;
@@ -124,38 +129,40 @@ async function listOf({ name, set }: Log, { session }: SaveOptions): Promise<str
   return lines;
 }
 
-const TOOL = `\
+// The text of transactions.txt is part of the hash that names the directory.
+const MYSQLBINLOG_HINT = `\
 # mysqlbinlog comes with MySQL's packages for servers; the official images lack it. A log gets to where it is by
 #   kubectl exec POD -c mysql -- cat FOLDER/LOG > LOG
 `;
 
 function header({ conflict, errant }: SaveOptions): string {
   const read = "mysqlbinlog --verbose --base64-output=DECODE-ROWS";
-  const own = errant === "" ? "" : `\
+  const errantNote = errant === "" ? "" : `\
 # Transactions that were on this member and not in its group, saved before it was cloned anew:
 # ${errant}
 # The logs beside this file hold them whole. Rows and statements, to read:
 #   ${read} --include-gtids='${errant}' LOG...
 `;
-  const other = conflict === "" ? "" : `\
+  const conflictNote = conflict === "" ? "" : `\
 # All logs of a member that had other rows than its group, saved before anything was given up. What showed it:
 # ${conflict.replaceAll("\n", " ")}
 # Rows and statements, to read:
 #   ${read} LOG...
 `;
-  return `${own}${other}${TOOL}`;
+  return `${errantNote}${conflictNote}${MYSQLBINLOG_HINT}`;
 }
 
-// A link keeps a closed log without taking room, and all of them may be more than the volume has.
-async function keepWhole({ closed, name }: Log, source: string, folder: string): Promise<void> {
-  const [from, to] = [`${source}/${name}`, `${folder}/${name}`];
+// Hard-link closed logs, because the volume may not have enough free space for copies.
+async function saveLog({ closed, name }: Log, source: string, folder: string): Promise<void> {
+  const from = `${source}/${name}`;
+  const to = `${folder}/${name}`;
   const linked = closed && await link(from, to).then(() => true, () => false);
   if (linked) return;
   await copyFile(from, to, constants.COPYFILE_FICLONE);
   await sync(to, "r+");
 }
 
-async function writeWhole(file: string, text: string): Promise<void> {
+async function writeSynced(file: string, text: string): Promise<void> {
   const handle = await open(file, "w");
   try {
     await handle.writeFile(text);

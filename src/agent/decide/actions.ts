@@ -1,31 +1,34 @@
-// What an agent can decide to do: a closed union, with what each needs. The README's table names each of
-// them, and a test holds it to this list.
+// Every action that an agent can choose, with its parameters. A test checks that the decision table
+// in ../README.md lists each of them.
 
 import type { WaitReason } from "../../api/agent/instance-report.ts";
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
 import type { RecoveryMethod } from "../../mysql/shell/request.ts";
 
 export type AgentAction =
-  /** ONLINE in the majority and known to the metadata; nothing to do, or what there is (steady.ts) failed and waits. */
+  /**
+   * The member is ONLINE, has quorum and is in the metadata. `postponed`: a maintenance action
+   * (steady.ts) has failed and waits for its retry.
+   */
   | { readonly type: "steady"; readonly postponed?: boolean }
-  /** spec.paused, or the Cluster is being deleted: nothing but observing and answering. */
+  /** The Cluster is paused or being deleted. The agent only observes and answers probes. */
   | { readonly type: "idle" }
   | {
     readonly type: "wait";
     readonly reason: WaitReason;
     readonly message: string;
-    /** What a person has to approve before it can go on. */
+    /** The recovery plan that the user must approve to end the wait. */
     readonly plan?: RecoveryPlan;
   }
-  /** Create the group here; `startOver` takes back what an interrupted attempt did. */
+  /** Create the group on this server. `startOver` first undoes an interrupted attempt. */
   | { readonly type: "create-cluster"; readonly startOver: boolean }
-  /** The group is there and complete: record that, so that nobody ever makes a second one. */
+  /** Record the new group in status.bootstrap, so that no agent ever creates a second one. */
   | { readonly type: "record-bootstrap"; readonly groupName: string }
   | { readonly type: "add-instance"; readonly via: string; readonly method: RecoveryMethod }
   | { readonly type: "start-group-replication" }
   /**
-   * A primary whose disk takes no writes: leave the group, so that it elects another. Or a member in ERROR, before the
-   * group is started again.
+   * Stop Group Replication. A primary with a failed disk does this to force an election, and a
+   * member in ERROR does it before a reboot from complete outage.
    */
   | { readonly type: "leave-group" }
   | {
@@ -35,34 +38,34 @@ export type AgentAction =
   }
   /** Before a reboot: the seed applies the transactions in its relay log. */
   | { readonly type: "apply-received" }
-  /** No member is in a group: start it again from this one, which holds everything, or by an approved plan. */
+  /** Reboot from complete outage. This member has every transaction, or a plan is approved. */
   | { readonly type: "reboot-cluster"; readonly force: boolean; readonly plan?: RecoveryPlan }
-  /** Save what the group does not have, then replace the own data by a copy of the group's. */
+  /** Save the errant transactions, then replace the local data with a clone from the group. */
   | {
     readonly type: "reclone-instance";
     readonly via: string;
     readonly errant: string;
-    /** Not empty: its rows are not the group's, nobody knows which. */
+    /** The applier error that shows that some local rows differ from the group's, or "". */
     readonly conflict: string;
-    /** Whether the metadata knows this server: it comes back, or is added. */
+    /** Whether the server is in the metadata. If so it is rejoined, otherwise added. */
     readonly registered: boolean;
-    /** Unset: spec.recovery.diverged allows it. */
+    /** The approved plan. Unset if spec.recovery.diverged allows the clone without approval. */
     readonly plan?: RecoveryPlan;
   }
-  /** Take the entry of a volume that is gone out of the metadata. */
+  /** Remove the metadata entry of a server whose volume was replaced. */
   | { readonly type: "remove-instance"; readonly via: string }
-  /** Take a member out that the spec wants no longer; `online`: it leaves the group, else only the metadata has it. */
+  /** Scale-down: remove a member. If it is not `online`, only its metadata entry is removed. */
   | {
     readonly type: "remove-member";
     readonly address: string;
     readonly via: string;
     readonly online: boolean;
   }
-  /** `force`: end what blocks the switchover instead of waiting for it. */
+  /** Switchover. `force` kills the connections that block it instead of waiting for them. */
   | { readonly type: "set-primary"; readonly to: string; readonly force?: boolean }
-  /** Name the member as its Pod in the metadata. */
+  /** Set the member's label in the metadata to its Pod's name. */
   | { readonly type: "set-label" }
-  /** The agents' account was made by an earlier version, and the server's settings let its password expire. */
+  /** Disable password expiry for an agent account that an earlier version created. */
   | { readonly type: "keep-account" };
 
 export type ActionType = AgentAction["type"];
@@ -87,12 +90,12 @@ export const ACTION_TYPES = [
   "keep-account",
 ] as const satisfies readonly ActionType[];
 
-/** Whether an action does something. */
-export function isEffect(action: AgentAction): boolean {
+/** Whether the action changes anything, as opposed to waiting. */
+export function hasSideEffects(action: AgentAction): boolean {
   return action.type !== "steady" && action.type !== "idle" && action.type !== "wait";
 }
 
-const CHORES: ReadonlySet<string> = new Set<ActionType>([
+const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
   "remove-member",
   "set-primary",
   "set-label",
@@ -100,11 +103,12 @@ const CHORES: ReadonlySet<string> = new Set<ActionType>([
 ]);
 
 /**
- * Whether a member that is ONLINE and well does this (steady.ts): it stays well while it does, waits for the Lease, or
- * fails, and whatever works on its read-only switches meanwhile is not this.
+ * Whether this is a maintenance action of a healthy member (steady.ts). The member counts as
+ * healthy while the action runs, waits for the Lease or fails. These actions do not suspend the
+ * guard's read-only checks.
  */
-export function isChore(action: AgentAction): boolean {
-  return CHORES.has(action.type);
+export function isMaintenance(action: AgentAction): boolean {
+  return MAINTENANCE_ACTIONS.has(action.type);
 }
 
 export function wait(

@@ -4,13 +4,13 @@
 
 import type { Client } from "../../mysql/clients.ts";
 
-/** A statement with this many `seconds` has run for 1 to 2 s. */
-const LONG_SECONDS = 2;
+/** MySQL counts whole seconds, so a statement with this many has run for 1 to 2 s. */
+const LONG_STATEMENT_SECONDS = 2;
 /** Applying or rolling back this many rows takes about a second. */
-const LARGE_ROWS = 100_000;
-/** How long transactions may go on once the primary refuses new ones. */
+const LARGE_TRANSACTION_ROWS = 100_000;
+/** How long running transactions may continue once the primary refuses new ones. */
 export const TRANSACTIONS_SECONDS = 2;
-const NAMED = 3;
+const MAX_LISTED_BLOCKERS = 3;
 
 export type Blocker = Pick<Client, "id" | "user"> & { readonly kind: string };
 
@@ -26,19 +26,19 @@ export function findBlockers(clients: readonly Client[], refusingMs = 0): Blocke
 function blockingKind(client: Client, isOverdue: boolean): string | undefined {
   const { lock, rowsModified = 0, seconds, statement, writes } = client;
   if (lock !== undefined) return lock;
-  // Once the time is up, whatever still runs may be what MySQL waits for.
-  const isLong = seconds >= LONG_SECONDS;
+  // After the timeout, any statement that is still running may be blocking the switchover.
+  const isLong = seconds >= LONG_STATEMENT_SECONDS;
   if (statement !== undefined && (isOverdue ? writes || isLong : writes && isLong)) {
     return statement;
   }
-  return rowsModified >= LARGE_ROWS ? "large transaction" : undefined;
+  return rowsModified >= LARGE_TRANSACTION_ROWS ? "large transaction" : undefined;
 }
 
-/** Why a switchover waits, with the remedy. */
+/** Describes the connections that a switchover waits for, and the remedy. */
 export function describeBlockers(blockers: readonly Blocker[], primary: string): string {
-  const named = blockers.slice(0, NAMED)
+  const listed = blockers.slice(0, MAX_LISTED_BLOCKERS)
     .map(({ id, kind, user }) => `connection ${id} (user ${JSON.stringify(user)}, ${kind})`);
-  const more = blockers.length > NAMED ? " and others" : "";
-  return `the switchover waits for ${named.join(", ")}${more} on ${primary}, because all writes ` +
+  const more = blockers.length > MAX_LISTED_BLOCKERS ? " and others" : "";
+  return `the switchover waits for ${listed.join(", ")}${more} on ${primary}, because all writes ` +
     `would stop until that ends. Let it finish, or run KILL ${blockers[0]?.id} there`;
 }

@@ -1,9 +1,10 @@
-// Pure: what a server does while no group with a majority is to be seen and there never was one: ordinal 0
-// creates it. If there was one, decide/recovery/reboot.ts decides.
+// Pure: the next action when no group with quorum is reachable. If the group was never created,
+// ordinal 0 creates it. Otherwise recovery/reboot.ts decides.
 //
-// Invariants: `status.bootstrap.at` set means the group exists, so nobody creates another. An intent
-// without a result may be started over by the same ordinal, because no client was ever sent to that group
-// and nobody joins it before its result is recorded. The data of a backup outlives that.
+// Once `status.bootstrap.at` is set, the group exists and no agent creates another. Before creating
+// it, ordinal 0 records its intent there. An intent without `at` may be undone and retried, because
+// no client is routed to the group and no member joins it until `at` is set. Undoing it keeps the
+// data of a restored backup.
 
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
@@ -30,15 +31,15 @@ export function decideWithoutGroup(facts: Facts, local: LocalWithData): AgentAct
     );
   }
   if (cluster.bootstrap.at !== undefined) return decideOutage(facts, local, cluster);
-  const kept = keptGroups(facts, local, cluster);
-  if (kept.length > 0) return decideKept(facts, kept);
-  if (facts.self.ordinal !== 0) return decideBeforeGroup(local);
+  const retained = retainedGroups(facts, local, cluster);
+  if (retained.length > 0) return adoptRetainedGroup(facts, retained);
+  if (facts.self.ordinal !== 0) return waitForBootstrap(local);
   return decideCreate(facts, local, cluster);
 }
 
-// Groups of this Cluster's name that volumes hold although the Cluster is new: it was deleted and made again. With
-// an intent it has begun a group of its own.
-function keptGroups(facts: Facts, local: LocalWithData, cluster: ClusterFacts): string[] {
+// Finds groups on volumes that were retained from a deleted Cluster of the same name. Once this
+// Cluster has recorded a bootstrap intent, any group is its own.
+function retainedGroups(facts: Facts, local: LocalWithData, cluster: ClusterFacts): string[] {
   if (cluster.bootstrap.serverUuid !== undefined) return [];
   const servers = [local, ...facts.peers.filter((peer) => peer.reachable)];
   const groups = servers.flatMap(({ data, member }) => {
@@ -50,71 +51,74 @@ function keptGroups(facts: Facts, local: LocalWithData, cluster: ClusterFacts): 
   return [...new Set(groups.map(({ groupName }) => groupName))];
 }
 
-// Recording it only takes away the right to create another; how it starts again is decided as after any outage.
-function decideKept({ self }: Facts, [groupName = "", ...others]: readonly string[]): AgentAction {
+// Recording the retained group only prevents the creation of another. The group is then rebooted as
+// after any complete outage.
+function adoptRetainedGroup(
+  { self }: Facts,
+  [groupName = "", ...others]: readonly string[],
+): AgentAction {
   if (others.length > 0) {
     return wait(
       "SplitBrain",
-      `the volumes hold data of several groups of this name: ${
-        [groupName, ...others].join(", ")
-      }; ` +
-        "nothing is changed. Remove the volumes of the wrong ones",
+      `the volumes hold data of several groups of this name: ${[groupName, ...others].join(", ")}` +
+        ". The agent leaves them unchanged. Delete the volumes of the unwanted groups",
     );
   }
   if (self.ordinal === 0) return { type: "record-bootstrap", groupName };
   return wait(
     "WaitingForPrimary",
-    "the volumes hold data of an earlier Cluster of this name; the first instance takes it up",
+    "the volumes hold data of an earlier Cluster of this name; the first instance will adopt it",
   );
 }
 
-function decideBeforeGroup(local: LocalWithData): AgentAction {
+function waitForBootstrap(local: LocalWithData): AgentAction {
   if (hasData(local.data)) {
     return wait(
       "ForeignData",
-      `the volume holds data (${
-        describeGtidSet(local.data.executed)
-      }) although this Cluster has no ` +
-        "group yet; nothing is overwritten. Give the member an empty volume",
+      `the volume holds data (${describeGtidSet(local.data.executed)}) although this Cluster has ` +
+        "no group yet. The agent will not overwrite it. Give the member an empty volume",
     );
   }
-  return wait("WaitingForPrimary", "the first instance creates the group");
+  return wait("WaitingForPrimary", "waiting for the first instance to create the group");
 }
 
 function decideCreate(facts: Facts, local: LocalWithData, cluster: ClusterFacts): AgentAction {
-  const ours = cluster.bootstrap.serverUuid === local.member.uuid;
-  // Exactly what the backup had: nobody has written to it since.
+  const hasOwnIntent = cluster.bootstrap.serverUuid === local.member.uuid;
+  // The GTID set equals the backup's, so nothing was written after the restore.
   const isRestored = facts.restored !== undefined && facts.restored === local.data.executed;
-  if (hasData(local.data) && !ours && !isRestored) {
+  if (hasData(local.data) && !hasOwnIntent && !isRestored) {
     return wait(
       "ForeignData",
       `the volume holds data (${describeGtidSet(local.data.executed)}) that this Cluster did not ` +
-        "make, probably of an earlier Cluster of this name; nothing is created or overwritten",
+        "write, probably from an earlier Cluster of this name. The agent will not overwrite it " +
+        "or create a group on it",
     );
   }
-  if (cluster.startsFromBackup && !ours && !isRestored) {
+  if (cluster.startsFromBackup && !hasOwnIntent && !isRestored) {
     return wait(
       "DataLost",
-      "the data of the backup with which this Cluster begins is not on the first member's volume any more, and no " +
-        "empty group is created in its place: bring it back with a Restore",
+      "this Cluster is initialised from a backup, but the restored data is no longer on the " +
+        "first member's volume. The agent will not create an empty group instead. Load the " +
+        "backup again with a Restore",
     );
   }
   const blocking = facts.claims === undefined
     ? undefined
     : facts.claims.filter((claim) => claim.mayHoldData && !isKnownEmpty(facts, claim.address));
   if (blocking === undefined) {
-    return wait("WaitingForPeers", "it is not known yet which other volumes may hold data");
+    return wait("WaitingForPeers", "the other members' volumes have not been checked for data yet");
   }
   if (blocking.length > 0) {
     const names = blocking.map(({ address }) => address).join(", ");
     return wait(
       "WaitingForPeers",
-      `the volumes of ${names} may hold data of an earlier Cluster; the group is created when these ` +
-        "instances answer and are empty",
+      `the volumes of ${names} may hold data of an earlier Cluster; the group is created when ` +
+        "these instances answer and are empty",
     );
   }
-  const touched = hasData(local.data) || local.data.creating || stateOf(local.member) !== "OFFLINE";
-  return { type: "create-cluster", startOver: ours && touched };
+  const hasLeftovers = hasData(local.data) || local.data.creating ||
+    stateOf(local.member) !== "OFFLINE";
+  return { type: "create-cluster", startOver: hasOwnIntent && hasLeftovers };
 }
 
 function isKnownEmpty(facts: Facts, address: string): boolean {

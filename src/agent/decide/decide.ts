@@ -1,14 +1,15 @@
-// Pure: from what is known to exactly one action. The ladder (`decideAlone`) names each situation; a member that is
-// well goes on in decide/steady.ts, a server outside in decide/join.ts (there is a group) or decide/bootstrap.ts
-// (there is none).
+// Pure: chooses exactly one action from the observed facts. `decideByState` is an ordered list of
+// checks. It continues in steady.ts (the member is healthy), join.ts (the server is outside a
+// running group) or bootstrap.ts (no group is running).
 //
-// Rules for every step: what is not known is waited for; nothing is done on an observation older than
-// MAX_AGE_MS; no step discards a transaction. Why this matters: whatever is guessed here is data lost there.
+// Three rules protect the data at every step: if a fact is unknown, the agent waits; it never acts
+// on an observation older than MAX_AGE_MS; and it discards no transaction without the user's
+// consent.
 
-import { type AgentAction, isChore, isEffect, wait } from "./actions.ts";
+import { type AgentAction, hasSideEffects, isMaintenance, wait } from "./actions.ts";
 import { decideWithoutGroup } from "./bootstrap.ts";
-import { besideDisk } from "./disk.ts";
-import { decideMember, decideUnregistered } from "./join.ts";
+import { withDiskProblem } from "./disk.ts";
+import { decideJoin, decideUnregistered } from "./join.ts";
 import { describeFailure } from "./remedy.ts";
 import { decideSteady } from "./steady.ts";
 import {
@@ -23,45 +24,45 @@ import {
 } from "./facts.ts";
 import { evaluateGroup } from "./group.ts";
 
-/** The one thing to do about this instance now. */
+/** The next action for this instance. */
 export function decide(facts: Facts): AgentAction {
-  return besideDisk(afterFailure(decideAlone(facts), facts), facts);
+  return withDiskProblem(withBackoff(decideByState(facts), facts), facts);
 }
 
-/** After a failure nothing is tried again before its time. */
-function afterFailure(action: AgentAction, facts: Facts): AgentAction {
+/** Replaces the action by a wait while the backoff from the last failure lasts. */
+function withBackoff(action: AgentAction, facts: Facts): AgentAction {
   const { history, now } = facts;
-  const tooEarly = isEffect(action) && now < history.retryAt;
+  const tooEarly = hasSideEffects(action) && now < history.retryAt;
   if (!tooEarly) return action;
-  return isChore(action)
+  return isMaintenance(action)
     ? { type: "steady", postponed: true }
     : wait("ActionFailed", describeFailure(action.type, facts));
 }
 
-/** The ladder: the first of these situations that is there decides. */
-function decideAlone(facts: Facts): AgentAction {
+/** Ordered checks: the first that returns an action decides. */
+function decideByState(facts: Facts): AgentAction {
   const { local } = facts;
   if (facts.now - local.at > MAX_AGE_MS) return observationIsOld();
   if (local.server !== "up") return serverDoesNotAnswer(local);
   return clusterIsPausedOrDeleted(facts) ??
     podWasReplaced(facts, local) ??
     memberIsRecovering(local) ??
-    groupWentOnWithoutMember(local) ??
+    memberWasExpelled(local) ??
     majorityIsUnreachable(local) ??
     creationIsNotRecorded(facts, local) ??
     metadataLacksMember(facts, local) ??
-    memberIsWell(facts, local) ??
-    serverIsOutside(facts, local);
+    memberIsHealthy(facts, local) ??
+    serverIsOutsideGroup(facts, local);
 }
 
 function observationIsOld(): AgentAction {
-  return wait("ServerDown", "mysqld has not answered lately; it is asked again");
+  return wait("ServerDown", "mysqld has not answered recently; the agent keeps checking");
 }
 
-/** While another member becomes the primary, the one before refuses every look at a table. */
-const HANDING_OVER = 4094;
+/** MySQL error with which the old primary rejects every table access during a switchover. */
+const SWITCHOVER_ERRNO = 4094;
 /** max_connections or max_user_connections is reached. */
-const NO_CONNECTION_FREE = [1040, 1203];
+const CONNECTION_LIMIT_ERRNOS = [1040, 1203];
 
 function serverDoesNotAnswer(local: Exclude<LocalView, UpView>): AgentAction {
   const { detail, errno = 0, isSlow, server } = local;
@@ -72,7 +73,7 @@ function serverDoesNotAnswer(local: Exclude<LocalView, UpView>): AgentAction {
         "and memory in spec.resources",
     );
   }
-  if (NO_CONNECTION_FREE.includes(errno)) {
+  if (CONNECTION_LIMIT_ERRNOS.includes(errno)) {
     return wait(
       "TooManyConnections",
       "mysqld has no free connection for the agent. Close client connections, or raise " +
@@ -83,9 +84,11 @@ function serverDoesNotAnswer(local: Exclude<LocalView, UpView>): AgentAction {
     case "starting":
       return wait("ServerStarting", "mysqld is starting");
     case "down":
-      return wait("ServerDown", "mysqld does not run; its container starts it again");
+      return wait("ServerDown", "mysqld is not running; its container will restart it");
     case "unusable":
-      if (errno === HANDING_OVER) return wait("WaitingForPrimary", "it hands its role over");
+      if (errno === SWITCHOVER_ERRNO) {
+        return wait("WaitingForPrimary", "a switchover to another member is in progress");
+      }
       return wait("IncompatibleServer", `mysqld answers, but the agent cannot log in: ${detail}`);
   }
 }
@@ -94,12 +97,17 @@ function clusterIsPausedOrDeleted({ cluster }: Facts): AgentAction | undefined {
   return cluster?.paused === true || cluster?.deleting === true ? { type: "idle" } : undefined;
 }
 
-// MySQL Shell is given names: it would work on the other server, and clone it.
-function podWasReplaced({ named, self }: Facts, { member }: UpView): AgentAction | undefined {
-  if (named === undefined || named === member.uuid) return undefined;
+// MySQL Shell connects by DNS name. Called from a replaced Pod, it would act on the new Pod's
+// server and might clone over it.
+function podWasReplaced(
+  { uuidAtOwnAddress, self }: Facts,
+  { member }: UpView,
+): AgentAction | undefined {
+  if (uuidAtOwnAddress === undefined || uuidAtOwnAddress === member.uuid) return undefined;
   return wait(
     "Replaced",
-    `${self.address} leads to another server (${named}): this Pod was replaced and must not act any more. Delete it`,
+    `${self.address} resolves to another server (${uuidAtOwnAddress}): this Pod was replaced, ` +
+      "so its agent no longer acts. Delete this Pod",
   );
 }
 
@@ -108,36 +116,39 @@ function memberIsRecovering({ member }: UpView): AgentAction | undefined {
     case "RECOVERING":
       return wait("Recovering", "the member is catching up with the group");
     case "UNREACHABLE":
-      return wait("WaitingForView", "the group is deciding about this member");
+      return wait("WaitingForView", "the member is UNREACHABLE; the group may expel it");
     default:
       return undefined;
   }
 }
 
-function groupWentOnWithoutMember({ member }: UpView): AgentAction | undefined {
+function memberWasExpelled({ member }: UpView): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || member.expelledIn === undefined) return undefined;
   return wait(
     "WaitingForView",
-    `the group went on without this member (view ${member.expelledIn}), which its server does not know yet; it lets ` +
-      "no clients in, and comes back as soon as it has noticed",
+    `the group has expelled this member (view ${member.expelledIn}), but its server has not ` +
+      "noticed yet. It refuses clients and will rejoin once it notices",
   );
 }
 
 function majorityIsUnreachable({ member }: UpView): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || hasQuorum(member)) return undefined;
-  const lost = member.members.filter(({ state }) => state === "UNREACHABLE");
+  const unreachable = member.members.filter(({ state }) => state === "UNREACHABLE");
   return wait(
     "NoQuorum",
-    `this member cannot reach the majority (${lost.map(({ host }) => host).join(", ")}); nothing ` +
-      "is acknowledged until it is back, or until this member gives up and turns read-only",
+    `this member cannot reach the majority (${
+      unreachable.map(({ host }) => host).join(", ")
+    }). Commits ` +
+      "block until quorum returns, or until this member times out and becomes read-only",
   );
 }
 
-// ONLINE in a group whose creation is not recorded: it is ours to finish, or to take back.
+// Ordinal 0 is ONLINE, but status.bootstrap does not record the group. Its creation was
+// interrupted, so the agent either records it or starts over.
 function creationIsNotRecorded(facts: Facts, local: UpView): AgentAction | undefined {
   const { cluster, self } = facts;
   const { data, member } = local;
-  // Data is read again after every change of the view; until then nothing can be missing.
+  // The data is re-read after every view change. Without it, nothing is judged to be missing.
   if (stateOf(member) !== "ONLINE" || data === undefined) return undefined;
   if (self.ordinal !== 0 || cluster === undefined || cluster.bootstrap.at !== undefined) {
     return undefined;
@@ -152,7 +163,8 @@ function creationIsNotRecorded(facts: Facts, local: UpView): AgentAction | undef
   return wait(
     "ForeignData",
     "this server is in a group that this Cluster did not record and that its metadata does not " +
-      "describe; nothing is changed. Remove the server from that group, or give it an empty volume",
+      "describe. The agent leaves it unchanged. Remove the server from that group, or give it " +
+      "an empty volume",
   );
 }
 
@@ -161,12 +173,12 @@ function metadataLacksMember(facts: Facts, { data, member }: UpView): AgentActio
   return isRegistered(data.metadata, member.uuid) ? undefined : decideUnregistered(facts);
 }
 
-function memberIsWell(facts: Facts, local: UpView): AgentAction | undefined {
+function memberIsHealthy(facts: Facts, local: UpView): AgentAction | undefined {
   return stateOf(local.member) === "ONLINE" ? decideSteady(facts, local) : undefined;
 }
 
-// OFFLINE, ERROR, or a word of a newer server.
-function serverIsOutside(facts: Facts, local: UpView): AgentAction {
+// The state is OFFLINE, ERROR, or an unknown one from a newer MySQL version.
+function serverIsOutsideGroup(facts: Facts, local: UpView): AgentAction {
   const { data } = local;
   if (data === undefined) return wait("ServerStarting", "the server's data has not been read yet");
   if (data.starting === "atBoot") return wait("Recovering", "Group Replication is starting");
@@ -175,18 +187,21 @@ function serverIsOutside(facts: Facts, local: UpView): AgentAction {
     case "split":
       return wait("SplitBrain", group.message);
     case "group":
-      return decideMember(facts, { ...local, data }, group);
+      return decideJoin(facts, { ...local, data }, group);
     case "none":
       return decideWithoutGroup(facts, { ...local, data });
   }
 }
 
-/** Whether the decision needs the peers and the Cluster; a steady member asks only its own server. */
-export function needsMore(facts: Pick<Facts, "local">, recorded: boolean): boolean {
+/**
+ * Whether the decision needs the peers and the Cluster. A healthy member queries only the local
+ * server.
+ */
+export function needsPeers(facts: Pick<Facts, "local">, recorded: boolean): boolean {
   const { local } = facts;
   if (local.server !== "up") return false;
-  const own = ownRow(local.member);
-  if (own?.state === "RECOVERING") return false;
-  if (own?.state !== "ONLINE" || !recorded) return true;
+  const row = ownRow(local.member);
+  if (row?.state === "RECOVERING") return false;
+  if (row?.state !== "ONLINE" || !recorded) return true;
   return local.data !== undefined && !isRegistered(local.data.metadata, local.member.uuid);
 }

@@ -1,16 +1,17 @@
-// Pure: what a disk that takes no writes changes about a decision. A server with such a disk stays ONLINE, and PRIMARY,
-// while every commit on it waits; so its agent says it, does nothing there that needs the disk, and takes a primary
-// out of the group, so that another member is elected. What that server had not acknowledged by then, the group has
-// or has not, as after a crash.
+// Pure: overrides a decision when the data volume is full or stalled. Such a server stays ONLINE,
+// even as PRIMARY, while all its commits hang. The agent reports the problem, skips actions that
+// need the disk, and makes a primary leave the group so that another is elected. As after a crash,
+// unacknowledged transactions may or may not have reached the group.
 
-import { type AgentAction, isChore, isEffect, wait } from "./actions.ts";
-import { type DiskTrouble, type Facts, isPrimary, stateOf } from "./facts.ts";
+import { type AgentAction, hasSideEffects, isMaintenance, wait } from "./actions.ts";
+import { type DiskProblem, type Facts, isPrimary, stateOf } from "./facts.ts";
 
 /**
- * Waits of which the disk is the likely cause; the others are graver. Diverged, too: when every disk is full, the
- * others may hold in memory what only this one has written, and no plan to discard that may be offered.
+ * Wait reasons that a disk problem probably causes, and therefore replaces. Other reasons are more
+ * serious. Diverged is listed because, when every disk is full, the peers may hold only in memory
+ * what this member has written. No plan to discard those transactions may be offered.
  */
-const HINDERED: ReadonlySet<string> = new Set([
+const CAUSED_BY_DISK: ReadonlySet<string> = new Set([
   "ServerDown",
   "ServerStarting",
   "ServerSlow",
@@ -19,43 +20,45 @@ const HINDERED: ReadonlySet<string> = new Set([
   "ActionFailed",
   "Diverged",
 ]);
-/** So long a primary may wait for its disk before another is elected; a frozen one is noticed no earlier. */
-export const PATIENCE_MS = 15_000;
+/** A primary leaves after its disk has failed for this long. Detecting a stall takes as long. */
+export const DISK_FAILOVER_MS = 15_000;
 
-/** The decision as the disk allows it. */
-export function besideDisk(action: AgentAction, facts: Facts): AgentAction {
+/** Returns the action, or its replacement if the disk cannot be written to. */
+export function withDiskProblem(action: AgentAction, facts: Facts): AgentAction {
   const { disk } = facts;
-  const well = action.type === "steady" || isChore(action);
-  const hindered = well || isEffect(action) ||
-    action.type === "wait" && HINDERED.has(action.reason);
-  if (disk === undefined || !hindered) return action;
-  if (well && mustLeave(facts, disk)) return { type: "leave-group" };
+  const isHealthy = action.type === "steady" || isMaintenance(action);
+  const isAffected = isHealthy || hasSideEffects(action) ||
+    action.type === "wait" && CAUSED_BY_DISK.has(action.reason);
+  if (disk === undefined || !isAffected) return action;
+  if (isHealthy && mustLeave(facts, disk)) return { type: "leave-group" };
   return waitForDisk(disk);
 }
 
-/** What is said as long as the disk is like that, whatever is done about it. */
-export function waitForDisk(disk: DiskTrouble): Extract<AgentAction, { type: "wait" }> {
+/** The wait that is reported for as long as the disk problem lasts, even while an action runs. */
+export function waitForDisk(disk: DiskProblem): Extract<AgentAction, { type: "wait" }> {
   return disk.type === "full"
     ? wait(
       "DiskFull",
-      "the data volume is full: commits wait, and a stopped server cannot start. It continues within a minute " +
-        `once there is space. Raise storage in spec.volumeClaimTemplate. ${disk.detail}`.trimEnd(),
+      "the data volume is full: commits wait, and a stopped server cannot start. It continues " +
+        "within a minute once there is space. " +
+        `Raise storage in spec.volumeClaimTemplate. ${disk.detail}`
+          .trimEnd(),
     )
     : wait(
       "DiskStalled",
-      `the disk of the data takes no writes (${disk.detail}): commits wait until it does`,
+      `the data volume does not accept writes (${disk.detail}): commits wait until it recovers`,
     );
 }
 
-// Only one that another can replace, which has applied all that there was and whose own disk takes writes. When the
-// disks of all are full nobody leaves: what was acknowledged last may be on this disk, and in the others' memory.
-function mustLeave({ cluster, history, local, now, self }: Facts, disk: DiskTrouble): boolean {
+// A primary leaves only if another member has no backlog and a working disk. If all disks are full
+// it stays: the last acknowledged transactions may be on this disk and only in the peers' memory.
+function mustLeave({ cluster, history, local, now, self }: Facts, disk: DiskProblem): boolean {
   if (local.server !== "up" || self.multiPrimary || !isPrimary(local.member)) return false;
   const { members, uuid } = local.member;
   const replaceable = members.some((row) =>
     row.uuid !== uuid && row.state === "ONLINE" && row.queued === 0 &&
-    !cluster?.stuck.includes(row.host.split(".")[0] ?? "")
+    !cluster?.podsWithDiskProblem.includes(row.host.split(".")[0] ?? "")
   );
-  return replaceable && now - disk.since >= PATIENCE_MS && now >= history.retryAt &&
+  return replaceable && now - disk.since >= DISK_FAILOVER_MS && now >= history.retryAt &&
     stateOf(local.member) === "ONLINE";
 }

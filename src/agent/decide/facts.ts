@@ -1,19 +1,18 @@
-// The vocabulary of the decisions: what an agent knows at one moment, and what follows from it at once.
-// Pure. Everything observed has the time of its observation; `undefined` always means "not known", never
-// "none". Times are monotonic milliseconds.
+// Pure: the inputs of the agent's decisions, and predicates on them. Every observation carries the
+// time at which it was made, in monotonic milliseconds. `undefined` means "unknown", never "none".
 
 import type { ClusterSpec, RestartRecord } from "../../api/cluster/cluster.ts";
 import type { SwitchoverRequests } from "../../api/agent/switchover.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { DataFacts, MemberFacts, MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 
-/** The agent's own server. */
+/** An observation of the local server. */
 export type LocalView =
   | {
     readonly server: "down" | "starting" | "unusable";
     readonly at: number;
     readonly detail: string;
-    /** The server's number for why it refuses. */
+    /** The MySQL error number, if the server refused the login or the query. */
     readonly errno?: number | undefined;
     /** mysqld runs, and the login or a statement timed out. */
     readonly isSlow?: boolean;
@@ -22,19 +21,19 @@ export type LocalView =
     readonly server: "up";
     readonly at: number;
     readonly member: MemberFacts;
-    /** Undefined while it is not needed: a member that is ONLINE and known to the metadata. */
+    /** Undefined if not read. A member that is ONLINE and in the metadata does not need it. */
     readonly data?: DataFacts | undefined;
   };
 
 export type UpView = Extract<LocalView, { server: "up" }>;
 
-/** Another member's server, asked by SQL. */
+/** An observation of a peer (another member's server), made over SQL. */
 export type PeerView =
   | {
     readonly address: string;
     readonly at: number;
     readonly reachable: false;
-    /** A server runs there and lets this agent not in: it may well be in the group. */
+    /** True if the server is running but rejects this agent. It may still be in the group. */
     readonly alive?: boolean;
     readonly detail: string;
   }
@@ -48,95 +47,108 @@ export type PeerView =
 
 export type ReachablePeer = Extract<PeerView, { reachable: true }>;
 
-/** The Cluster object. */
+/** The parts of the Cluster object that decisions depend on. */
 export type ClusterFacts = {
   readonly at: number;
   readonly uid: string;
   readonly resourceVersion: string;
-  /** RFC 3339. */
+  /** The Cluster's creationTimestamp (RFC 3339). */
   readonly createdAt: string;
   readonly members: number;
   readonly recovery: ClusterSpec["recovery"];
-  /** Undefined: the spec is invalid. */
+  /** Undefined if the spec is invalid. */
   readonly groupReplication?: ClusterSpec["groupReplication"] | undefined;
-  /** Hash of the plan that a person approved, and of the last one that was carried out. */
+  /** Hash of the recovery plan that the user approved. */
   readonly approvedPlan?: string | undefined;
-  readonly donePlan?: string | undefined;
-  /** Restarts of the group that gave something up. */
+  /** Hash of the last recovery plan that was completed. */
+  readonly completedPlan?: string | undefined;
+  /** Past reboots by an approved plan, which may have discarded transactions. */
   readonly restarts: readonly RestartRecord[];
-  /** Pods whose mysqld is known to have ended, by what the operator saw. */
+  /** Pods whose mysqld the operator has confirmed as stopped. */
   readonly stopped: readonly string[];
-  /** Pods that said, as the operator saw last, that their disks take no writes. */
-  readonly stuck: readonly string[];
-  /** The Pod that a person wants to be the primary. */
+  /** Pods that report DiskFull or DiskStalled, according to the Cluster's status. */
+  readonly podsWithDiskProblem: readonly string[];
+  /** The Pod that the user has requested as primary with the set-primary annotation. */
   readonly wantedPrimary?: string | undefined;
-  /** The Pod whose agent is to make it the primary. */
-  readonly heir?: string | undefined;
+  /** The Pod that the operator asks to promote itself before an agent upgrade. */
+  readonly upgradeCandidate?: string | undefined;
   readonly switchover?: SwitchoverRequests;
   readonly paused: boolean;
-  /** All members were stopped on purpose, the first one last, and are not all back yet. */
+  /** True from a planned stop of all members (ordinal 0 last) until all are running again. */
   readonly wasStopped: boolean;
   readonly deleting: boolean;
   readonly bootstrap: {
     readonly instance?: string | undefined;
     readonly serverUuid?: string | undefined;
     readonly groupName?: string | undefined;
-    /** Set: the group exists, whatever else is seen. */
+    /** When the group was created. Once set, the group exists even if no member is reachable. */
     readonly at?: string | undefined;
   };
-  /** The first group is made on the data of a backup, and on nothing else. */
+  /** True if the group may only be created on the data of a restored backup. */
   readonly startsFromBackup?: boolean;
 };
 
-/** What this server's data is to the group's; each set as text, undefined when it could not be computed. */
+/** The local GTID sets compared with the group's. Each set is in MySQL's text form. */
 export type DataRelation = {
-  /** Mine and not the group's: errant transactions; also what a restart gave up, whoever has those GTIDs now. */
+  /**
+   * Errant transactions: those that only the local server has. Includes transactions that a reboot
+   * discarded, even if the group has reused their GTIDs since.
+   */
   readonly errant: string;
-  /** The group's and not mine. */
+  /** Transactions that the group has and the local server lacks. */
   readonly missing: string;
-  /** What I lack and some donor has already purged from its binary logs. */
+  /** Missing transactions that a donor has purged. Empty if any donor still has all of them. */
   readonly purged: string;
-  /** Whether the recovery accounts' passwords are right; if not, START would fail after a minute. */
+  /**
+   * Whether the recovery accounts can log in. If not, START GROUP_REPLICATION would fail, but only
+   * after a minute.
+   */
   readonly accountsCurrent: boolean;
 };
 
-/** What the servers with data hold while none is in a group; compared by one of them. */
+/** The GTID sets of all servers with data during a complete outage, and their differences. */
 export type OutageFacts = {
-  /** By ordinal; `gtids` is everything executed, or received and not known to be impossible to apply. */
+  /**
+   * One entry per server, by ordinal. `gtids` is what the server has executed, plus what it has
+   * received unless it is known to be unable to apply that.
+   */
   readonly holdings: readonly {
     readonly address: string;
     readonly uuid: string;
     readonly gtids: string;
   }[];
-  /** `beyond[i][j]`: what server i executed or received and holding j has not; `[i][i]` is what it cannot apply. */
+  /**
+   * `beyond[i][j]` is the set that server i has executed or received and that server j's `gtids`
+   * lacks. So `beyond[i][i]` is what server i has received but cannot apply.
+   */
   readonly beyond: readonly (readonly string[])[];
-  /** What the local server has received and not executed. */
+  /** Transactions that the local server has received but not executed. */
   readonly unapplied: string;
   /** Addresses of the peers that have not executed everything that the local server has purged. */
   readonly lackPurged: readonly string[];
 };
 
-/** What failed lately; forgotten when the member is ONLINE. */
+/** Recent failures of actions. Reset when the member is healthy again. */
 export type History = {
   readonly failures: Readonly<Partial<Record<string, number>>>;
   readonly retryAt: number;
   readonly lastFailure: string;
   /** Consecutive failures of any action, including those that `failures` does not count. */
   readonly streak?: number;
-  /** The last check found that a switchover would stop writes, or could hide data. */
-  readonly isSwitchoverHeld?: boolean;
-  /** Since when the server has been trying to come back by itself. */
+  /** The last check found that a switchover would block writes, or that the schemas differ. */
+  readonly isSwitchoverBlocked?: boolean;
+  /** When the server's current auto-rejoin began. */
   readonly autoRejoinSince?: number | undefined;
 };
 
-/** What keeps the disk of the data from taking writes, and since when. */
-export type DiskTrouble = {
+/** Why the data volume cannot be written to, and since when. */
+export type DiskProblem = {
   readonly type: "full" | "stalled";
   readonly since: number;
   readonly detail: string;
 };
 
-/** Another ordinal whose volume may hold data although nobody can look into it. */
+/** Whether another member's volume may hold data, judged by its claim and its Pod's report. */
 export type Claim = { readonly address: string; readonly mayHoldData: boolean };
 
 export type Facts = {
@@ -145,37 +157,40 @@ export type Facts = {
     readonly pod: string;
     readonly ordinal: number;
     readonly address: string;
-    /** Of every ordinal that there may be. */
+    /** The address of every possible member, indexed by ordinal. */
     readonly addresses: readonly string[];
     readonly clusterName: string;
     readonly namespace: string;
     readonly multiPrimary: boolean;
   };
   readonly local: LocalView;
-  /** server_uuid of whoever answers at this instance's address, or of another one that did last; undefined: neither. */
-  readonly named?: string | undefined;
-  /** Empty until they were needed. */
+  /**
+   * The server_uuid that answers at this Pod's DNS name. If none answers, the UUID of a replacement
+   * server that was seen there earlier, otherwise undefined.
+   */
+  readonly uuidAtOwnAddress?: string | undefined;
+  /** Empty unless the decision needs the peers. */
   readonly peers: readonly PeerView[];
-  /** Undefined: the API server could not be asked, or not yet. */
+  /** Undefined if the Cluster has not been read recently from the API server. */
   readonly cluster?: ClusterFacts | undefined;
   readonly relation?: DataRelation | undefined;
-  /** Undefined unless the group was created and nobody who answers is in it. */
+  /** Set only if the group was created and no reachable member is in it. */
   readonly outage?: OutageFacts | undefined;
-  /** Undefined until needed, for the creation of the group. */
+  /** Read only by ordinal 0, before it creates the group. */
   readonly claims?: readonly Claim[] | undefined;
-  /** The transactions of the backup that was restored to the own volume; undefined: none was, or the group exists. */
+  /** GTID set of the backup restored to the local volume, if any. Read only before bootstrap. */
   readonly restored?: string | undefined;
-  /** Undefined: the disk takes writes, as far as is known. */
-  readonly disk?: DiskTrouble | undefined;
+  /** Undefined if no disk problem is known. */
+  readonly disk?: DiskProblem | undefined;
   readonly history: History;
 };
 
-/** Oldest observation that anything is decided on or a probe answered 200 by. */
+/** An older observation is not used for a decision or to pass a probe. */
 export const MAX_AGE_MS = 5_000;
 
 export const NO_HISTORY: History = { failures: {}, retryAt: 0, lastFailure: "" };
 
-/** The row of a server in its own view; its state is OFFLINE when it is in no group. */
+/** The server's own row in its member table. Its state is OFFLINE outside a group. */
 export function ownRow(member: MemberFacts): ViewMember | undefined {
   return member.members.find((row) => row.uuid === member.uuid);
 }
@@ -188,7 +203,10 @@ export function addressOf(row: ViewMember): string {
   return `${row.host}:${row.port}`;
 }
 
-/** Whether a server sees the majority of its group, as the AdminAPI computes it, and that has not gone on without it. */
+/**
+ * Whether the server reaches a majority, counted as the AdminAPI does, and no peer has shown that
+ * it was expelled.
+ */
 export function hasQuorum(member: MemberFacts): boolean {
   if (member.expelledIn !== undefined) return false;
   const counted = member.members.filter((row) => row.uuid === member.uuid || row.state !== "ERROR");
@@ -200,59 +218,60 @@ export function isOnline(member: MemberFacts): boolean {
   return stateOf(member) === "ONLINE" && hasQuorum(member);
 }
 
-/** Whether the server lets nobody in but administrators. */
-export function isClosed(member: MemberFacts): boolean {
+/** Whether the server is fenced, so that only administrators can connect. */
+export function rejectsClients(member: MemberFacts): boolean {
   return member.offlineMode || member.refusing;
 }
 
-/** Whether the server is ONLINE in the majority and the, or a, primary. */
+/** Whether the server is a primary that is ONLINE and has quorum. */
 export function isPrimary(member: MemberFacts): boolean {
   return isOnline(member) && ownRow(member)?.role === "PRIMARY";
 }
 
 /**
- * Whether what another member says proves that the majority went on without this one: it is in the majority of a later view
- * of the same group, which does not have this server. A server that comes back gets a view that is later still.
+ * Whether the peer `other` proves that `member` was expelled: the peer has quorum in a newer view
+ * of the same group, and that view lacks `member`. After a rejoin the member's own view is newer
+ * still, so old evidence no longer matches.
  */
-export function wentOnWithout(member: MemberFacts, other: MemberFacts): boolean {
+export function provesExpulsion(member: MemberFacts, other: MemberFacts): boolean {
   return isOnline(other) && isOlderView(member.viewId, other.viewId) &&
-    !hasRow(other, member.uuid);
+    !isInView(other, member.uuid);
 }
 
-/** Whether a server is a member in another one's view. */
-export function hasRow({ members }: MemberFacts, uuid: string): boolean {
+/** Whether the server with this UUID is in the given member's view of the group. */
+export function isInView({ members }: MemberFacts, uuid: string): boolean {
   return members.some((row) => row.uuid === uuid);
 }
 
-/** ONLINE primaries of a view, in the order of their hosts. */
+/** The ONLINE primaries in the member's view, sorted by host. */
 export function primariesOf(member: MemberFacts): readonly ViewMember[] {
   return member.members.filter((row) => row.role === "PRIMARY" && row.state === "ONLINE");
 }
 
-/** Whether the server is the primary; of several, the first. */
-export function speaksForAll(member: MemberFacts): boolean {
+/** Whether the server is the primary. In multi-primary mode, only the first primary coordinates. */
+export function isCoordinatingPrimary(member: MemberFacts): boolean {
   return isOnline(member) && primariesOf(member)[0]?.uuid === member.uuid;
 }
 
-/** Whether everybody who ever joined the group, and has not left it for good, is ONLINE. */
-export function isWhole(local: LocalView): boolean {
+/** Whether every member that is registered in the metadata is ONLINE. */
+export function allMembersOnline(local: LocalView): boolean {
   if (local.server !== "up") return false;
   const { members } = local.member;
   const known = local.data?.metadata?.instances.length ?? Infinity;
   return members.length >= known && members.every(({ state }) => state === "ONLINE");
 }
 
-/** Whether the group's metadata knows this server. */
+/** Whether the server is registered in the InnoDB Cluster metadata. */
 export function isRegistered(metadata: MetadataFacts | undefined, uuid: string): boolean {
   return metadata?.instances.some((row) => row.uuid === uuid) === true;
 }
 
-/** Whether a server ever held anything but its own system tables. */
+/** Whether the server has ever held anything but the system tables. */
 export function hasData(data: DataFacts): boolean {
   return data.executed !== "" || data.userSchemas > 0 || data.metadata !== undefined;
 }
 
-/** Whether it holds databases that no transaction made: by sets alone such a server is an empty one. */
-export function hasUntoldData(data: DataFacts): boolean {
+/** Whether the server has user databases but no GTIDs. A GTID comparison would call it empty. */
+export function hasDataWithoutGtids(data: DataFacts): boolean {
   return data.executed === "" && data.userSchemas > 0;
 }

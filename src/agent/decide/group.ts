@@ -1,5 +1,6 @@
-// Pure: which group there is, judged by everything that was seen with SQL. A group is one only if a
-// reachable member is ONLINE in it and sees its majority; two of them that cannot be one are a split brain.
+// Pure: determines from the peers whether a group is running. A group counts only if a reachable
+// member is ONLINE in it and has quorum. Two such groups with different names, or without a common
+// member, are a split brain.
 
 import type { MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
@@ -15,15 +16,17 @@ export type Group =
     readonly view: readonly ViewMember[];
     /** Address of the (first) ONLINE primary. */
     readonly primary: string | undefined;
-    /** Members that answered and are ONLINE in it. */
+    /** The reachable peers that are ONLINE in the group. */
     readonly online: readonly ReachablePeer[];
-    /** The primary's copy, else that of another ONLINE member. */
+    /** The primary's copy of the metadata, or else that of another ONLINE member. */
     readonly metadata: MetadataFacts | undefined;
   };
 
 export type ExistingGroup = Extract<Group, { type: "group" }>;
 
-/** The group as the peers see it. The agent's own server is not asked: it is the one in question. */
+/**
+ * The group as the peers see it. The local server is ignored, since its membership is in question.
+ */
 export function evaluateGroup(facts: Pick<Facts, "peers">): Group {
   const online = facts.peers.filter((peer): peer is ReachablePeer =>
     peer.reachable && stateOf(peer.member) === "ONLINE" && hasQuorum(peer.member)
@@ -37,7 +40,7 @@ export function evaluateGroup(facts: Pick<Facts, "peers">): Group {
   const other = online.find((peer) => !sameGroup(newest, peer));
   if (other !== undefined) return { type: "split", message: describeSplit(newest, other) };
   const view = newest.member.members;
-  // Whoever was expelled while it stood still takes itself for ONLINE for some seconds more.
+  // A server that was expelled while frozen still reports ONLINE for a few seconds.
   const members = online.filter(({ member: { uuid, viewId } }) =>
     !isOlderView(viewId, newest.member.viewId) || view.some((row) => row.uuid === uuid)
   );
@@ -54,7 +57,7 @@ export function evaluateGroup(facts: Pick<Facts, "peers">): Group {
   };
 }
 
-// Two majorities of one membership always share a member; an older view of the same group does too.
+// Two majorities of the same group always share a member, even if one view is older.
 function sameGroup(a: ReachablePeer, b: ReachablePeer): boolean {
   if (a.data.groupName !== b.data.groupName) return false;
   return a.member.members.some((row) => b.member.members.some(({ uuid }) => uuid === row.uuid));
@@ -63,6 +66,6 @@ function sameGroup(a: ReachablePeer, b: ReachablePeer): boolean {
 function describeSplit(a: ReachablePeer, b: ReachablePeer): string {
   const group = (peer: ReachablePeer): string =>
     `group ${peer.data.groupName} of ${peer.member.members.map(addressOf).join(", ")}`;
-  return `two groups have a majority each: ${group(a)}; and ${group(b)}. Nothing is changed. ` +
-    "Decide which one is right, and stop the servers of the other";
+  return `two groups have a majority each: ${group(a)}; and ${group(b)}. The agent leaves both ` +
+    "unchanged. Decide which one to keep, and stop the servers of the other";
 }

@@ -1,19 +1,20 @@
-// Pure: what the own server needs at once, without anybody's agreement. One rule: it serves clients only while it is
-// ONLINE in the majority of a group whose creation is recorded, and takes writes only as a primary of it.
+// Pure: the fencing steps that the local server needs immediately, without the Lease. The server
+// may serve clients only while it is ONLINE, with quorum, in a group that status.bootstrap records.
+// It may accept writes only as a primary of that group.
 
 import type { MemberFacts } from "../../mysql/queries.ts";
-import { isClosed, isOnline, isPrimary, ownRow, stateOf } from "./facts.ts";
+import { isOnline, isPrimary, ownRow, rejectsClients, stateOf } from "./facts.ts";
 
 export type Guard =
-  /** offline_mode = ON: lets administrators in only, and ends the connections of everybody else. */
+  /** Set offline_mode = ON, which disconnects and refuses all clients but administrators. */
   | "enterOfflineMode"
-  /** Lets everybody in. */
+  /** Admit all clients again. */
   | "leaveOfflineMode"
-  /** Lets administrators in only, whoever ends offline_mode; who is connected stays. */
+  /** Refuse new clients but administrators, even with offline_mode off. Open sessions stay. */
   | "refuseClients"
-  /** super_read_only = ON. */
+  /** Set super_read_only = ON. */
   | "fence"
-  /** super_read_only = OFF, which the agent itself had set. */
+  /** Set super_read_only = OFF, if the agent itself had turned it on. */
   | "liftFence"
   /** End client connections, so that their pools find the new primary. */
   | "endClients";
@@ -22,82 +23,100 @@ export type GuardInput = {
   /** The previous observation. */
   readonly before: MemberFacts | undefined;
   readonly member: MemberFacts;
-  /** For how long every look has shown it outside the group and open to clients. */
-  readonly openMs: number;
-  /** MySQL Shell is at work on this server, or may be, and switches read-only itself. */
+  /** How long the server has been outside the group with offline_mode off. */
+  readonly unfencedMs: number;
+  /** MySQL Shell is, or may be, working on this server and manages super_read_only itself. */
   readonly busy: boolean;
-  /** It has applied all that was acknowledged before it came ONLINE. */
+  /** The server has applied every transaction that was acknowledged before it came ONLINE. */
   readonly caughtUp: boolean;
-  /** The others may have gone on without it: they are asked, and none has answered yet. */
-  readonly doubts: boolean;
-  /** It is being taken out of the group. */
+  /** The server may have been expelled, and no peer has confirmed its membership yet. */
+  readonly awaitsConfirmation: boolean;
+  /** The server is leaving the group. */
   readonly leaving: boolean;
-  /** For how long the agent's own fence has kept it read-only as a primary, while no action worked on it. */
-  readonly fencedMs: number;
-  /** The group's creation is recorded; before that it may be taken back, with what clients wrote. */
+  /**
+   * How long the agent's own super_read_only has kept a primary read-only with no action running.
+   */
+  readonly readOnlyMs: number;
+  /** status.bootstrap records the group. Until then it may be undone, losing any client writes. */
   readonly recorded: boolean;
-  /** A person looks after the Cluster, who may want to look into a server outside the group. */
+  /** spec.paused is set, so the user may want to connect to a server outside the group. */
   readonly paused: boolean;
 };
 
 /**
- * Entering offline_mode ends every session that is not an administrator's, and for that it takes the threads with which
- * Group Replication begins: START, or the automatic rejoin after an expulsion, then fails. They begin as soon as the
- * server is outside and open, and are safe after some 50 ms, or more of a busy machine. Until then new clients are refused all
- * the same. That was so before it was opened, or whoever came in is ended one by one.
+ * How long to wait before setting offline_mode on a server that may be starting Group Replication.
+ * offline_mode kills every non-administrator session, including the start-up threads of START
+ * GROUP_REPLICATION or an auto-rejoin, which then fails. Those threads start as soon as
+ * offline_mode goes off, and are safe after about 50 ms, or longer on a busy node. Meanwhile
+ * `refuseClients` keeps new clients out, and `endClients` disconnects any that got in.
  */
-export const BEGUN_MS = 3_000;
+export const GROUP_START_GRACE_MS = 3_000;
 
-/** An election ends the fence of whoever it makes the primary, at the latest when that has applied what it had received. */
+/**
+ * An election clears super_read_only on the new primary once that has applied its backlog. If it is
+ * still set after this long, the agent clears it.
+ */
 const ELECTION_MS = 5_000;
 
 export function decideGuards(input: GuardInput): readonly Guard[] {
-  const { before, busy, caughtUp, doubts, fencedMs, leaving, member, openMs, paused, recorded } =
-    input;
+  const {
+    before,
+    busy,
+    caughtUp,
+    awaitsConfirmation,
+    readOnlyMs,
+    leaving,
+    member,
+    unfencedMs,
+    paused,
+    recorded,
+  } = input;
   const guards: Guard[] = [];
-  const serves = isOnline(member) && caughtUp && !doubts;
-  // Nothing else keeps a member closed that is one.
-  if (serves && recorded && !leaving && isClosed(member)) guards.push("leaveOfflineMode");
-  // A person who ends offline_mode means everybody.
-  const opened = paused && isOutside(member) && !member.offlineMode && member.refusing && !busy;
-  if (opened) guards.push("leaveOfflineMode");
+  const mayServe = isOnline(member) && caughtUp && !awaitsConfirmation;
+  // Only this step reopens a member that is back in the group.
+  if (mayServe && recorded && !leaving && rejectsClients(member)) guards.push("leaveOfflineMode");
+  // If the user turns offline_mode off in a paused Cluster, lift the second fence as well.
+  const openedByUser = paused && isOutsideGroup(member) && !member.offlineMode && member.refusing &&
+    !busy;
+  if (openedByUser) guards.push("leaveOfflineMode");
   if (paused) return guards;
-  const isOpen = isOpenOutside(member);
-  const settled = stateOf(member) === "ONLINE" || openMs >= BEGUN_MS;
-  // First: unlike the fence it waits for no commit.
-  const refuses = !isOnline(member) && !member.refusing && !(isOpen && settled);
-  if (isOpen && settled) guards.push("enterOfflineMode");
-  // Before anybody opens it, mostly.
-  if (refuses) guards.push("refuseClients");
+  const isOpen = isUnfencedOutsideGroup(member);
+  const mayEnterOfflineMode = stateOf(member) === "ONLINE" || unfencedMs >= GROUP_START_GRACE_MS;
+  // Clients are fenced before super_read_only is set, because that waits for running commits.
+  const mustRefuse = !isOnline(member) && !member.refusing && !(isOpen && mayEnterOfflineMode);
+  if (isOpen && mayEnterOfflineMode) guards.push("enterOfflineMode");
+  // This usually takes effect before MySQL Shell turns offline_mode off.
+  if (mustRefuse) guards.push("refuseClients");
   const demoted = before?.uuid === member.uuid && isPrimary(before) && !isPrimary(member);
-  if (demoted || (isOpen && refuses)) guards.push("endClients");
-  // It came too late: the server was, or had become, a primary when it took hold. A person's own is left alone.
-  if (!isClosed(member) && fencedMs >= ELECTION_MS) guards.push("liftFence");
+  if (demoted || (isOpen && mustRefuse)) guards.push("endClients");
+  // The agent's super_read_only took effect after the server had become a primary, so undo it. A
+  // setting made by the user is left alone.
+  if (!rejectsClients(member) && readOnlyMs >= ELECTION_MS) guards.push("liftFence");
   const writable = !member.superReadOnly && !busy;
-  if (writable && (hasLeft(before, member) || isSettledSecondary(before, member))) {
+  if (writable && (hasLeft(before, member) || isWritableSecondary(before, member))) {
     guards.push("fence");
   }
   return guards;
 }
 
-/** Whether it lets clients in where it must not. */
-export function isOpenOutside(member: MemberFacts): boolean {
+/** Whether offline_mode is off although the server is not ONLINE with quorum. */
+export function isUnfencedOutsideGroup(member: MemberFacts): boolean {
   return !isOnline(member) && !member.offlineMode;
 }
 
-function isOutside(member: MemberFacts): boolean {
+function isOutsideGroup(member: MemberFacts): boolean {
   const state = stateOf(member);
   return state === "OFFLINE" || state === "ERROR";
 }
 
-// One look is not enough: a view that changes under it may hide the own row.
+// One observation is not enough: during a view change the server's own row may be missing.
 function hasLeft(before: MemberFacts | undefined, member: MemberFacts): boolean {
-  return isOutside(member) && !(before !== undefined && isOnline(before));
+  return isOutsideGroup(member) && !(before !== undefined && isOnline(before));
 }
 
-// An election switches read-only off on a member that this very look may still call secondary: fencing it
-// would block every write. Only two looks that agree count.
-function isSettledSecondary(before: MemberFacts | undefined, member: MemberFacts): boolean {
+// An election may clear super_read_only on a member that this observation still shows as a
+// secondary. Setting it again would block all writes, so two observations must agree.
+function isWritableSecondary(before: MemberFacts | undefined, member: MemberFacts): boolean {
   const secondary = (facts: MemberFacts): boolean =>
     isOnline(facts) && ownRow(facts)?.role === "SECONDARY" && !facts.superReadOnly;
   return before !== undefined && before.viewId === member.viewId && secondary(before) &&

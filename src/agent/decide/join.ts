@@ -1,17 +1,22 @@
-// Pure: what a server does that is outside the group while the group has its majority: come back, join,
-// or wait with a reason. The group's metadata says whether it belongs; GTID sets say whether it may
-// (decide/recovery/diverged.ts).
+// Pure: the next action for a server outside a group that has quorum: rejoin, join, or wait. The
+// metadata says whether the server is a member, and the GTID sets say whether it may safely join
+// (recovery/diverged.ts).
 
 import { countTransactions, normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { type AgentAction, wait } from "./actions.ts";
-import { diverged, isStale, type LocalWithData, waitForOldSelf } from "./recovery/diverged.ts";
+import {
+  decideDiverged,
+  hasEntryAt,
+  type LocalWithData,
+  waitUntilExpelled,
+} from "./recovery/diverged.ts";
 import {
   addressOf,
   type DataRelation,
   type Facts,
   hasData,
-  hasUntoldData,
+  hasDataWithoutGtids,
   isRegistered,
   ownRow,
   primariesOf,
@@ -20,32 +25,35 @@ import {
 } from "./facts.ts";
 import type { ExistingGroup } from "./group.ts";
 
-/** More missing transactions than this are copied as files, clone: a server applies 200 to 2,000 of them in a second. */
+/** A server that lacks more transactions than this is cloned. It applies 200 to 2,000 a second. */
 const INCREMENTAL_LIMIT = 100_000;
-/** An empty server lacks the whole history, which is no smaller than the files; it has nothing that a clone would copy again. */
-const EMPTY_LIMIT = 10_000;
-/** How long a server may try by itself to come back after an expulsion. */
+/**
+ * The lower limit for an empty server. It would have to replay the entire history, which is at
+ * least as large as the data, and it has no data that a clone would copy needlessly.
+ */
+const EMPTY_SERVER_LIMIT = 10_000;
+/** How long the agent waits for MySQL's auto-rejoin after an expulsion. */
 export const AUTO_REJOIN_MS = 30_000;
 const START_TRIES = 1;
 const REJOIN_TRIES = 3;
 
 /** The next step of a server outside an existing group. */
-export function decideMember(
+export function decideJoin(
   facts: Facts,
   local: LocalWithData,
   group: ExistingGroup,
 ): AgentAction {
-  return refuse(facts, local, group) ?? diverged(facts, local, group) ??
-    route(facts, local, group);
+  return checkPreconditions(facts, local, group) ?? decideDiverged(facts, local, group) ??
+    joinOrRejoin(facts, local, group);
 }
 
-function refuse(
+function checkPreconditions(
   facts: Facts,
   local: LocalWithData,
   group: ExistingGroup,
 ): AgentAction | undefined {
   const { cluster, relation, self } = facts;
-  // While the group is being created its metadata is not whole yet.
+  // The metadata is incomplete while the group is being created.
   if (group.metadata === undefined || group.metadata.clusters.length === 0) {
     return wait("WaitingForPrimary", "the group's metadata cannot be read yet");
   }
@@ -53,58 +61,58 @@ function refuse(
   if (recorded !== undefined && recorded !== group.groupName) {
     return wait(
       "SplitBrain",
-      `the group that is running is ${group.groupName}, the one that this Cluster created is ` +
-        `${recorded}; nothing is changed. Stop the servers of the wrong one`,
+      `the running group is ${group.groupName}, but this Cluster created ${recorded}. This ` +
+        "member will not join it. Stop the servers of the wrong group",
     );
   }
   const names = group.metadata.clusters.map(({ name }) => name);
   if (!names.includes(self.clusterName)) {
-    return wait("ForeignData", `the group that is running belongs to cluster ${names.join(", ")}`);
+    return wait("ForeignData", `the running group belongs to cluster ${names.join(", ")}`);
   }
-  if (hasUntoldData(local.data)) {
+  if (hasDataWithoutGtids(local.data)) {
     return wait(
       "ForeignData",
-      "the volume holds databases but no transaction of any group; nothing is overwritten. Give the " +
+      "the volume holds databases but no GTIDs. The agent will not overwrite them. Give the " +
         "member an empty volume, or move that data away",
     );
   }
   if (relation === undefined) {
     return wait(
       "WaitingForPeers",
-      "the transactions of the group cannot be compared with mine yet",
+      "this member's GTID set cannot be compared with the group's yet",
     );
   }
   return undefined;
 }
 
-function route(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
-  const old = waitForOldSelf(local, group, facts.self.address);
-  if (old !== undefined) return old;
+function joinOrRejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
+  const waitForExpel = waitUntilExpelled(local, group, facts.self.address);
+  if (waitForExpel !== undefined) return waitForExpel;
   return isRegistered(group.metadata, local.member.uuid)
-    ? comeBack(facts, local, group)
+    ? rejoin(facts, local, group)
     : join(facts, local, group);
 }
 
-/** A member that the metadata knows. */
-function comeBack(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
+/** The next action for a server that is registered in the metadata. */
+function rejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
   const { cluster, history, now, relation } = facts;
-  // Not noted yet: it has only just begun.
+  // Unset if the auto-rejoin has only just begun.
   const { autoRejoinSince = now } = history;
   if (local.data.starting === "autoRejoin" && now - autoRejoinSince < AUTO_REJOIN_MS) {
-    return wait("WaitingForView", "the server is trying to come back by itself after an expulsion");
+    return wait("WaitingForView", "the server was expelled and is attempting an auto-rejoin");
   }
-  if (cluster !== undefined && isSuperfluous(facts, group)) return notWanted(cluster.members);
+  if (cluster !== undefined && isScaledAway(facts, group)) return waitForRemoval(cluster.members);
   const failed = (type: string): number => history.failures[type] ?? 0;
   const sameGroup = local.data.groupName === group.groupName;
-  if (cluster === undefined && lacksRestart(facts, local, group)) {
+  if (cluster === undefined && missedReboot(facts, local, group)) {
     return wait(
       "ApiUnavailable",
-      "the group was started again while this member was away: what that gave up is in the Cluster, " +
-        "which cannot be read from the API server",
+      "the group was rebooted while this member was down. The divergence check needs " +
+        "status.recovery, and the Cluster cannot be read from the API server",
     );
   }
   const canStart = sameGroup && relation?.purged === "" && relation.accountsCurrent;
-  // Without the API server there is no other way than to try again.
+  // rejoin-instance needs the API server. Without it, START is retried indefinitely.
   const triedStart = failed("start-group-replication") >= START_TRIES && cluster !== undefined;
   if (canStart && !triedStart) {
     return { type: "start-group-replication" };
@@ -112,13 +120,13 @@ function comeBack(facts: Facts, local: LocalWithData, group: ExistingGroup): Age
   if (local.data.groupName !== "" && !sameGroup) {
     return wait(
       "SplitBrain",
-      `this server was last in group ${local.data.groupName}, and the one that is running is ` +
-        `${group.groupName}; nothing is changed`,
+      `this server was last in group ${local.data.groupName}, but the running group is ` +
+        `${group.groupName}. This member will not join it`,
     );
   }
-  if (cluster === undefined) return noApi();
-  if (group.primary === undefined) return noPrimary();
-  // Its data is a part of the group's, and no applier found other rows: a clone loses nothing.
+  if (cluster === undefined) return waitForApiServer();
+  if (group.primary === undefined) return waitForPrimary();
+  // A clone loses nothing here: the server has no errant transactions and no applier conflict.
   const clone = relation?.purged !== "" || failed("rejoin-instance") >= REJOIN_TRIES;
   return {
     type: "rejoin-instance",
@@ -127,86 +135,105 @@ function comeBack(facts: Facts, local: LocalWithData, group: ExistingGroup): Age
   };
 }
 
-/** The spec wants it no longer, and all who stay are there: else it comes back, because it is needed. */
-function isSuperfluous({ cluster, self }: Facts, { online }: ExistingGroup): boolean {
+/**
+ * Whether a scale-down removes this member and all remaining members are ONLINE. If one of them is
+ * not, this member is still needed and rejoins.
+ */
+function isScaledAway({ cluster, self }: Facts, { online }: ExistingGroup): boolean {
   const { members = 0 } = cluster ?? {};
-  const isThere = (address: string) => online.some((one) => one.address === address);
-  return members > 0 && self.ordinal >= members && self.addresses.slice(0, members).every(isThere);
+  const isOnlineAt = (address: string) => online.some((peer) => peer.address === address);
+  return members > 0 && self.ordinal >= members &&
+    self.addresses.slice(0, members).every(isOnlineAt);
 }
 
-function notWanted(members: number): AgentAction {
-  return wait("WaitingForPeers", `spec.members is ${members}: this instance is not wanted`);
+function waitForRemoval(members: number): AgentAction {
+  return wait(
+    "WaitingForPeers",
+    `spec.members is ${members}: this instance is being removed by a scale-down`,
+  );
 }
 
-/** The group writes under its own names, and a server under its own only while it is in none: before it starts one again. */
-function lacksRestart({ relation }: Facts, local: LocalWithData, group: ExistingGroup): boolean {
+/**
+ * Whether the server missed a reboot from complete outage. The group's GTIDs carry the group name
+ * or the view change UUID. Any other source is a server's own UUID, under which a seed writes just
+ * before it reboots the group.
+ */
+function missedReboot({ relation }: Facts, local: LocalWithData, group: ExistingGroup): boolean {
   const missing = normaliseGtidSet(relation?.missing ?? "");
   const isOfGroup = (part: string) =>
     part.startsWith(`${group.groupName}:`) || part.startsWith(`${local.data.viewUuid}:`);
   return missing !== "" && !missing.split(",").every(isOfGroup);
 }
 
-/** A server that the metadata does not know, or knows by the address of a volume that is gone. */
+/** The next action for a server whose UUID is not in the metadata, although its address may be. */
 function join(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
   const { cluster, relation, self } = facts;
-  if (cluster === undefined || relation === undefined) return noApi();
+  if (cluster === undefined || relation === undefined) return waitForApiServer();
   if (cluster.bootstrap.at === undefined) {
-    return wait("WaitingForPrimary", "the group is there, but its creation is not recorded yet");
+    return wait("WaitingForPrimary", "the group is running, but its creation is not recorded yet");
   }
-  if (self.ordinal >= cluster.members) return notWanted(cluster.members);
-  if (group.primary === undefined) return noPrimary();
-  if (isStale(group.metadata, self.address)) return { type: "remove-instance", via: group.primary };
-  return { type: "add-instance", via: group.primary, method: methodFor(relation, local.data) };
+  if (self.ordinal >= cluster.members) return waitForRemoval(cluster.members);
+  if (group.primary === undefined) return waitForPrimary();
+  if (hasEntryAt(group.metadata, self.address)) {
+    return { type: "remove-instance", via: group.primary };
+  }
+  return {
+    type: "add-instance",
+    via: group.primary,
+    method: chooseRecoveryMethod(relation, local.data),
+  };
 }
 
-function methodFor(relation: DataRelation, own: DataFacts): "clone" | "incremental" {
-  const most = hasData(own) ? INCREMENTAL_LIMIT : EMPTY_LIMIT;
-  const much = countTransactions(relation.missing) > most;
-  return relation.purged !== "" || much ? "clone" : "incremental";
+function chooseRecoveryMethod(relation: DataRelation, data: DataFacts): "clone" | "incremental" {
+  const limit = hasData(data) ? INCREMENTAL_LIMIT : EMPTY_SERVER_LIMIT;
+  const isFarBehind = countTransactions(relation.missing) > limit;
+  return relation.purged !== "" || isFarBehind ? "clone" : "incremental";
 }
 
-/** ONLINE in the group and not in its metadata: an add that was interrupted after the join. */
+/** The server is ONLINE but not in the metadata, because add-instance was interrupted. */
 export function decideUnregistered(facts: Facts): AgentAction {
   const { cluster, local, self } = facts;
   if (local.server !== "up") return { type: "idle" };
-  if (cluster === undefined) return noApi();
+  if (cluster === undefined) return waitForApiServer();
   if (cluster.bootstrap.at === undefined) {
     return wait("WaitingForPrimary", "the group's creation is not recorded yet");
   }
-  // It was taken out, and came back before it knew.
+  // A scale-down removed this member, but it rejoined before it learned of that.
   if (cluster.members > 0 && self.ordinal >= cluster.members) return { type: "leave-group" };
   const primary = primariesOf(local.member)[0];
-  // It was elected before it was written down: the Shell takes it in through any member that is.
+  // It may have been elected primary before it was registered. MySQL Shell can then add it through
+  // any other ONLINE member.
   const elected = primary?.uuid === local.member.uuid;
-  const asked = facts.peers.find((peer) =>
+  const contact = facts.peers.find((peer) =>
     peer.reachable && stateOf(peer.member) === "ONLINE" &&
     (elected || (primary && peer.address === addressOf(primary)))
   );
-  if (primary === undefined || asked?.reachable !== true) return noPrimary();
-  // My copy of the metadata may be behind the primary's.
-  if (isRegistered(asked.data.metadata, local.member.uuid)) {
+  if (primary === undefined || contact?.reachable !== true) return waitForPrimary();
+  // The local copy of the metadata may lag behind the primary's.
+  if (isRegistered(contact.data.metadata, local.member.uuid)) {
     return { type: "steady" };
   }
-  if (asked.data.metadata?.clusters.some(({ name }) => name === self.clusterName) !== true) {
+  if (contact.data.metadata?.clusters.some(({ name }) => name === self.clusterName) !== true) {
     return wait("ForeignData", "this server is in a group whose metadata is not this Cluster's");
   }
-  // A rejoin of the new server was interrupted before it was written down. The Shell adds nobody beside that.
-  if (isStale(asked.data.metadata, self.address)) {
-    return { type: "remove-instance", via: asked.address };
+  // The metadata still has the previous server at this address, because a rejoin was interrupted.
+  // MySQL Shell refuses to add the new one until that entry is removed.
+  if (hasEntryAt(contact.data.metadata, self.address)) {
+    return { type: "remove-instance", via: contact.address };
   }
-  // Only incremental is possible for a member that is running in the group.
-  return { type: "add-instance", via: asked.address, method: "incremental" };
+  // A member that is already running in the group cannot be cloned.
+  return { type: "add-instance", via: contact.address, method: "incremental" };
 }
 
-function noApi(): AgentAction {
+function waitForApiServer(): AgentAction {
   return wait("ApiUnavailable", "the Cluster cannot be read from the API server");
 }
 
-function noPrimary(): AgentAction {
-  return wait("WaitingForPrimary", "the group has no primary that answers");
+function waitForPrimary(): AgentAction {
+  return wait("WaitingForPrimary", "the group has no reachable primary");
 }
 
-/** Whether the member is out of its group by an error and must be stopped before it can start. */
+/** Whether STOP GROUP_REPLICATION must run before the member can be started again. */
 export function mustStopFirst(local: UpView): boolean {
   return stateOf(local.member) === "ERROR" || ownRow(local.member)?.state === "UNREACHABLE" ||
     local.data?.starting === "autoRejoin";

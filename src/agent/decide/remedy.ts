@@ -6,7 +6,8 @@ import type { Facts } from "./facts.ts";
 
 const REMEDY_AFTER_FAILURES = 3;
 
-const JOIN = "If this member cannot be repaired, delete its volume claim and its Pod while the " +
+const JOIN_REMEDY =
+  "If this member cannot be repaired, delete its volume claim and its Pod while the " +
   "other members are ONLINE: it is then provisioned from the group";
 
 const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
@@ -15,9 +16,9 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
     "member. That discards what it has not applied; the agents then choose the seed again",
   "reboot-cluster": "To recover by hand, set spec.paused, run " +
     "dba.rebootClusterFromCompleteOutage() in MySQL Shell on this member, and unset spec.paused",
-  "start-group-replication": JOIN,
-  "rejoin-instance": JOIN,
-  "add-instance": JOIN,
+  "start-group-replication": JOIN_REMEDY,
+  "rejoin-instance": JOIN_REMEDY,
+  "add-instance": JOIN_REMEDY,
   "leave-group": "Deleting the Pod restarts mysqld outside the group",
   "set-primary": "If the switchover was requested with an annotation, removing that cancels it",
   "remove-member": "Restoring spec.members cancels the scale-down",
@@ -26,7 +27,7 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
     "agents' password expires",
 };
 
-/** The last failure, with a remedy if it was not the first few. `next` is the action to retry. */
+/** The last failure, plus a remedy after repeated failures. `next` is the action to retry. */
 export function describeFailure(next: ActionType, { history, self }: Facts): string {
   if ((history.streak ?? 0) < REMEDY_AFTER_FAILURES) return history.lastFailure;
   const retry = "This keeps failing; the agent retries about once a minute until the cause is " +

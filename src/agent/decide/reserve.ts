@@ -12,13 +12,14 @@ export type ReserveInput = {
 };
 
 /** Long enough for an action that was refused a connection to be retried. */
-const KEPT_MS = 10_000;
+const KEEP_OPEN_MS = 10_000;
 
 /**
- * The reserve limits each account's new connections, which would throttle an application whose load
- * has dropped. So it is closed as soon as the server has as much room without it.
+ * While open, the reserve limits each account's new connections, which would throttle an
+ * application whose load has dropped. So it is closed as soon as the server has as many free
+ * connections without it.
  */
 export function needsReserve({ connected, isOpen, limit, sinceFullMs }: ReserveInput): boolean {
   if (connected <= limit - RESERVE_PER_ACCOUNT) return false;
-  return isOpen ? sinceFullMs < KEPT_MS : sinceFullMs === 0;
+  return isOpen ? sinceFullMs < KEEP_OPEN_MS : sinceFullMs === 0;
 }

@@ -1,5 +1,6 @@
-// Pure: which role labels and which primary Service follow from one observation. Roles are written from a view with a
-// majority only; whoever has none takes his own label away and touches nothing else.
+// Pure: derives the Pods' role labels and the target of the primary Service from one observation.
+// Only a member with quorum assigns roles. Without quorum it removes its own label and changes
+// nothing else.
 
 import { podName } from "../../api/names.ts";
 import type { Role } from "../../api/labels.ts";
@@ -7,48 +8,50 @@ import type { MemberFacts } from "../../mysql/queries.ts";
 import type { AgentAction } from "./actions.ts";
 import {
   type Facts,
+  isCoordinatingPrimary,
   isOnline,
   isPrimary,
   isRegistered,
   type LocalView,
   MAX_AGE_MS,
   primariesOf,
-  speaksForAll,
 } from "./facts.ts";
 import { type Identity, podOfMember } from "../settings.ts";
 
 export type RolePlan = {
-  /** Role label by Pod; null: none. Pods that are not in it are left alone. */
+  /** Role label by Pod name; null removes the label. Pods that are not listed stay unchanged. */
   readonly labels: ReadonlyMap<string, Role | null>;
-  /** The UUID of the member that a Pod's role is for. */
+  /** By Pod name, the server_uuid that the role belongs to. */
   readonly servers?: ReadonlyMap<string, string>;
-  /** Set: the primary Service must select this Pod, unless a newer view has moved it on. */
+  /** The Pod that the primary Service must select, unless it was already set from a newer view. */
   readonly primary?: { readonly pod: string; readonly viewId: string };
-  /** No primary is ONLINE: an election may make this server the next one. */
-  readonly mayBeNext?: boolean;
+  /** True if no primary is ONLINE, so this server may be elected next. */
+  readonly mayBeElected?: boolean;
 };
 
 export type RoleInput = {
   readonly now: number;
   readonly local: LocalView;
   readonly identity: Identity;
-  /** The creation of the group is recorded; before that nobody gets a role. */
+  /** Whether status.bootstrap records the group. No Pod gets a role before that. */
   readonly recorded: boolean;
-  /** spec.members, as far as it is known. */
+  /** The last known value of spec.members. */
   readonly members: number;
 };
 
 export function decideRoles(input: RoleInput): RolePlan {
   const { identity, local, now, recorded } = input;
-  const own = (role: Role | null): RolePlan => ({ labels: new Map([[identity.podName, role]]) });
-  if (local.server !== "up" || now - local.at > MAX_AGE_MS) return own(null);
+  const labelOwnPod = (role: Role | null): RolePlan => ({
+    labels: new Map([[identity.podName, role]]),
+  });
+  if (local.server !== "up" || now - local.at > MAX_AGE_MS) return labelOwnPod(null);
   const { member } = local;
-  if (!isOnline(member) || !recorded) return own(null);
+  if (!isOnline(member) || !recorded) return labelOwnPod(null);
   if (!isPrimary(member)) {
-    return { ...own("secondary"), mayBeNext: primariesOf(member).length === 0 };
+    return { ...labelOwnPod("secondary"), mayBeElected: primariesOf(member).length === 0 };
   }
-  // In multi-primary the first of them speaks for all.
-  if (!speaksForAll(member)) return own("primary");
+  // In multi-primary mode, only the coordinating primary labels the other Pods.
+  if (!isCoordinatingPrimary(member)) return labelOwnPod("primary");
   return {
     ...rolesOfView(member, input),
     primary: { pod: identity.podName, viewId: member.viewId },
@@ -75,10 +78,13 @@ function rolesOfView(
   return { labels, servers };
 }
 
-/** The waits of a primary that the metadata lacks, with peers and without. */
-const UNREGISTERED = ["ForeignData", "WaitingForPrimary"];
+/** Wait reasons of a primary that is missing from the metadata, with and without peers. */
+const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
 
-/** What the member is to the archive. A primary keeps taking writes when its metadata is damaged. */
+/**
+ * The member's role in binary log archiving. A primary keeps accepting writes when its metadata is
+ * damaged, so it keeps archiving too.
+ */
 export function decideArchiveRole(
   { cluster, local }: Pick<Facts, "cluster" | "local">,
   decision: AgentAction,
@@ -86,9 +92,11 @@ export function decideArchiveRole(
   if (local.server !== "up" || !isOnline(local.member)) return undefined;
   if (!isPrimary(local.member)) return "secondary";
   const recorded = cluster?.bootstrap.groupName;
-  const lacksOnlyMetadata = decision.type === "wait" && UNREGISTERED.includes(decision.reason) &&
+  const lacksOnlyMetadata = decision.type === "wait" &&
+    UNREGISTERED_REASONS.includes(decision.reason) &&
     !isRegistered(local.data?.metadata, local.member.uuid) &&
     recorded !== undefined && local.data?.groupName === recorded;
-  const archives = speaksForAll(local.member) && (decision.type === "steady" || lacksOnlyMetadata);
+  const archives = isCoordinatingPrimary(local.member) &&
+    (decision.type === "steady" || lacksOnlyMetadata);
   return archives ? "primary" : undefined;
 }

@@ -1,6 +1,6 @@
-// `agent init`: writes the files of one instance into the memory volumes, before any server runs. The same
-// input gives the same files, so that running it again, also after an interruption, changes nothing.
-// Files with a password are readable by the Pod's user only and are replaced whole.
+// `agent init`: writes an instance's files into the Pod's memory volumes before mysqld starts. The
+// same input gives the same files, so it is safe to run again, even after an interruption. Files
+// with a password are readable only by the Pod's user. All files are replaced atomically.
 
 import { existsSync, readFileSync } from "node:fs";
 import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
@@ -10,23 +10,23 @@ import { parseVersion, seriesOf } from "../../api/cluster/version.ts";
 import type { Logger } from "../../base/log.ts";
 import { decodeText } from "../../base/text.ts";
 import {
-  passwordIn,
+  passwordFromSecret,
   renderAgentSql,
   renderInitSql,
   renderOptionFile,
-  renderTakeOverSql,
+  renderRestoredAccountsSql,
 } from "../../mysql/accounts/accounts.ts";
 import {
-  type InstancePlace,
+  type InstanceConfig,
   type MyCnf,
-  ownSettings,
   renderMyCnf,
+  renderOperatorSettings,
 } from "../../mysql/config/my-cnf.ts";
 import {
   dataDirectory,
-  FIRST_START,
   renderInitializeScript,
   renderServerScript,
+  STARTUP_SQL_FILE,
 } from "./scripts.ts";
 import { type AgentSettings, type Identity, ownEndpoint } from "../settings.ts";
 
@@ -41,16 +41,16 @@ export type InitOptions = {
   readonly rootPasswordFile: string;
   readonly agentPasswordFile: string;
   readonly tlsDirectory: string;
-  /** "", or the Restore with which the group begins. */
+  /** UID of the Restore that provides the group's initial data, or "". */
   readonly restoreUid?: string;
-  /** "", or the group that it has ended. */
+  /** Name of the group that this Restore replaces, or "". */
   readonly endedGroup?: string;
   readonly previousData?: PreviousData;
   readonly log: Logger;
 };
 
-/** What of my.cnf the version that wrote it sets by itself. */
-export const OWN_SETTINGS = "own.cnf";
+/** The file that records the built-in settings of the version that wrote my.cnf. */
+export const BUILT_IN_SETTINGS_FILE = "own.cnf";
 
 const INIT_SQL = "init.sql";
 const TAKE_OVER_SQL = "take-over.sql";
@@ -58,7 +58,7 @@ const TAKE_OVER_SQL = "take-over.sql";
 /** Writes all files. @throws when a mounted file is missing or a password cannot be used */
 export async function initialise(options: InitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
-  // Also on the shared volume, for an earlier agent that a rollback of the operator puts into this Pod.
+  // Also created on the shared volume, for an older agent after a rollback of the operator.
   for (const directory of [runDirectory, agentDirectoryOf(options)]) {
     await mkdir(`${directory}/shell`, { recursive: true });
   }
@@ -84,16 +84,16 @@ export async function initialise(options: InitOptions): Promise<void> {
     agentPassword,
     clusterUid: settings.clusterUid,
   };
-  const caFile = trustedFile(options);
+  const caFile = caFileIfTls(options);
   const files: (readonly [name: string, text: string, mode: number])[] = [
     ["my.cnf", myCnf.text, 0o644],
-    [OWN_SETTINGS, ownSettings(), 0o644],
+    [BUILT_IN_SETTINGS_FILE, renderOperatorSettings(), 0o644],
     ["initialize.cnf", (await renderServerFile(options, true)).text, 0o644],
     ["initialize.sh", renderInitializeScript(options, mark), 0o755],
     ["mysqld.sh", renderServerScript(options), 0o755],
     [INIT_SQL, renderInitSql(accounts), 0o600],
-    [TAKE_OVER_SQL, renderTakeOverSql(accounts), 0o600],
-    [FIRST_START, renderAgentSql(accounts), 0o600],
+    [TAKE_OVER_SQL, renderRestoredAccountsSql(accounts), 0o600],
+    [STARTUP_SQL_FILE, renderAgentSql(accounts), 0o600],
   ];
   for (const [name, text, mode] of files) await replaceFile(`${runDirectory}/${name}`, text, mode);
   if (caFile !== undefined) {
@@ -107,31 +107,32 @@ export async function initialise(options: InitOptions): Promise<void> {
 }
 
 /**
- * Once the agent has logged in with this password: later starts of mysqld restore its account with
- * it. The files of the init container are removed; in Pods of earlier versions they hold passwords.
+ * Call after the agent has logged in with this password. Later starts of mysqld then restore the
+ * agent's account with it. Also removes the init container's SQL files, which contain passwords in
+ * Pods of earlier versions.
  */
 export async function prepareLaterStarts(
-  { runDirectory, settings: { clusterUid } }: ClientPlace,
+  { runDirectory, settings: { clusterUid } }: ClientFileOptions,
   agentPassword: string,
 ): Promise<void> {
   const sql = renderAgentSql({ agentUser: AGENT_USER, agentPassword, clusterUid }, "later");
-  await replaceFile(`${runDirectory}/${FIRST_START}`, sql, 0o600);
+  await replaceFile(`${runDirectory}/${STARTUP_SQL_FILE}`, sql, 0o600);
   for (const name of [INIT_SQL, TAKE_OVER_SQL]) {
     await rm(`${runDirectory}/${name}`, { force: true });
   }
 }
 
 type Directories = Pick<InitOptions, "runDirectory" | "agentDirectory">;
-type ClientPlace = Directories & Pick<InitOptions, "settings">;
+type ClientFileOptions = Directories & Pick<InitOptions, "settings">;
 
 /** Where the agent keeps its own files. A Pod of an earlier version has only the shared volume. */
 export function agentDirectoryOf({ agentDirectory, runDirectory }: Directories): string {
   return agentDirectory !== undefined && existsSync(agentDirectory) ? agentDirectory : runDirectory;
 }
 
-/** By which mysqladmin and MySQL Shell log in. */
-export async function writeClientFile(place: ClientPlace, password: string): Promise<void> {
-  const text = renderOptionFile({ user: AGENT_USER, password, caFile: trustedFile(place) });
+/** Writes the option file with which mysqladmin and MySQL Shell log in. */
+export async function writeClientFile(place: ClientFileOptions, password: string): Promise<void> {
+  const text = renderOptionFile({ user: AGENT_USER, password, caFile: caFileIfTls(place) });
   await replaceFile(clientFile(agentDirectoryOf(place)), text, 0o600);
 }
 
@@ -139,12 +140,12 @@ export function clientFile(agentDirectory: string): string {
   return `${agentDirectory}/client.cnf`;
 }
 
-function trustedFile(place: ClientPlace): string | undefined {
-  return place.settings.tls ? authoritiesFile(agentDirectoryOf(place)) : undefined;
+function caFileIfTls(place: ClientFileOptions): string | undefined {
+  return place.settings.tls ? caBundleFile(agentDirectoryOf(place)) : undefined;
 }
 
-/** The authorities that the agent and MySQL Shell trust; tasks/certificates.ts keeps them. */
-export function authoritiesFile(agentDirectory: string): string {
+/** The CA bundle that the agent and MySQL Shell trust. tasks/certificates.ts maintains it. */
+export function caBundleFile(agentDirectory: string): string {
   return `${agentDirectory}/authorities.crt`;
 }
 
@@ -153,7 +154,7 @@ type ServerFileOptions = Omit<
   "rootPasswordFile" | "agentPasswordFile" | "restoreUid" | "endedGroup" | "previousData" | "log"
 >;
 
-/** The server's option file by what is mounted now. */
+/** Renders my.cnf from the files that are mounted now. */
 export async function renderServerFile(
   options: ServerFileOptions,
   initialize = false,
@@ -163,7 +164,7 @@ export async function renderServerFile(
   return renderMyCnf({ place: placeOf(options), userText, mysqld, initialize });
 }
 
-function placeOf(options: ServerFileOptions): InstancePlace {
+function placeOf(options: ServerFileOptions): InstanceConfig {
   const { identity, settings } = options;
   const version = parseVersion(settings.serverVersion);
   return {
@@ -179,15 +180,15 @@ function placeOf(options: ServerFileOptions): InstancePlace {
   };
 }
 
-/** A mounted password; the line break that an editor leaves at the end is not part of it. */
+/** Reads a mounted password, without the trailing newline that an editor may have added. */
 export async function readPassword(file: string): Promise<string> {
-  // A Secret is in memory: four trips to another thread would cost more than the reading.
-  const text = passwordIn(readFileSync(file, "utf8"));
+  // Synchronous on purpose: a Secret volume is in memory, so the thread pool would cost more.
+  const text = passwordFromSecret(readFileSync(file, "utf8"));
   if (text === "") throw new Error(`Cannot use the password in ${file}: it is empty`);
   return text;
 }
 
-/** "" if there is no such file. @throws when it cannot be read */
+/** Reads a file, or returns "" if it does not exist. @throws on any other error */
 export async function readOptional(file: string): Promise<string> {
   try {
     return decodeText(await readFile(file));
@@ -197,7 +198,7 @@ export async function readOptional(file: string): Promise<string> {
   }
 }
 
-/** Nobody sees half of it. */
+/** Replaces a file atomically. */
 export async function replaceFile(
   file: string,
   text: string | Buffer,
@@ -205,6 +206,6 @@ export async function replaceFile(
 ): Promise<void> {
   const temporary = `${file}.new`;
   await writeFile(temporary, text, { mode });
-  await chmod(temporary, mode); // the mode above does not count for a file left by an interrupted run
+  await chmod(temporary, mode); // writeFile keeps the mode of a leftover file
   await rename(temporary, file);
 }

@@ -1,13 +1,16 @@
-// Pure: the two shell scripts that run in the server image, which has no program of ours. POSIX sh only,
-// and nothing that a small image lacks. Paths come from us and hold no character that the shell reads.
+// Pure: renders the two shell scripts that run in the MySQL image, which contains none of this
+// project's code. They use only POSIX sh and tools that a minimal image has. Paths come from the
+// operator and contain no shell metacharacters.
 //
-//   initialize.sh  makes the data directory in a folder beside and renames it when whole, so that an
-//                  interruption starts over; refuses a directory that is not this instance's; gives the
-//                  accounts of a restored backup, and of data that an earlier Cluster of this name left
-//                  behind, this Cluster's passwords.
-//   mysqld.sh      runs mysqld: passes SIGTERM on once the agent has drained the Pod (stop-signal.ts), starts it
-//                  again at once when it asks for that (exit 16, at the end of a clone) or was killed by a
-//                  signal, five times in ten minutes, and records the cause. Every other end is the kubelet's business.
+// initialize.sh creates the data directory under a temporary name and renames it when complete, so
+// an interrupted run starts over. It refuses a directory that belongs to another instance. It sets
+// this Cluster's passwords in a restored backup, and in data retained from an earlier Cluster of
+// the same name.
+//
+// mysqld.sh runs mysqld, and forwards SIGTERM once the agent has drained the Pod (stop-signal.ts).
+// It restarts mysqld immediately on request (exit code 16, after a clone), or after it was killed
+// by a signal (at most five times in ten minutes), and records the cause. Any other exit is left to
+// the kubelet.
 
 import { ordinalOf } from "../../api/names.ts";
 import {
@@ -15,59 +18,63 @@ import {
   previousDirectory,
   replayingDirectory,
   RESTORE_REQUEST,
-  RESTORED,
+  RESTORED_FILE,
   restoredDirectory,
   unpackingDirectory,
 } from "../../api/agent/pod-paths.ts";
 import type { PreviousData } from "../../api/backup/restore.ts";
 import { renderAwaitDrain } from "./stop-signal.ts";
 
-export type ScriptPlaces = {
-  /** Mounted volume; everything of ours is below it. */
+export type ScriptPaths = {
+  /** Mount point of the data volume. */
   readonly volumeDirectory: string;
   readonly runDirectory: string;
-  /** Default: where a container sees its own cgroup. */
+  /** Defaults to /sys/fs/cgroup, where a container sees its own cgroup. */
   readonly cgroupDirectory?: string;
 };
 
-export type InstanceMark = {
+export type VolumeOwner = {
   /** `namespace/cluster`. */
   readonly cluster: string;
   readonly clusterUid: string;
   readonly pod: string;
-  /** "", or the Restore with which the group begins. */
+  /** UID of the Restore that provides the group's initial data, or "". */
   readonly restoreUid?: string;
   readonly endedGroup?: string;
   readonly previousData?: PreviousData;
 };
 
-/** Statements for the first mysqld of a Pod; the agent removes them once it has logged in. */
-export const FIRST_START = "first-start.sql";
+/** SQL that mysqld runs at start-up to set up the agent's account (see `prepareLaterStarts`). */
+export const STARTUP_SQL_FILE = "first-start.sql";
 
 /** In the file `restarts`: the cause of a restart after the kernel's OOM killer. */
 export const OUT_OF_MEMORY = "out-of-memory";
 
-export function dataDirectory(places: ScriptPlaces): string {
+export function dataDirectory(places: ScriptPaths): string {
   return dataDirectoryOn(places.volumeDirectory);
 }
 
-// 10 minutes.
+// mysqld.sh restarts a crashed mysqld at most this often within the window.
 const WINDOW_SECONDS = 600;
 const RESTARTS_IN_WINDOW = 5;
 
-/** Says who a volume belongs to; lies beside the data directory, where no clone reaches it. */
-export function renderMark(mark: InstanceMark): string {
+/**
+ * Renders the file that names the volume's owner. It is stored outside the data directory, so a
+ * clone does not overwrite it.
+ */
+export function renderOwnerFile(mark: VolumeOwner): string {
   const { cluster, clusterUid, pod, restoreUid = "" } = mark;
   const restore = restoreUid === "" ? "" : `restore=${restoreUid}\n`;
   return `cluster=${cluster}\nuid=${clusterUid}\ninstance=${pod}\n${restore}`;
 }
 
 /**
- * After a Restore the previous group must not start again on any volume. Its data is recognised by
- * the group name that MySQL Shell has persisted in it. Data of any other group stays, for the agent
- * to judge, unless the name of the ended group is unknown or the backup was restored to this volume.
+ * Moves the previous data aside after a Restore, so that the previous group cannot start again on
+ * any volume. That data is recognised by the group name that MySQL Shell persisted in it. Data of
+ * any other group is left for the agent to assess, unless the previous group's name is unknown or
+ * the backup was restored to this volume.
  */
-function renderSetAside({ volumeDirectory }: ScriptPlaces, mark: InstanceMark): string {
+function renderSetAside({ volumeDirectory }: ScriptPaths, mark: VolumeOwner): string {
   const { endedGroup = "", restoreUid = "" } = mark;
   if (restoreUid === "") return "";
   const before = previousDirectory(volumeDirectory, restoreUid);
@@ -76,7 +83,7 @@ function renderSetAside({ volumeDirectory }: ScriptPlaces, mark: InstanceMark): 
 if [ -d "$data" ] && ! grep -qx 'restore=${restoreUid}' "$mark"; then
   group=$(sed -n 's/.*"group_replication_group_name": *{"Value": *"\\([^"]*\\)".*/\\1/p' "$data/mysqld-auto.cnf" 2>/dev/null)
   if [ -z "$group" ] || [ -z '${endedGroup}' ] || [ "$group" = '${endedGroup}' ] ||
-    { [ -d "$restored" ] && grep -qs '"${restoreUid}"' ${volumeDirectory}/${RESTORED}; }; then
+    { [ -d "$restored" ] && grep -qs '"${restoreUid}"' ${volumeDirectory}/${RESTORED_FILE}; }; then
     echo "initialize: a backup takes the place of the data: ${mark.previousData ?? "Keep"}" >&2
     mv "$data" ${before} || refuse "cannot rename $data to ${before}"
     sync
@@ -87,12 +94,13 @@ ${isFirst ? "" : renderDeletePrevious({ volumeDirectory }, mark)}
 }
 
 /**
- * The first member deletes after its server has run on the restored data. The others delete at
- * once, to make room for their clone: the operator starts them only after that server is up.
+ * Deletes the previous data. The first member does so after its server has run on the restored
+ * data. The others do so at once, to free space for their clone; the operator starts them only
+ * after the first server is up.
  */
 function renderDeletePrevious(
-  { volumeDirectory }: Pick<ScriptPlaces, "volumeDirectory">,
-  { previousData, restoreUid = "" }: InstanceMark,
+  { volumeDirectory }: Pick<ScriptPaths, "volumeDirectory">,
+  { previousData, restoreUid = "" }: VolumeOwner,
 ): string {
   if (restoreUid === "" || previousData !== "Delete") return "";
   const before = previousDirectory(volumeDirectory, restoreUid);
@@ -106,7 +114,7 @@ PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/li
 export PATH
 `;
 
-export function renderInitializeScript(places: ScriptPlaces, mark: InstanceMark): string {
+export function renderInitializeScript(places: ScriptPaths, mark: VolumeOwner): string {
   const data = dataDirectory(places);
   return `${HEADER}
 refuse() {
@@ -128,7 +136,7 @@ newer() { # is series $1 newer than series $2
 
 write_mark() {
   cat > "$mark.new" <<'END' && mv "$mark.new" "$mark" || refuse "cannot write $mark"
-${renderMark(mark)}END
+${renderOwnerFile(mark)}END
   sync
 }
 
@@ -184,7 +192,7 @@ if [ -d "$data" ]; then
   exit 0
 fi
 
-rm -f ${places.volumeDirectory}/${RESTORED} ${places.volumeDirectory}/${RESTORE_REQUEST}
+rm -f ${places.volumeDirectory}/${RESTORED_FILE} ${places.volumeDirectory}/${RESTORE_REQUEST}
 rm -rf "$new" || refuse "cannot remove the remains of an earlier attempt in $new"
 [ -w ${places.volumeDirectory} ] || refuse "${places.volumeDirectory} is not writable for user $(id -u)"
 # Time zones by their names, where the image knows them. Here they are in no binary log: each member has its own.
@@ -208,7 +216,7 @@ sync
 `;
 }
 
-export function renderServerScript(places: ScriptPlaces): string {
+export function renderServerScript(places: ScriptPaths): string {
   const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
   return `${HEADER}
 restarts=${run}/restarts
@@ -249,7 +257,7 @@ while [ -z "$stopping" ]; do
   kills=$(oom_kills)
   : > "$running"
   set --
-  [ -f ${run}/${FIRST_START} ] && set -- --init-file=${run}/${FIRST_START}
+  [ -f ${run}/${STARTUP_SQL_FILE} ] && set -- --init-file=${run}/${STARTUP_SQL_FILE}
   # For an agent that starts while every connection is taken. The user's own settings win.
   grep -Eqs '^(loose_)?admin_(address|port)' ${run}/my.cnf || set -- "$@" --admin-address=127.0.0.1
   mysqld --defaults-file=${run}/my.cnf "$@" &

@@ -1,18 +1,19 @@
-// Pure: how mysqld.sh proves to the agent that its container is stopping. The two talk through files
-// on the Pod's memory volume, because the server image has no HTTP client. act/drain-gate.ts is the
-// agent's side.
+// Pure: how mysqld.sh proves to the agent that its container is stopping. They communicate through
+// files on the Pod's memory volume, because the MySQL image has no HTTP client. The agent's side is
+// in act/drain-gate.ts.
 
-/** Created by the agent after it has refused a preStop request: it is now watching for the proof. */
+/** The agent creates this file after refusing a preStop request, and then watches for SIGTERM. */
 export const DRAIN_OFFERED = "drain.offered";
-/** mysqld.sh renames the offer to this on SIGTERM. The agent removes it when it has drained. */
+/** On SIGTERM, mysqld.sh renames the first file to this. The agent removes it after the drain. */
 export const DRAIN_REQUESTED = "drain.requested";
 
 /** The agent's limit for a switchover, plus some time to fence clients. */
 const WAIT_SECONDS = 50;
 
 /**
- * The shell function `await_drain`, to be called before SIGTERM is passed on to mysqld. Without an
- * offer it returns at once: the Pod is already drained, or the agent is down or of an older version.
+ * The shell function `await_drain`, called before SIGTERM is forwarded to mysqld. It returns at
+ * once if the agent has not created its file: the Pod is already drained, or the agent is down or
+ * of an older version.
  */
 export function renderAwaitDrain(runDirectory: string): string {
   const request = `${runDirectory}/${DRAIN_REQUESTED}`;

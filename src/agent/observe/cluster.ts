@@ -1,6 +1,6 @@
-// Reads the Cluster object, and before the group exists the other instances' claims and Pods, from the API
-// server; writes `status.bootstrap` and `status.recovery`. A reader that fails leaves "not known" behind and never delays a
-// tick: refreshing goes on beside it.
+// The agent's access to its Cluster object. Reads the Cluster and, before bootstrap, the other
+// members' Pods and volume claims. Writes `status.bootstrap` and `status.recovery`. Refreshes run
+// in the background and never delay a tick. If they keep failing, the Cluster becomes unknown.
 
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError, isAbort } from "../../base/errors.ts";
@@ -12,7 +12,7 @@ import {
   APPROVE_PLAN_ANNOTATION,
   INSTANCE_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
-  TAKE_OVER_ANNOTATION,
+  UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
 import { switchoverRequests } from "../../api/agent/switchover.ts";
@@ -24,12 +24,12 @@ import { addressOfOrdinal } from "../settings.ts";
 
 type ClusterOptions = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
-/** How long a read counts; before any effect under the Lease it is read anew. */
-const COUNTS_MS = 60_000;
-const CHANGED_MS = 1_000;
+/** How long a cached read is valid. An action under the Lease always reads the Cluster again. */
+const CACHE_TTL_MS = 60_000;
+const REFRESH_AFTER_CHANGE_MS = 1_000;
 const WRITE_TRIES = 5;
 
-/** What the API server knows about the Cluster. */
+/** Reads and caches the Cluster, and writes the agent's parts of its status. */
 export class ClusterReader {
   readonly #options: ClusterOptions;
   #facts: ClusterFacts | undefined;
@@ -42,26 +42,32 @@ export class ClusterReader {
     this.#options = options;
   }
 
-  /** The last read, while it counts. */
+  /** The cached Cluster, or undefined once it has expired. */
   get facts(): ClusterFacts | undefined {
     const age = this.#options.clock.monotonic() - (this.#facts?.at ?? -Infinity);
-    return age < COUNTS_MS ? this.#facts : undefined;
+    return age < CACHE_TTL_MS ? this.#facts : undefined;
   }
 
-  /** A watch has told of a change. What it is, the next read shows: a watch that is silent would prove nothing. */
+  /**
+   * Brings the next read forward after a watch event. The watch is only a hint, because a silent
+   * watch does not prove that the cache is current.
+   */
   noteChange(): void {
     this.#hasChanged = true;
   }
 
-  /** Reads again in the background if the last try is older than `everyMs`, or than a second after a change. */
+  /**
+   * Starts a background read if the last attempt is older than `everyMs`, or than a second if the
+   * Cluster has changed.
+   */
   refresh(everyMs: number, signal: AbortSignal): void {
-    const dueMs = this.#hasChanged ? Math.min(everyMs, CHANGED_MS) : everyMs;
+    const dueMs = this.#hasChanged ? Math.min(everyMs, REFRESH_AFTER_CHANGE_MS) : everyMs;
     if (this.#reading || this.#options.clock.monotonic() - this.#triedAt < dueMs) return;
     this.read(signal).catch((error: unknown) => {
       if (!this.#failing && !isAbort(error)) {
-        this.#options.log.warn("cluster not read", { err: describeError(error) });
+        this.#options.log.warn("cannot read the Cluster", { err: describeError(error) });
       }
-      this.#failing = true; // said once; the report says ApiUnavailable when it matters
+      this.#failing = true; // log only once; waits report ApiUnavailable
     });
   }
 
@@ -76,7 +82,7 @@ export class ClusterReader {
       const cluster = await this.#options.client.of(clusters).get({ namespace, name }, signal);
       if (cluster === undefined) throw new Error(`Cluster ${namespace}/${name} does not exist`);
       this.#failing = false;
-      return this.#facts = isSame(this.#facts, cluster)
+      return this.#facts = isSameVersion(this.#facts, cluster)
         ? { ...this.#facts, at }
         : clusterFacts(cluster, at);
     } finally {
@@ -84,7 +90,7 @@ export class ClusterReader {
     }
   }
 
-  /** Which other instances may hold data that nobody has seen. @throws as read() does */
+  /** Checks which other members' volumes may already hold data. @throws as read() does */
   async claims(cluster: ClusterFacts, signal: AbortSignal): Promise<Claim[]> {
     const { identity } = this.#options;
     const others = Array.from({ length: cluster.members }, (_, ordinal) => ordinal)
@@ -109,15 +115,17 @@ export class ClusterReader {
     if (dataClaim === null) return false;
     const ref = { namespace, name: dataClaimName(dataClaim, name) };
     const claim = await client.of(persistentVolumeClaims).get(ref, signal);
-    const madeAt = parseTime(claim?.metadata.creationTimestamp);
-    const clusterAt = parseTime(cluster.createdAt);
+    const claimCreatedAt = parseTime(claim?.metadata.creationTimestamp);
+    const clusterCreatedAt = parseTime(cluster.createdAt);
     if (claim === undefined) return false;
-    return madeAt === undefined || clusterAt === undefined || madeAt < clusterAt;
+    return claimCreatedAt === undefined || clusterCreatedAt === undefined ||
+      claimCreatedAt < clusterCreatedAt;
   }
 
   /**
-   * Writes `status.bootstrap` or `status.recovery` as made of the current state; `change` returns undefined when
-   * nothing is to be written any more. @throws after several conflicts, or when the API server does not answer
+   * Writes `status.bootstrap` or `status.recovery`. `change` computes the value from a fresh read,
+   * or returns undefined to skip the write.
+   * @throws after several conflicts, or when the API server does not answer
    */
   async writeStatus(
     part: "bootstrap" | "recovery",
@@ -135,25 +143,28 @@ export class ClusterReader {
         status: { [part]: value },
       };
       try {
-        const how = { subresource: "status", body };
-        const written = await client.of(clusters).patch(ref, how, signal);
+        const request = { subresource: "status", body };
+        const written = await client.of(clusters).patch(ref, request, signal);
         this.#facts = clusterFacts(written, clock.monotonic());
         return;
       } catch (error) {
-        // The operator writes the same object often; what it wrote must be seen first.
+        // The operator often writes the same object. After a conflict, read it again and retry.
         if (!isConflict(error) || attempt === WRITE_TRIES) throw error;
       }
     }
   }
 }
 
-// One version of an object never changes, and most reads find the one that is known.
-function isSame(known: ClusterFacts | undefined, { metadata }: Cluster): known is ClusterFacts {
+// Most reads return the cached resourceVersion, which need not be parsed again.
+function isSameVersion(
+  known: ClusterFacts | undefined,
+  { metadata }: Cluster,
+): known is ClusterFacts {
   return known !== undefined && metadata.resourceVersion !== undefined &&
     known.uid === metadata.uid && known.resourceVersion === metadata.resourceVersion;
 }
 
-/** What decisions need of a Cluster, read at `at` (monotonic). */
+/** Extracts the facts that decisions need. `at` is the monotonic time of the read. */
 export function clusterFacts(cluster: Cluster, at: number): ClusterFacts {
   const parsed = parseClusterSpec(cluster.spec);
   const { metadata, status } = cluster;
@@ -162,19 +173,19 @@ export function clusterFacts(cluster: Cluster, at: number): ClusterFacts {
     uid: metadata.uid ?? "",
     resourceVersion: metadata.resourceVersion ?? "",
     createdAt: metadata.creationTimestamp ?? "",
-    // An invalid spec changes nothing: as if it were paused, the operator says why.
+    // An invalid spec is treated as paused. The operator reports the validation error.
     members: parsed.ok ? parsed.spec.members : 0,
     recovery: parsed.ok ? parsed.spec.recovery : { completeOutage: "Manual", diverged: "Report" },
     groupReplication: parsed.ok ? parsed.spec.groupReplication : undefined,
     approvedPlan: metadata.annotations?.[APPROVE_PLAN_ANNOTATION],
     wantedPrimary: metadata.annotations?.[SET_PRIMARY_ANNOTATION],
-    heir: metadata.annotations?.[TAKE_OVER_ANNOTATION],
+    upgradeCandidate: metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION],
     switchover: switchoverRequests(cluster),
-    donePlan: status?.recovery?.completedAt === undefined ? undefined : status.recovery.plan,
+    completedPlan: status?.recovery?.completedAt === undefined ? undefined : status.recovery.plan,
     restarts: status?.recovery?.restarts ?? [],
     stopped: (status?.instances ?? []).filter(({ stopped }) => stopped !== undefined)
       .map(({ name }) => name),
-    stuck: (status?.instances ?? [])
+    podsWithDiskProblem: (status?.instances ?? [])
       .filter(({ waiting }) => waiting === "DiskFull" || waiting === "DiskStalled")
       .map(({ name }) => name),
     paused: parsed.ok ? parsed.spec.paused : true,

@@ -1,5 +1,6 @@
-// Keeps the agent and its MySQL Shell inside their own Cluster. Addresses in the metadata and in the member table are data:
-// a dump of another Cluster brings that Cluster's, and the agent would log in there with its password.
+// Stops the agent and MySQL Shell from connecting to servers outside their Cluster. Addresses in
+// the metadata and the member table are untrusted data: an imported dump can bring another
+// Cluster's addresses, and the agent would send its password there.
 
 import { describeError } from "../../base/errors.ts";
 import { readData, readMember } from "../../mysql/queries.ts";
@@ -11,10 +12,10 @@ import type { OpenSession, Uses } from "../context.ts";
 import { addressOf, primariesOf, stateOf } from "../decide/facts.ts";
 import { type Identity, ownEndpoint, podOfMember } from "../settings.ts";
 import type { LocalObserver } from "./local.ts";
-import { foreignPart, isOfCluster } from "./metadata.ts";
+import { describeForeignMetadata, isMemberAddress } from "./metadata.ts";
 import { openPeer, type PeerOptions } from "./peers.ts";
 
-/** `open`, for the local server and the Cluster's members only. */
+/** Wraps `open` so that it connects only to the local server and the Cluster's members. */
 export function confineSessions(open: OpenSession, identity: Identity): OpenSession {
   return async (options) => {
     const { host, port } = options.server;
@@ -22,7 +23,7 @@ export function confineSessions(open: OpenSession, identity: Identity): OpenSess
       own?.host === host && own.port === port
     );
     if (isLocal || podOfMember(identity, options.server) !== undefined) return await open(options);
-    // Nothing is known of it, so it must not count as down.
+    // The server's state is unknown, so it must not be treated as down.
     throw new SqlError(`${host}:${port} is not a member of this Cluster`, { alive: true });
   };
 }
@@ -31,7 +32,10 @@ type ConfinedOptions = ShellOptions & PeerOptions & Uses<"identity"> & {
   readonly local: Pick<LocalObserver, "session">;
 };
 
-/** MySQL Shell connects to every address in the metadata and the member table, so both are read before each call. */
+/**
+ * Checks the metadata and the member table before each call, because MySQL Shell connects to every
+ * address in them.
+ */
 export class ConfinedShell extends Shell {
   readonly #options: ConfinedOptions;
 
@@ -55,45 +59,45 @@ export class ConfinedShell extends Shell {
   }
 
   async #refusal(call: ShellCall, session: Endpoint): Promise<string | undefined> {
-    const named = "target" in call ? [session, call.target] : [session];
-    const outside = named.find((one) => podOfMember(this.#options.identity, one) === undefined);
+    const endpoints = "target" in call ? [session, call.target] : [session];
+    const outside = endpoints.find((one) => podOfMember(this.#options.identity, one) === undefined);
     if (outside !== undefined) {
       return `${outside.host}:${outside.port} is not a member of this Cluster`;
     }
-    // It replaces whatever metadata a restored backup has brought.
+    // create-cluster replaces any metadata that came with a restored backup.
     if (call.type === "create-cluster") return undefined;
     const { primary = address(session), refusal } = await this.#inspect(address(session));
     if (refusal !== undefined || primary === address(session)) return refusal;
-    // The Shell continues with the primary's copy.
+    // MySQL Shell goes on to use the primary's copy of the metadata, so check that too.
     return (await this.#inspect(primary)).refusal;
   }
 
   async #inspect(at: string): Promise<{ primary?: string | undefined; refusal?: string }> {
     const { identity, local } = this.#options;
-    const kept = at === address(ownEndpoint(identity)) ? local.session : undefined;
-    const session: Session = kept ?? await openPeer(at, this.#options);
+    const localSession = at === address(ownEndpoint(identity)) ? local.session : undefined;
+    const session: Session = localSession ?? await openPeer(at, this.#options);
     try {
       const member = await readMember(session);
       const { groupName, metadata } = await readData(session);
-      const stranger = member.members.find((row) =>
-        row.host !== "" && !isOfCluster(identity, addressOf(row))
+      const foreignMember = member.members.find((row) =>
+        row.host !== "" && !isMemberAddress(identity, addressOf(row))
       );
-      if (stranger !== undefined) {
+      if (foreignMember !== undefined) {
         return {
           refusal: `the group contains ${
-            addressOf(stranger)
+            addressOf(foreignMember)
           }, which is not a member of this Cluster`,
         };
       }
       const running = stateOf(member) === "ONLINE" ? groupName : "";
-      const foreign = metadata && foreignPart(metadata, running, identity);
+      const foreign = metadata && describeForeignMetadata(metadata, running, identity);
       if (foreign !== undefined) {
         return { refusal: `mysql_innodb_cluster_metadata on ${at} ${foreign}` };
       }
       const primaries = primariesOf(member).map(addressOf);
       return { primary: primaries.includes(at) ? at : primaries[0] };
     } finally {
-      if (kept === undefined) session.close();
+      if (localSession === undefined) session.close();
     }
   }
 }

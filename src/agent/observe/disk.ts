@@ -1,14 +1,14 @@
-// Looks at the volume of the data, beside the loop: on a frozen disk a write does not return. Two things are asked:
-// whether there is room, and whether a small write reaches the disk. The server itself says neither: it waits in its
-// commits, is ONLINE in its group, and answers everything that only reads.
+// Checks that the data volume has free space and that a small write reaches the disk. It runs in
+// the background, because a write to a frozen disk never returns. mysqld reports neither problem:
+// its commits hang while it stays ONLINE and answers reads.
 
 import { open } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
-import type { DiskTrouble } from "../decide/facts.ts";
+import type { DiskProblem } from "../decide/facts.ts";
 import { describeContents, Volume } from "./volume.ts";
 
-export type DiskPorts = {
+export type DiskIo = {
   readonly freeBytes: () => Promise<number>;
   /** Resolves when a write is on the disk. */
   readonly write: () => Promise<void>;
@@ -16,50 +16,50 @@ export type DiskPorts = {
   readonly volume?: Volume;
 };
 
-const EVERY_MS = 5_000;
-/** Less room than this is none: the server extends its files by more. */
+const INTERVAL_MS = 5_000;
+/** With less free space the volume counts as full, since mysqld extends its files by more. */
 export const FULL_BYTES = 1 << 20;
-/** A disk may take this long; a group lives with a slower one, and a fail-over is no remedy for being slow. */
+/** A write that takes this long counts as stalled. A merely slow disk is no reason to fail over. */
 export const STALL_MS = 15_000;
 
-/** The volume of the data, observed. */
+/** Detects a full or stalled data volume. */
 export class DiskObserver {
-  readonly #ports: DiskPorts;
+  readonly #ports: DiskIo;
   readonly #clock: Clock;
-  /** When the look that has not ended yet began; else when the next is due. */
+  /** When the running check began, or undefined if none is running. */
   #pendingSince: number | undefined;
   #dueAt = -Infinity;
-  #full: DiskTrouble | undefined;
-  #failing: DiskTrouble | undefined;
+  #full: DiskProblem | undefined;
+  #failing: DiskProblem | undefined;
 
-  constructor(ports: DiskPorts, clock: Clock) {
+  constructor(ports: DiskIo, clock: Clock) {
     this.#ports = ports;
     this.#clock = clock;
   }
 
-  /** What is wrong with the disk now, and begins the next look if it is time. Waits for nothing. */
-  look(): DiskTrouble | undefined {
+  /** Returns the current disk problem, if any, and starts a check if one is due. Never blocks. */
+  poll(): DiskProblem | undefined {
     const now = this.#clock.monotonic();
     const since = this.#pendingSince;
     if (since !== undefined) {
-      const detail = "a write to it does not return";
-      return now - since < STALL_MS ? this.#known() : { type: "stalled", since, detail };
+      const detail = "a test write does not return";
+      return now - since < STALL_MS ? this.#lastProblem() : { type: "stalled", since, detail };
     }
     if (now >= this.#dueAt) {
       this.#pendingSince = now;
       this.#probe(now).finally(() => {
-        this.#dueAt = this.#clock.monotonic() + EVERY_MS;
+        this.#dueAt = this.#clock.monotonic() + INTERVAL_MS;
         this.#pendingSince = undefined;
       });
     }
-    return this.#known();
+    return this.#lastProblem();
   }
 
-  #known(): DiskTrouble | undefined {
+  #lastProblem(): DiskProblem | undefined {
     return this.#full ?? this.#failing;
   }
 
-  async #describeFull(since: number): Promise<DiskTrouble> {
+  async #describeFull(since: number): Promise<DiskProblem> {
     // The disk is full even if a folder cannot be read.
     const contents = await this.#ports.volume?.contents().catch(() => undefined);
     return {
@@ -82,8 +82,8 @@ export class DiskObserver {
   }
 }
 
-/** The mounted volume; the file that is written is ours alone. */
-export function volumePorts(directory: string): DiskPorts {
+/** Disk access for the mounted volume. Only the agent uses the probe file. */
+export function createDiskIo(directory: string): DiskIo {
   const volume = new Volume(directory);
   return {
     volume,

@@ -1,115 +1,131 @@
-// Finds out that the group has gone on without this server while the server itself does not know it. Whoever is cut off from
-// one member, or stood still, is expelled by the others, and for 3 to 5 s more it is by its own view ONLINE in the majority and
-// answers reads, while another primary takes writes. The others know: they are asked, beside whoever looks, and often while there
-// is doubt.
+// Detects that the group has expelled the local server before the server itself notices. A member
+// that is cut off from one peer, or was frozen, is expelled, but for another 3 to 5 s it still
+// reports ONLINE with quorum. It would serve stale reads while a new primary accepts writes. So the
+// agent queries the peers in the background, and more often when it suspects an expulsion.
 
 import { type MemberFacts, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
-import { addressOf, hasRow, isOnline, stateOf, wentOnWithout } from "../decide/facts.ts";
+import { addressOf, isInView, isOnline, provesExpulsion, stateOf } from "../decide/facts.ts";
 import { openPeer, type PeerOptions } from "./peers.ts";
 
-/** Between two questions to the same member, while there is doubt. */
-const EVERY_MS = 100;
-/** Without doubt one of them is asked in so long, in turn: of a score of servers that are expelled, one has not missed anybody before. */
-const TURN_MS = 500;
-/** A server that is silent for 5 s is suspected; whoever was not looked at for this long may have been. */
-const GAP_MS = 3_000;
-/** For at least so long the others are asked after that, and after a member was silent: longer than opening a connection takes. */
-const DOUBT_MS = 3_000;
-/** How long the word of another member counts. */
-const WORD_MS = 1_000;
-/** How long one is waited for: a name may lead to a server that is no member. */
-const PATIENCE_MS = 2_500;
+/** Interval between queries to each peer while an expulsion is suspected. */
+const SUSPICION_POLL_MS = 100;
+/**
+ * Without a suspicion, one peer is queried per interval, in rotation. About one expelled server in
+ * twenty has seen no peer as UNREACHABLE beforehand, and serves stale reads until this query.
+ */
+const ROUTINE_POLL_MS = 500;
+/**
+ * The group suspects a server after 5 s of silence. A gap this long between two observations means
+ * that the local server may have been frozen for that long.
+ */
+const MAX_OBSERVATION_GAP_MS = 3_000;
+/** Minimum duration of a suspicion. It must be longer than opening a connection takes. */
+const MIN_SUSPICION_MS = 3_000;
+/** How long a peer's confirmation of membership is valid. */
+const CONFIRMATION_TTL_MS = 1_000;
+/** How long to wait for a confirmation. It may never come: a name may resolve to a non-member. */
+const CONFIRMATION_TIMEOUT_MS = 2_500;
 
-type Other = { session?: Session | undefined; asking: boolean; answeredAt: number };
+type Peer = { session?: Session | undefined; isQuerying: boolean; answeredAt: number };
 
-/** What the other members say of the own server's membership. */
+/** Asks the peers whether the local server is still a member of the group. */
 export class ExpulsionObserver {
   readonly #options: PeerOptions;
-  readonly #others = new Map<string, Other>();
-  #judgedAt = -Infinity;
-  #doubtedAt = -Infinity;
+  readonly #peers = new Map<string, Peer>();
+  #observedAt = -Infinity;
+  #suspectedAt = -Infinity;
   #confirmedAt = -Infinity;
-  #insideSince: number | undefined;
+  #onlineSince: number | undefined;
   #proof: MemberFacts | undefined;
-  #asks = false;
+  #isSuspected = false;
 
   constructor(options: PeerOptions) {
     this.#options = options;
   }
 
-  /** Whether there is doubt, and others who can end it. */
-  get asks(): boolean {
-    return this.#asks;
+  /** True while an expulsion is suspected and there are peers to query. */
+  get isSuspected(): boolean {
+    return this.#isSuspected;
   }
 
-  /** Whether it may not be let in yet: none of those who are asked has said lately that it is one of them, and more time is theirs. */
-  get doubts(): boolean {
+  /**
+   * True while this member must stay fenced: no peer has recently confirmed its membership, and the
+   * timeout has not passed.
+   */
+  get awaitsConfirmation(): boolean {
     const now = this.#options.clock.monotonic();
-    const waits = this.#insideSince !== undefined && now - this.#insideSince < PATIENCE_MS;
-    return this.asks && waits && now - this.#confirmedAt > WORD_MS;
+    const isWithinTimeout = this.#onlineSince !== undefined &&
+      now - this.#onlineSince < CONFIRMATION_TIMEOUT_MS;
+    return this.isSuspected && isWithinTimeout && now - this.#confirmedAt > CONFIRMATION_TTL_MS;
   }
 
-  /** What was just read of the own server, and `expelledIn` once another member has shown that. Waits for nobody. */
-  judge(member: MemberFacts): MemberFacts {
+  /**
+   * Takes a fresh observation of the local server and adds `expelledIn` if a peer has shown an
+   * expulsion. Starts the queries that are due, without waiting for them.
+   */
+  check(member: MemberFacts): MemberFacts {
     const now = this.#options.clock.monotonic();
-    const silent = member.members.some(({ state }) => state === "UNREACHABLE");
-    if (silent || now - this.#judgedAt > GAP_MS) this.#doubtedAt = now;
-    this.#judgedAt = now;
-    this.#insideSince = isOnline(member) ? this.#insideSince ?? now : undefined;
-    const doubtful = now - this.#doubtedAt < DOUBT_MS || this.#confirmedAt < this.#doubtedAt;
+    const hasUnreachablePeer = member.members.some(({ state }) => state === "UNREACHABLE");
+    if (hasUnreachablePeer || now - this.#observedAt > MAX_OBSERVATION_GAP_MS) {
+      this.#suspectedAt = now;
+    }
+    this.#observedAt = now;
+    this.#onlineSince = isOnline(member) ? this.#onlineSince ?? now : undefined;
+    const isSuspected = now - this.#suspectedAt < MIN_SUSPICION_MS ||
+      this.#confirmedAt < this.#suspectedAt;
     const isMember = stateOf(member) === "ONLINE";
-    this.#asks = isMember && doubtful && member.members.length > 1;
-    if (isMember) this.#askOthers(member, doubtful);
+    this.#isSuspected = isMember && isSuspected && member.members.length > 1;
+    if (isMember) this.#queryPeers(member, isSuspected);
     else this.close();
-    if (this.#proof === undefined || !wentOnWithout(member, this.#proof)) return member;
+    if (this.#proof === undefined || !provesExpulsion(member, this.#proof)) return member;
     return { ...member, expelledIn: this.#proof.viewId };
   }
 
-  /** Asks nobody any more. */
+  /** Closes all sessions to peers. */
   close(): void {
-    for (const { session } of this.#others.values()) session?.close();
-    this.#others.clear();
+    for (const { session } of this.#peers.values()) session?.close();
+    this.#peers.clear();
   }
 
-  #askOthers(member: MemberFacts, all: boolean): void {
+  #queryPeers(member: MemberFacts, all: boolean): void {
     const now = this.#options.clock.monotonic();
     const addresses = member.members.filter(({ uuid }) => uuid !== member.uuid).map(addressOf);
-    for (const [address, other] of this.#others) {
+    for (const [address, peer] of this.#peers) {
       if (addresses.includes(address)) continue;
-      other.session?.close();
-      this.#others.delete(address);
+      peer.session?.close();
+      this.#peers.delete(address);
     }
-    const turn = Math.round(now / TURN_MS) % addresses.length;
-    const everyMs = all ? EVERY_MS : TURN_MS - EVERY_MS;
+    const turn = Math.round(now / ROUTINE_POLL_MS) % addresses.length;
+    const everyMs = all ? SUSPICION_POLL_MS : ROUTINE_POLL_MS - SUSPICION_POLL_MS;
     for (const address of all ? addresses : addresses.slice(turn, turn + 1)) {
-      const other = this.#others.get(address) ?? { asking: false, answeredAt: -Infinity };
-      this.#others.set(address, other);
-      if (!other.asking && now - other.answeredAt >= everyMs) {
-        void this.#ask(address, other, member);
+      const peer = this.#peers.get(address) ?? { isQuerying: false, answeredAt: -Infinity };
+      this.#peers.set(address, peer);
+      if (!peer.isQuerying && now - peer.answeredAt >= everyMs) {
+        void this.#queryPeer(address, peer, member);
       }
     }
   }
 
-  // Never throws. Who does not answer proves nothing, but the network may be cut there, and the server itself may be expelled before
-  // it misses anybody.
-  async #ask(address: string, other: Other, member: MemberFacts): Promise<void> {
+  // Never throws. A peer that does not answer raises a suspicion: the network may be partitioned,
+  // and the local server may be expelled before it sees that peer as UNREACHABLE.
+  async #queryPeer(address: string, peer: Peer, member: MemberFacts): Promise<void> {
     const { clock } = this.#options;
-    other.asking = true;
+    peer.isQuerying = true;
     try {
-      if (other.session?.broken !== false) other.session = await openPeer(address, this.#options);
-      const theirs = await readMember(other.session);
-      if (wentOnWithout(member, theirs)) this.#proof = theirs;
-      else if (isOnline(theirs) && hasRow(theirs, member.uuid)) {
+      if (peer.session?.broken !== false) peer.session = await openPeer(address, this.#options);
+      const peerView = await readMember(peer.session);
+      if (provesExpulsion(member, peerView)) this.#proof = peerView;
+      else if (isOnline(peerView) && isInView(peerView, member.uuid)) {
         this.#confirmedAt = clock.monotonic();
       }
     } catch (error) {
-      other.session?.close();
-      const isSilent = !(error instanceof SqlError && error.alive);
-      if (isSilent && this.#others.get(address) === other) this.#doubtedAt = clock.monotonic();
+      peer.session?.close();
+      const isUnreachable = !(error instanceof SqlError && error.alive);
+      if (isUnreachable && this.#peers.get(address) === peer) this.#suspectedAt = clock.monotonic();
     }
-    if (this.#others.get(address) !== other) other.session?.close(); // closed meanwhile
-    other.asking = false;
-    other.answeredAt = clock.monotonic();
+    if (this.#peers.get(address) !== peer) peer.session?.close(); // removed during the query
+    peer.isQuerying = false;
+    peer.answeredAt = clock.monotonic();
   }
 }

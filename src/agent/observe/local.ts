@@ -1,5 +1,6 @@
-// Looks at the agent's own server: one statement per look over a kept-alive session, more only while the
-// server is not ONLINE or its group has changed. Says why when there is no session.
+// Observes the local server over a persistent session. An observation normally takes one statement,
+// and more while the server is not ONLINE or after a view change. If the server does not answer,
+// the observation says why.
 
 import { describeError } from "../../base/errors.ts";
 import type { Ping } from "../../mysql/admin.ts";
@@ -11,65 +12,71 @@ import type { Uses } from "../context.ts";
 
 type LocalOptions = Uses<"login" | "open" | "clock"> & {
   readonly server: Endpoint;
-  /** mysqladmin ping; asked only when a session fails without a reason from the server. */
+  /** Runs mysqladmin ping. Used only when a session fails without a MySQL error number. */
   readonly ping: (signal: AbortSignal) => Promise<Ping>;
-  /** Whether the container's loop has a mysqld running. */
+  /** Whether mysqld.sh has a mysqld process running. */
   readonly isRunning: () => Promise<boolean>;
-  /** Adds what the others say of it. */
-  readonly judge: (member: MemberFacts) => MemberFacts;
+  /** Adds the peers' evidence of an expulsion (expulsion.ts). */
+  readonly checkExpulsion: (member: MemberFacts) => MemberFacts;
 };
 
-/** What the own server says of itself, and from when. */
-export type OwnLook = { readonly at: number; readonly member: MemberFacts };
+/** The local server's membership state, and when it was read. */
+export type MemberReading = { readonly at: number; readonly member: MemberFacts };
 
-const CONNECT_MS = 2_000;
-/** After a login to a live server has timed out, until one is fast again. */
-const SLOW_CONNECT_MS = 6_000;
-const QUERY_MS = 3_000;
-const DATA_AGE_MS = 30_000;
+const CONNECT_TIMEOUT_MS = 2_000;
+/** Connect timeout after a login to a running server has timed out, until a login is fast again. */
+const SLOW_CONNECT_TIMEOUT_MS = 6_000;
+const QUERY_TIMEOUT_MS = 3_000;
+const DATA_TTL_MS = 30_000;
 const PING_EVERY_MS = 5_000;
-// Errors that a server gives while it goes away.
-const SHUTTING_DOWN = [1053, 1077, 1079];
+// MySQL errors that mean the server is shutting down.
+const SHUTDOWN_ERRNOS = [1053, 1077, 1079];
 
-/** The agent's own server, observed. */
+/** Observes the local server and opens sessions to it. */
 export class LocalObserver {
   readonly #options: LocalOptions;
   #session: Session | undefined;
-  #data: { of: string; at: number; facts: DataFacts } | undefined;
+  #data: { key: string; at: number; facts: DataFacts } | undefined;
   #ping: { at: number; result: Ping } | undefined;
   #everUp = false;
-  #connectMs = CONNECT_MS;
+  #connectMs = CONNECT_TIMEOUT_MS;
   /** Every open session of the agent's own account, MySQL Shell's included. */
   #opened: Session[] = [];
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: LocalOptions) {
     this.#options = options;
   }
 
-  /** The session of the last look, if there is one. */
+  /** The session of the last observation, if it is still open. */
   get session(): Session | undefined {
     return this.#session?.broken === false ? this.#session : undefined;
   }
 
-  /** The same, or else any other of the agent's: a full server admits only one administrator. */
+  /** Any open session of the agent. A server at max_connections admits only one administrator. */
   get anySession(): Session | undefined {
     return this.session ?? this.#opened.find(({ broken }) => !broken);
   }
 
-  /** The data is read anew at the next look. */
-  forgetData(): void {
+  /** Drops the cached GTID sets and metadata, so that the next observation reads them again. */
+  invalidateData(): void {
     this.#data = undefined;
   }
 
-  /** One observation; never throws. Looks are made one after the other. `share`: somebody else's look at this moment. */
-  look(signal: AbortSignal, share?: () => Promise<OwnLook> | undefined): Promise<LocalView> {
-    const view = this.#turn.then(() => this.#look(signal, share));
-    this.#turn = view;
+  /**
+   * Makes one observation and never throws. Concurrent calls are serialised. `share` may supply a
+   * result that the guard is reading at the same moment, which saves a statement.
+   */
+  observe(
+    signal: AbortSignal,
+    share?: () => Promise<MemberReading> | undefined,
+  ): Promise<LocalView> {
+    const view = this.#queue.then(() => this.#observe(signal, share));
+    this.#queue = view;
     return view;
   }
 
-  /** Does this with a session of its own: statements may take long. @throws SqlError */
+  /** Runs `work` on a separate session, for statements that may be slow. @throws SqlError */
   async withSession<T>(work: (session: Session) => Promise<T>): Promise<T> {
     const session = await this.open();
     try {
@@ -79,7 +86,7 @@ export class LocalObserver {
     }
   }
 
-  /** A session of one's own, as the agent or as somebody else. @throws SqlError */
+  /** Opens a separate session, by default with the agent's account. @throws SqlError */
   async open(login = this.#options.login): Promise<Session> {
     const { clock, open, server } = this.#options;
     const startedAt = clock.monotonic();
@@ -87,10 +94,12 @@ export class LocalObserver {
       server,
       login: await login(),
       connectTimeoutMs: this.#connectMs,
-      queryTimeoutMs: QUERY_MS,
+      queryTimeoutMs: QUERY_TIMEOUT_MS,
       clock,
     });
-    if (clock.monotonic() - startedAt < CONNECT_MS / 2) this.#connectMs = CONNECT_MS;
+    if (clock.monotonic() - startedAt < CONNECT_TIMEOUT_MS / 2) {
+      this.#connectMs = CONNECT_TIMEOUT_MS;
+    }
     if (login === this.#options.login) {
       this.#opened = [...this.#opened.filter(({ broken }) => !broken), session];
     }
@@ -101,43 +110,44 @@ export class LocalObserver {
     this.#session?.close();
   }
 
-  async #look(
+  async #observe(
     signal: AbortSignal,
-    share?: () => Promise<OwnLook> | undefined,
+    share?: () => Promise<MemberReading> | undefined,
   ): Promise<LocalView> {
     const now = this.#options.clock.monotonic();
     try {
       if (this.#session === undefined || this.#session.broken) this.#session = await this.open();
       const shared = await share?.()?.catch((error: unknown) => {
-        // One that hangs answers no other session either; a session that was ended says so at once.
-        if (this.#options.clock.monotonic() - now > QUERY_MS / 2) throw error;
+        // A slow failure means that the server hangs, so a retry would hang too. A quick failure
+        // means that only the guard's session was closed.
+        if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
       const { at, member: seen } = shared ?? { at: now, member: await readMember(this.#session) };
-      const member = this.#options.judge(seen);
+      const member = this.#options.checkExpulsion(seen);
       const data = await this.#dataOf(this.#session, member);
       this.#everUp = true;
       return { server: "up", at, member, data };
     } catch (error) {
       this.#session?.close();
       this.#session = undefined;
-      return { at: now, ...await this.#explain(error, signal) };
+      return { at: now, ...await this.#diagnose(error, signal) };
     }
   }
 
-  // ONLINE: once per view of the group and every half minute. Otherwise always.
+  // While the member is ONLINE, the data is cached until the view changes, for at most 30 s.
   async #dataOf(session: Session, member: MemberFacts): Promise<DataFacts> {
     const now = this.#options.clock.monotonic();
     const state = ownRow(member)?.state ?? "OFFLINE";
-    const of = `${member.uuid} ${state} ${member.viewId}`;
-    const known = this.#data;
-    const fresh = state === "ONLINE" && known?.of === of && now - known.at < DATA_AGE_MS;
-    if (fresh) return known.facts;
+    const key = `${member.uuid} ${state} ${member.viewId}`;
+    const cached = this.#data;
+    const fresh = state === "ONLINE" && cached?.key === key && now - cached.at < DATA_TTL_MS;
+    if (fresh) return cached.facts;
     const facts = await readData(session);
-    this.#data = { of, at: now, facts };
+    this.#data = { key, at: now, facts };
     return facts;
   }
 
-  async #explain(
+  async #diagnose(
     error: unknown,
     signal: AbortSignal,
   ): Promise<Omit<Exclude<LocalView, UpView>, "at">> {
@@ -149,12 +159,12 @@ export class LocalObserver {
     }
     if (error.errno !== undefined) {
       const { errno } = error;
-      return { server: SHUTTING_DOWN.includes(errno) ? "down" : "unusable", detail, errno };
+      return { server: SHUTDOWN_ERRNOS.includes(errno) ? "down" : "unusable", detail, errno };
     }
     const ping = await this.#lastPing(signal);
     const server = ping.state === "down" ? "down" : "unusable";
     if (!error.timedOut) return { server, detail };
-    if (ping.state === "alive") this.#connectMs = SLOW_CONNECT_MS;
+    if (ping.state === "alive") this.#connectMs = SLOW_CONNECT_TIMEOUT_MS;
     // On a starved server the ping times out too.
     return { server, detail, isSlow: server !== "down" || await this.#options.isRunning() };
   }

@@ -1,5 +1,5 @@
-// Puts the observations together to the facts of one decision. The own server is read before the peers:
-// a transaction that both have can then never look like one that only the own server has.
+// Combines the observations into the facts for one decision. The local server is read before the
+// peers, so a transaction that has reached both can never be mistaken for an errant one.
 
 import type { RestartRecord } from "../../api/cluster/cluster.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
@@ -25,7 +25,7 @@ import {
   type PeerView,
 } from "../decide/facts.ts";
 import { evaluateGroup, type ExistingGroup } from "../decide/group.ts";
-import { abandoned } from "./restarts.ts";
+import { findDiscardedGtids } from "./restarts.ts";
 import type { Uses } from "../context.ts";
 import type { ClusterReader } from "./cluster.ts";
 import type { DiskObserver } from "./disk.ts";
@@ -37,26 +37,26 @@ type ObserverOptions = Uses<"identity" | "multiPrimary" | "open" | "clock" | "lo
   readonly local: LocalObserver;
   readonly peers: PeerObserver;
   readonly cluster: ClusterReader;
-  readonly disk: Pick<DiskObserver, "look">;
-  /** GTID set of the backup that was restored to the volume, if one was. @throws when that is not known */
+  readonly disk: Pick<DiskObserver, "poll">;
+  /** GTID set of the backup restored to the volume, if any. @throws if that cannot be read */
   readonly readRestored: () => Promise<string | undefined>;
 };
 
-/** What only the first member needs to know, and only until the group exists. */
-type BeforeGroup = Pick<Facts, "claims" | "restored">;
+/** Facts that only ordinal 0 needs, and only until the group exists. */
+type BootstrapFacts = Pick<Facts, "claims" | "restored">;
 
-const CLAIMS_EVERY_MS = 1_000;
-const ACCOUNTS_EVERY_MS = 2_000;
-const LOGIN_MS = 2_000;
+const CLAIMS_TTL_MS = 1_000;
+const ACCOUNT_CHECK_TTL_MS = 2_000;
+const LOGIN_TIMEOUT_MS = 2_000;
 
-/** All that an agent can know. */
+/** Collects the facts for decide(). */
 export class Observer {
   readonly #options: ObserverOptions;
   readonly #self: Facts["self"];
-  #accountsTried: { at: number; current: boolean } | undefined;
-  #beforeGroupRead: { at: number; facts: BeforeGroup } | undefined;
-  /** The server of another Pod that has the own name. */
-  #successor: string | undefined;
+  #cachedAccountCheck: { at: number; current: boolean } | undefined;
+  #cachedBootstrapFacts: { at: number; facts: BootstrapFacts } | undefined;
+  /** server_uuid of the Pod that has replaced this one, if there is one. */
+  #replacementUuid: string | undefined;
 
   constructor(options: ObserverOptions) {
     this.#options = options;
@@ -72,11 +72,11 @@ export class Observer {
     };
   }
 
-  /** Facts without asking anybody but the own server. */
-  light(local: LocalView, history: History): Facts {
+  /** The facts that need no network request: the local server's state and the cached Cluster. */
+  localFacts(local: LocalView, history: History): Facts {
     const { clock, cluster, disk } = this.#options;
     return {
-      disk: disk.look(),
+      disk: disk.poll(),
       now: clock.monotonic(),
       self: this.#self,
       local,
@@ -86,36 +86,47 @@ export class Observer {
     };
   }
 
-  /** Everything a decision may need; `fresh`: every peer anew. @throws only if fresh, or to read the Cluster */
-  async full(
+  /**
+   * All facts that a decision may need. `fresh` reconnects to every peer.
+   * @throws only with `fresh` or `readCluster`
+   */
+  async allFacts(
     local: LocalView,
     history: History,
-    how: { fresh: boolean; readCluster?: boolean; signal: AbortSignal },
+    request: { fresh: boolean; readCluster?: boolean; signal: AbortSignal },
   ): Promise<Facts> {
     const { cluster: reader, peers: observer } = this.#options;
-    const cluster = how.readCluster === true ? await reader.read(how.signal) : reader.facts;
-    const { self } = this.light(local, history);
+    const cluster = request.readCluster === true ? await reader.read(request.signal) : reader.facts;
+    const { self } = this.localFacts(local, history);
     const addresses = this.#peerAddresses(local, cluster);
-    const [own, ...peers] = await observer.look([self.address, ...addresses], how.fresh);
-    const named = this.#whoIsNamed(local, own);
-    const relation = await this.#relation(local, peers, cluster?.restarts ?? []);
+    const [own, ...peers] = await observer.observe([self.address, ...addresses], request.fresh);
+    const uuidAtOwnAddress = this.#resolveOwnAddress(local, own);
+    const relation = await this.#compareWithGroup(local, peers, cluster?.restarts ?? []);
     const outage = cluster?.bootstrap.at === undefined
       ? undefined
-      : await this.#outage(local, peers, cluster.restarts);
-    const before = await this.#beforeGroup(cluster, how);
-    return { ...this.light(local, history), named, cluster, peers, relation, outage, ...before };
+      : await this.#compareMembers(local, peers, cluster.restarts);
+    const before = await this.#bootstrapFacts(cluster, request);
+    return {
+      ...this.localFacts(local, history),
+      uuidAtOwnAddress,
+      cluster,
+      peers,
+      relation,
+      outage,
+      ...before,
+    };
   }
 
-  // A successor that does not answer for a moment is one still.
-  #whoIsNamed(local: LocalView, own: PeerView | undefined): string | undefined {
-    if (own?.reachable !== true) return this.#successor;
+  // Once seen, a replacement server is remembered even while it is unreachable.
+  #resolveOwnAddress(local: LocalView, own: PeerView | undefined): string | undefined {
+    if (own?.reachable !== true) return this.#replacementUuid;
     const { uuid } = own.member;
-    this.#successor = local.server === "up" && uuid !== local.member.uuid ? uuid : undefined;
+    this.#replacementUuid = local.server === "up" && uuid !== local.member.uuid ? uuid : undefined;
     return uuid;
   }
 
-  // Every possible member: by the spec, by the group's view, by the metadata. The last two may
-  // name servers of another Cluster, which are never asked.
+  // The members according to the spec, the group's view and the metadata. The last two may name
+  // servers of another Cluster, which are never contacted.
   #peerAddresses(local: LocalView, cluster: ClusterFacts | undefined): string[] {
     const addresses = new Set(this.#self.addresses.slice(0, cluster?.members ?? 0));
     if (local.server === "up") {
@@ -126,7 +137,7 @@ export class Observer {
     return [...addresses].filter((address) => this.#self.addresses.includes(address)).sort();
   }
 
-  async #relation(
+  async #compareWithGroup(
     local: LocalView,
     peers: readonly PeerView[],
     restarts: readonly RestartRecord[],
@@ -148,20 +159,22 @@ export class Observer {
         group.online.map(({ data }) => subtractGtids(session, data.purged, executed)),
       );
       return {
-        errant: await abandoned(session, { uuid, mine, theirs }, restarts) ||
+        errant: await findDiscardedGtids(session, { uuid, mine, theirs }, restarts) ||
           await subtractGtids(session, mine, theirs),
         missing: await subtractGtids(session, theirs, mine),
-        // One donor that has everything is enough: the server tries one after the other.
+        // One donor with all the binary logs is enough, because MySQL tries each donor in turn.
         purged: gaps.includes("") ? "" : gaps[0] ?? "",
         accountsCurrent: await this.#accountsCurrent(group),
       };
     } catch (error) {
-      this.#options.log.debug("data not compared", { err: describeError(error) });
+      this.#options.log.debug("cannot compare GTID sets with the group", {
+        err: describeError(error),
+      });
       return undefined;
     }
   }
 
-  async #outage(
+  async #compareMembers(
     local: LocalView,
     peers: readonly PeerView[],
     restarts: readonly RestartRecord[],
@@ -174,8 +187,9 @@ export class Observer {
     const holding = (address: string, uuid: string, data: DataFacts) => {
       if (!hasData(data)) return [];
       const all = unionGtidSets(data.executed, data.received);
-      // What its applier failed at it cannot bring into a group, nor what comes after that. A server whose
-      // GTID set was reset for a clone still lists what it once received, and has none of it to apply.
+      // A server cannot contribute the transaction that its applier failed on, or any later one. A
+      // server whose GTID set was reset for a clone still lists what it once received, but no
+      // longer has those transactions.
       const canApply = data.conflict === "" && data.executed !== "";
       const gtids = canApply ? all : unionGtidSets(data.executed);
       return [{ address, uuid, all, gtids }];
@@ -185,29 +199,32 @@ export class Observer {
       ...peers.flatMap((peer) =>
         peer.reachable ? holding(peer.address, peer.member.uuid, peer.data) : []
       ),
-    ].toSorted((a, b) => a.address < b.address ? -1 : 1); // at most nine: as the ordinals are
+    ].toSorted((a, b) => a.address < b.address ? -1 : 1); // ordinals have only one digit
     try {
       const sets = holdings.map(({ all }) => all);
       const theirs = unionGtidSets(...sets);
-      const givenUp = await Promise.all(
-        holdings.map(({ all: mine, uuid }) => abandoned(session, { uuid, mine, theirs }, restarts)),
+      const discarded = await Promise.all(
+        holdings.map(({ all: mine, uuid }) =>
+          findDiscardedGtids(session, { uuid, mine, theirs }, restarts)
+        ),
       );
       const held = holdings.map(({ gtids }) => gtids);
       const beyond = (await compareGtids(session, sets, held))
-        .map((row, i) => row.map((own, j) => i === j ? own : givenUp[i] || own));
+        .map((row, i) => row.map((own, j) => i === j ? own : discarded[i] || own));
       return { holdings, beyond, ...await compareExecuted(session, local.data, peers) };
     } catch (error) {
-      log.debug("members not compared", { err: describeError(error) });
+      log.debug("cannot compare the members' GTID sets", { err: describeError(error) });
       return undefined;
     }
   }
 
-  // Both directions, as the servers themselves will log in: mine at the primary, the members' here.
+  // Tests the recovery accounts as the servers will use them: the local account on the primary, and
+  // the peers' accounts on the local server.
   async #accountsCurrent(group: ExistingGroup): Promise<boolean> {
     const { clock, identity, local, peers } = this.#options;
-    const known = this.#accountsTried;
-    if (known !== undefined && clock.monotonic() - known.at < ACCOUNTS_EVERY_MS) {
-      return known.current;
+    const cached = this.#cachedAccountCheck;
+    if (cached !== undefined && clock.monotonic() - cached.at < ACCOUNT_CHECK_TTL_MS) {
+      return cached.current;
     }
     const members = group.online.map(({ address }) => peers.sessionOf(address));
     const ours = local.session && await readRecoveryLogin(local.session);
@@ -220,47 +237,49 @@ export class Observer {
       logins.map(([server, login]) => this.#isRefused(server, login)),
     );
     const current = !refused.includes(true);
-    this.#accountsTried = { at: clock.monotonic(), current };
+    this.#cachedAccountCheck = { at: clock.monotonic(), current };
     return current;
   }
 
   async #isRefused(server: Endpoint, login: Login | undefined): Promise<boolean> {
     if (login === undefined) return false;
     const { clock, open } = this.#options;
-    const limits = { connectTimeoutMs: LOGIN_MS, queryTimeoutMs: LOGIN_MS };
+    const timeouts = { connectTimeoutMs: LOGIN_TIMEOUT_MS, queryTimeoutMs: LOGIN_TIMEOUT_MS };
     try {
-      const session = await open({ server, login, ...limits, clock });
+      const session = await open({ server, login, ...timeouts, clock });
       session.close();
       return false;
     } catch (error) {
-      return sqlErrno(error) === ACCESS_DENIED; // anything else says nothing about the password
+      return sqlErrno(error) === ACCESS_DENIED; // other errors do not implicate the password
     }
   }
 
-  /** Nothing is known if any of it cannot be read. */
-  async #beforeGroup(
+  /** Returns undefined if any part cannot be read. */
+  async #bootstrapFacts(
     cluster: ClusterFacts | undefined,
-    how: { fresh: boolean; signal: AbortSignal },
-  ): Promise<BeforeGroup | undefined> {
+    request: { fresh: boolean; signal: AbortSignal },
+  ): Promise<BootstrapFacts | undefined> {
     const { cluster: reader, identity, log, readRestored } = this.#options;
     if (cluster === undefined || cluster.bootstrap.at !== undefined) return undefined;
     if (identity.ordinal !== 0) return undefined;
     const now = this.#options.clock.monotonic();
-    const known = this.#beforeGroupRead;
-    if (!how.fresh && known !== undefined && now - known.at < CLAIMS_EVERY_MS) return known.facts;
+    const cached = this.#cachedBootstrapFacts;
+    if (!request.fresh && cached !== undefined && now - cached.at < CLAIMS_TTL_MS) {
+      return cached.facts;
+    }
     try {
-      const claims = await reader.claims(cluster, how.signal);
+      const claims = await reader.claims(cluster, request.signal);
       const facts = { claims, restored: await readRestored() };
-      this.#beforeGroupRead = { at: now, facts };
+      this.#cachedBootstrapFacts = { at: now, facts };
       return facts;
     } catch (error) {
-      log.debug("volumes not looked at", { err: describeError(error) });
+      log.debug("cannot check the volumes for existing data", { err: describeError(error) });
       return undefined;
     }
   }
 }
 
-/** What MySQL Shell checks by executed transactions alone before it reboots from the local server. */
+/** Computes the checks that MySQL Shell makes, on executed GTIDs only, before a reboot. */
 async function compareExecuted(
   session: Session,
   local: DataFacts,

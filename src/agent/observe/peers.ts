@@ -1,5 +1,5 @@
-// Looks at the other members' servers by SQL, all at once and with short limits, only while a decision
-// needs it. A silent peer costs its timeout once and is then left alone for a moment.
+// Queries the peers over SQL, in parallel and with short timeouts, only while a decision needs
+// them. After a timeout, a peer is skipped for a while so that it does not delay every tick.
 
 import { describeError } from "../../base/errors.ts";
 import { readData, readMember } from "../../mysql/queries.ts";
@@ -10,16 +10,16 @@ import type { PeerView } from "../decide/facts.ts";
 
 export type PeerOptions = Uses<"login" | "open" | "clock">;
 
-const CONNECT_MS = 1_500;
-const QUERY_MS = 2_000;
-/** Between two looks at the same peer. */
-const EVERY_MS = 250;
-/** After a peer that did not answer in time; one that refuses is asked again at once. */
-const SILENT_MS = 2_000;
+const CONNECT_TIMEOUT_MS = 1_500;
+const QUERY_TIMEOUT_MS = 2_000;
+/** Minimum interval between two queries to the same peer. */
+const POLL_MS = 250;
+/** Pause after a timeout. A peer that refuses the connection is retried at the normal interval. */
+const TIMEOUT_BACKOFF_MS = 2_000;
 
 type Peer = { session?: Session | undefined; view?: PeerView; notBefore: number };
 
-/** The other members, observed. */
+/** Keeps a session to each peer and caches its last observation. */
 export class PeerObserver {
   readonly #options: PeerOptions;
   readonly #peers = new Map<string, Peer>();
@@ -29,26 +29,27 @@ export class PeerObserver {
   }
 
   /**
-   * One view per address, in that order. `fresh` asks again even those asked a moment ago, and resolves their names anew:
-   * an open session stays with a Pod that was replaced meanwhile, and MySQL Shell will go by the name.
+   * Returns one observation per address, in the same order. `fresh` bypasses the cache and
+   * reconnects, which resolves the names again: an open session may still lead to a replaced Pod,
+   * whereas MySQL Shell will connect by name.
    */
-  async look(addresses: readonly string[], fresh = false): Promise<PeerView[]> {
-    return await Promise.all(addresses.map((address) => this.#lookAt(address, fresh)));
+  async observe(addresses: readonly string[], fresh = false): Promise<PeerView[]> {
+    return await Promise.all(addresses.map((address) => this.#observePeer(address, fresh)));
   }
 
-  /** The session to a peer that answered the last look. */
+  /** The open session to a peer, if its last query succeeded. */
   sessionOf(address: string): Session | undefined {
     const session = this.#peers.get(address)?.session;
     return session?.broken === false ? session : undefined;
   }
 
-  /** Ends all sessions; the next look opens new ones. */
+  /** Closes all sessions. The next observation opens new ones. */
   close(): void {
     for (const peer of this.#peers.values()) peer.session?.close();
     this.#peers.clear();
   }
 
-  async #lookAt(address: string, fresh: boolean): Promise<PeerView> {
+  async #observePeer(address: string, fresh: boolean): Promise<PeerView> {
     const { clock } = this.#options;
     const peer = this.#peers.get(address) ?? { notBefore: -Infinity };
     this.#peers.set(address, peer);
@@ -62,12 +63,12 @@ export class PeerObserver {
       const member = await readMember(peer.session);
       const data = await readData(peer.session);
       peer.view = { address, at, reachable: true, member, data };
-      peer.notBefore = at + EVERY_MS;
+      peer.notBefore = at + POLL_MS;
     } catch (error) {
       peer.session?.close();
       peer.session = undefined;
-      const slow = clock.monotonic() - at > CONNECT_MS / 2;
-      peer.notBefore = clock.monotonic() + (slow ? SILENT_MS : EVERY_MS);
+      const slow = clock.monotonic() - at > CONNECT_TIMEOUT_MS / 2;
+      peer.notBefore = clock.monotonic() + (slow ? TIMEOUT_BACKOFF_MS : POLL_MS);
       const alive = error instanceof SqlError && error.alive;
       peer.view = { address, at, reachable: false, alive, detail: describeError(error) };
     }
@@ -75,7 +76,7 @@ export class PeerObserver {
   }
 }
 
-/** A session to another member's server. @throws SqlError */
+/** Opens a session to a peer. @throws SqlError */
 export async function openPeer(
   address: string,
   { clock, login, open }: PeerOptions,
@@ -83,13 +84,13 @@ export async function openPeer(
   return await open({
     server: parseAddress(address),
     login: await login(),
-    connectTimeoutMs: CONNECT_MS,
-    queryTimeoutMs: QUERY_MS,
+    connectTimeoutMs: CONNECT_TIMEOUT_MS,
+    queryTimeoutMs: QUERY_TIMEOUT_MS,
     clock,
   });
 }
 
-/** The parts of `host:port`. */
+/** Splits `host:port`. */
 export function parseAddress(address: string): Endpoint {
   const colon = address.lastIndexOf(":");
   return { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) };

@@ -1,32 +1,43 @@
-// What a server still holds of a history that an approved restart of the group gave up. The group has given the same
-// GTIDs to other transactions since, so a comparison of sets calls it a part of the group's: the member would come back
-// with rows that nobody else has.
+// Finds transactions on a server that an approved reboot of the group discarded. The group has
+// since reused their GTIDs for other transactions, so a plain GTID comparison would miss them, and
+// the member would rejoin with rows that no other member has.
 //
-// Before MySQL Shell starts the group again it makes an account on the seed, with the binary log on: transactions of
-// the seed's own server_uuid. Of the members that were left out, whoever lacks these is from before.
+// Before a reboot, MySQL Shell creates an account on the seed with binary logging on. That leaves
+// marker transactions under the seed's own server_uuid. A member that was left out of the reboot
+// and has none of these markers still has the old history.
 
 import type { RestartRecord } from "../../api/cluster/cluster.ts";
-import { countTransactions, ofSource, unionGtidSets } from "../../mysql/replication/gtid.ts";
+import {
+  countTransactions,
+  filterGtidsBySource,
+  unionGtidSets,
+} from "../../mysql/replication/gtid.ts";
 import { subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
-/** What the server of this uuid holds, and all that the group, or any of the others, has. */
-export type Holding = { readonly uuid: string; readonly mine: string; readonly theirs: string };
+/** `mine` is the GTID set of the server with this UUID, `theirs` that of the other members. */
+export type GtidComparison = {
+  readonly uuid: string;
+  readonly mine: string;
+  readonly theirs: string;
+};
 
-/** The part of `mine` that was given up; empty: none. @throws SqlError */
-export async function abandoned(
+/** The part of `mine` that a reboot discarded, or "". @throws SqlError */
+export async function findDiscardedGtids(
   session: Session,
-  { mine, theirs, uuid }: Holding,
+  { mine, theirs, uuid }: GtidComparison,
   restarts: readonly RestartRecord[],
 ): Promise<string> {
   const parts: string[] = [];
   for (const { gtids, serverUuid, without } of restarts) {
-    // Any other that joins has new transactions, received, before it has the older ones.
+    // Check only members that were left out. A server that joins later receives new transactions
+    // before it has the markers, and would be mistaken for one with the old history.
     if (!without.includes(uuid)) continue;
-    const mark = ofSource(await subtractGtids(session, theirs, gtids), serverUuid);
-    const lacked = await subtractGtids(session, mark, mine);
-    const isFromBefore = mark !== "" && countTransactions(lacked) === countTransactions(mark);
-    if (isFromBefore) parts.push(await subtractGtids(session, mine, gtids));
+    const markers = filterGtidsBySource(await subtractGtids(session, theirs, gtids), serverUuid);
+    const missingMarkers = await subtractGtids(session, markers, mine);
+    const predatesReboot = markers !== "" &&
+      countTransactions(missingMarkers) === countTransactions(markers);
+    if (predatesReboot) parts.push(await subtractGtids(session, mine, gtids));
   }
   return unionGtidSets(...parts);
 }

@@ -1,17 +1,17 @@
-// What is on the data volume, read from its files. No statement is needed: SHOW BINARY LOGS would
-// wait behind a commit that waits for a full disk.
+// Measures the contents of the data volume from its files. It avoids SQL, because SHOW BINARY LOGS
+// would block behind a commit that waits for a full disk.
 
 import { readdir, readFile, rm, stat, statfs } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { dataDirectoryOn, PLACES } from "../../api/agent/pod-paths.ts";
+import { dataDirectoryOn, POD_PATHS } from "../../api/agent/pod-paths.ts";
 import { fileOf } from "../../mysql/binlog/binary-logs.ts";
 import type { LogFile } from "../../mysql/binlog/retention.ts";
-import { unlessGone } from "../../objectstore/folder.ts";
+import { ignoreNotFound } from "../../objectstore/folder.ts";
 
-/** Of the file system, in bytes. */
+/** Size and free space of the file system, in bytes. */
 export type Space = { readonly total: number; readonly free: number };
 
-/** Bytes on the volume by their kind. */
+/** Bytes used on the volume, by kind of file. */
 export type Contents = {
   readonly data: number;
   readonly binaryLogs: number;
@@ -37,7 +37,7 @@ export class Volume {
     return { total: blocks * bsize, free: bavail * bsize };
   }
 
-  /** The oldest first. */
+  /** The binary logs, oldest first. */
   async binaryLogs(): Promise<readonly LogFile[]> {
     const names = await this.#namesIn("binlog.index");
     const describe = async (name: string): Promise<LogFile> => ({
@@ -51,7 +51,7 @@ export class Volume {
     return [...this.#listed.closed, ...await Promise.all(names.slice(-1).map(describe))];
   }
 
-  /** Only for a log that is purged next. Until then it is listed with 0 bytes. */
+  /** Deletes a binary log that is about to be purged. Until the purge it is listed with 0 bytes. */
   async removeBinaryLog(number: number): Promise<void> {
     await rm(this.#pathOf(fileOf(number)), { force: true });
     this.#listed = undefined;
@@ -63,13 +63,13 @@ export class Volume {
     return name === undefined ? 0 : await this.#sizeOf(name);
   }
 
-  /** Visits every file. */
+  /** Sums up the space used. This is slow, as it visits every file. */
   async contents(): Promise<Contents> {
     const sums = { data: 0, binaryLogs: 0, relayLogs: 0, kept: 0, other: 0 };
-    // A saved binary log is a second link to the same file.
+    // A saved binary log is a hard link, so count each inode once.
     const counted = new Set<number>();
     for (const path of (await readdir(this.#directory, { recursive: true })).sort()) {
-      const file = await stat(join(this.#directory, path)).catch(unlessGone);
+      const file = await stat(join(this.#directory, path)).catch(ignoreNotFound);
       if (file === undefined || counted.has(file.ino)) continue;
       counted.add(file.ino);
       sums[kindOf(path)] += file.blocks * 512;
@@ -80,12 +80,12 @@ export class Volume {
   }
 
   async #namesIn(index: string): Promise<string[]> {
-    const text = await readFile(this.#pathOf(index), "utf8").catch(unlessGone) ?? "";
+    const text = await readFile(this.#pathOf(index), "utf8").catch(ignoreNotFound) ?? "";
     return text.split("\n").filter((line) => line !== "").map((line) => basename(line));
   }
 
   async #sizeOf(name: string): Promise<number> {
-    return (await stat(this.#pathOf(name)).catch(unlessGone))?.size ?? 0;
+    return (await stat(this.#pathOf(name)).catch(ignoreNotFound))?.size ?? 0;
   }
 
   #pathOf(name: string): string {
@@ -106,19 +106,19 @@ const KINDS: Readonly<Record<keyof Contents, { readonly name: string; readonly r
     binaryLogs: {
       name: "binary logs",
       remedy:
-        `Or delete the oldest binlog file in ${dataDirectoryOn(PLACES.volume)}, and then run ` +
+        `Or delete the oldest binlog file in ${dataDirectoryOn(POD_PATHS.volume)}, and then run ` +
         "PURGE BINARY LOGS BEFORE NOW() on this member",
     },
     relayLogs: { name: "relay logs", remedy: "Relay logs are deleted once they have been applied" },
     kept: {
       name: "kept copies",
       remedy:
-        `Or delete the folders errant and data.before-* in ${PLACES.volume}, if you do not need them`,
+        `Or delete the folders errant and data.before-* in ${POD_PATHS.volume}, if you do not need them`,
     },
     other: { name: "other files", remedy: "Or delete the files that are not mysqld's" },
   };
 
-/** Pure: what fills a volume, the largest part first, and the remedy for that part. */
+/** Pure: lists what fills the volume, largest part first, with the remedy for the largest. */
 export function describeContents(contents: Contents): string {
   const parts = (Object.keys(KINDS) as (keyof Contents)[])
     .map((kind) => ({ ...KINDS[kind], mebibytes: Math.round(contents[kind] / 2 ** 20) }))

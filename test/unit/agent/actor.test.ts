@@ -4,7 +4,7 @@ import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
 import { Actor, type ActorOptions } from "../../../src/agent/act/actor.ts";
 import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
-import { ActionError, type Permit, SwitchoverHeld } from "../../../src/agent/act/call.ts";
+import { ActionError, type Permit, SwitchoverPostponed } from "../../../src/agent/act/call.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { LeaseLock } from "../../../src/runtime/lease.ts";
@@ -32,14 +32,14 @@ function world(changes: Partial<ActorOptions> = {}): World {
       lease.held++;
       return Promise.resolve({
         signal: NEVER,
-        stillMine: () => !lease.lost,
+        isStillHeld: () => !lease.lost,
         release: () => Promise.resolve(void lease.held--),
       });
     },
   } as unknown as LeaseLock;
   const actor = new Actor({
     lease: actionLease,
-    lookAgain: () => Promise.resolve(a.facts(2)),
+    observeAgain: () => Promise.resolve(a.facts(2)),
     decide: () => ADD,
     perform: (action) => Promise.resolve(void done.push(action.type)),
     ended: () => done.push("ended"),
@@ -52,7 +52,7 @@ function world(changes: Partial<ActorOptions> = {}): World {
 }
 
 async function settle({ actor }: World, action: AgentAction): Promise<void> {
-  actor.consider(action, NEVER);
+  actor.startIfIdle(action, NEVER);
   while (actor.running !== undefined) await new Promise((resolve) => setImmediate(resolve));
 }
 
@@ -93,7 +93,7 @@ t.test("what a healthy member fails at is tried less and less often, and says no
       seen.push(w.actor.performing);
       return Promise.reject(new ActionError("other", `${type} failed`));
     },
-    lookAgain: () => Promise.resolve(a.facts(2, { local: joined ? a.facts(2).local : DOWN })),
+    observeAgain: () => Promise.resolve(a.facts(2, { local: joined ? a.facts(2).local : DOWN })),
     clock: { ...systemClock, monotonic: () => now, random: () => 0 },
   });
   let joined = false;
@@ -132,9 +132,9 @@ t.test("the own member is not started while somebody has the Lease", async (t) =
 t.test("the own member is started without the API server", async (t) => {
   const away = () => Promise.reject(new Error("ECONNREFUSED"));
   const noLease = { holder: "", tryAcquire: away } as unknown as LeaseLock;
-  const lookAgain = (how: "withApi" | "withoutApi") =>
+  const observeAgain = (how: "withApi" | "withoutApi") =>
     how === "withApi" ? away() : Promise.resolve(a.facts(2));
-  for (const changes of [{ lease: noLease, lookAgain }, { lookAgain }]) {
+  for (const changes of [{ lease: noLease, observeAgain }, { observeAgain }]) {
     const changed = world({ ...changes, decide: () => ADD });
     await settle(changed, START);
     t.same(changed.done, ["ended"], "it is decided again, too");
@@ -157,9 +157,9 @@ t.test("a step learns that the Lease is lost", async (t) => {
     },
   });
   await settle(w, ADD);
-  t.ok(permit?.stillMine());
+  t.ok(permit?.isStillHeld());
   w.lease.lost = true;
-  t.notOk(permit?.stillMine());
+  t.notOk(permit?.isStillHeld());
 });
 
 t.test("a failure is remembered until the member is steady", async (t) => {
@@ -189,21 +189,21 @@ t.test("what time does not cure is tried rarely", async (t) => {
 t.test("one action at a time, none after stop()", async (t) => {
   let finish: () => void = () => {};
   const w = world({ perform: () => new Promise((resolve) => finish = resolve) });
-  w.actor.consider(START, NEVER);
-  w.actor.consider(ADD, NEVER);
+  w.actor.startIfIdle(START, NEVER);
+  w.actor.startIfIdle(ADD, NEVER);
   t.equal(w.actor.running?.type, "start-group-replication");
   const stopped = w.actor.stop();
   finish();
   await stopped;
   t.equal(w.actor.running, undefined);
-  w.actor.consider(START, NEVER);
+  w.actor.startIfIdle(START, NEVER);
   t.equal(w.actor.running, undefined);
 });
 
 t.test("of two agents that want to start the group again, the second finds it started", async (t) => {
   const before = outage(0, { 0: 10, 1: 10, 2: 10 });
   const after = { ...before, peers: [1, 2].map((n) => a.peer(n)), outage: undefined };
-  const w = world({ decide, lookAgain: () => Promise.resolve(after) });
+  const w = world({ decide, observeAgain: () => Promise.resolve(after) });
   t.equal(decide(before).type, "reboot-cluster");
   await settle(w, decide(before));
   t.same(w.done, ["ended"]);
@@ -215,7 +215,7 @@ t.test("an approved plan is not carried out once a member holds more than it say
   const before = approved(outage(1, { 0: 10, 1: 12 }, { cluster }));
   const after = { ...before, outage: compared({ 0: 10, 1: 13 }) };
   t.equal(decide(before).type, "reboot-cluster");
-  const w = world({ decide, lookAgain: () => Promise.resolve(after) });
+  const w = world({ decide, observeAgain: () => Promise.resolve(after) });
   await settle(w, decide(before));
   t.same(w.done, ["ended"]);
 });
@@ -245,7 +245,10 @@ for (const chore of CHORES) {
 
 t.test("a switchover that is held has not failed", async (t) => {
   const chore: AgentAction = { type: "set-primary", to: "main-1:3306" };
-  const w = world({ decide: () => chore, perform: () => Promise.reject(new SwitchoverHeld("7")) });
+  const w = world({
+    decide: () => chore,
+    perform: () => Promise.reject(new SwitchoverPostponed("7")),
+  });
   for (let n = 0; n < 3; n++) await settle(w, chore);
   t.strictSame(w.actor.findings, []);
   t.ok(w.actor.history.retryAt > a.NOW, "and is not tried again at once");

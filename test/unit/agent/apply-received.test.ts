@@ -19,7 +19,7 @@ async function apply(look: (n: number) => Look, leasedLooks = Infinity): Promise
     const error = { channel: "group_replication_applier", number: 1062, message: "Duplicate" };
     return Promise.resolve([sql.includes("backlog") ? look(looks++) : error]);
   };
-  const permit = { stillMine: () => looks < leasedLooks, signal: new AbortController().signal };
+  const permit = { isStillHeld: () => looks < leasedLooks, signal: new AbortController().signal };
   await applyReceived({ query } as unknown as Session, permit)
     .catch(({ message }) => seen.push(message));
   return seen;

@@ -129,7 +129,7 @@ export function cluster(changes: Partial<ClusterFacts> = {}): ClusterFacts {
     recovery: { completeOutage: "Automatic", diverged: "Report" },
     restarts: [],
     stopped: [],
-    stuck: [],
+    podsWithDiskProblem: [],
     paused: false,
     wasStopped: false,
     deleting: false,

@@ -1,7 +1,7 @@
 import t from "tap";
 import {
-  BEGUN_MS,
   decideGuards,
+  GROUP_START_GRACE_MS,
   type Guard,
   type GuardInput,
 } from "../../../src/agent/decide/guards.ts";
@@ -29,7 +29,7 @@ const GUARDS: readonly Row[] = [
     name: "a primary that one look does not find in its view: nobody would lift the fence",
     before: a.member(0),
     member: { ...a.outside(0), ...writable },
-    openMs: 0,
+    unfencedMs: 0,
     expect: ["endClients"],
   },
   {
@@ -72,21 +72,21 @@ const GUARDS: readonly Row[] = [
     name: "primary that lost the majority",
     before: a.member(0),
     member: a.member(0, { members: minority(0) }),
-    openMs: 0,
+    unfencedMs: 0,
     expect: ["enterOfflineMode", "endClients"],
   },
   {
     name: "primary without which the others went on, and that does not know it",
     before: a.member(0),
     member: a.member(0, { expelledIn: "17954600589357117:6" }),
-    openMs: 0,
+    unfencedMs: 0,
     expect: ["enterOfflineMode", "endClients"],
   },
   {
     name: "secondary without which the others went on, and that does not know it",
     before: a.member(1),
     member: a.member(1, { expelledIn: "17954600589357117:6" }),
-    openMs: 0,
+    unfencedMs: 0,
     expect: ["enterOfflineMode"],
   },
   {
@@ -104,13 +104,13 @@ const GUARDS: readonly Row[] = [
     name: "secondary that lost the majority",
     before: a.member(1),
     member: a.member(1, { members: minority(1) }),
-    openMs: 0,
+    unfencedMs: 0,
     expect: ["enterOfflineMode"],
   },
   {
     name: "outside the group and open: Group Replication may be starting at this very moment",
     member: { ...a.outside(1, "ERROR"), superReadOnly: true },
-    openMs: BEGUN_MS - 1,
+    unfencedMs: GROUP_START_GRACE_MS - 1,
     expect: [],
   },
   {
@@ -138,7 +138,7 @@ const GUARDS: readonly Row[] = [
   {
     name: "opened by MySQL Shell before it refused clients: Group Replication may be starting",
     member: { ...a.outside(1), refusing: false },
-    openMs: 0,
+    unfencedMs: 0,
     expect: ["refuseClients", "endClients"],
   },
   {
@@ -165,14 +165,14 @@ const GUARDS: readonly Row[] = [
   {
     name: "in the group again and closed, and the others have not said yet that it is",
     member: a.member(1, closed),
-    doubts: true,
+    awaitsConfirmation: true,
     expect: [],
   },
   {
     name: "open in the group, and the others have not said that it is in it",
     before: a.member(1),
     member: a.member(1),
-    doubts: true,
+    awaitsConfirmation: true,
     expect: [],
   },
   {
@@ -203,19 +203,19 @@ const GUARDS: readonly Row[] = [
     name:
       "a primary that the agent's own fence has kept from writes for longer than an election takes",
     member: a.member(0, { superReadOnly: true }),
-    fencedMs: 5_000,
+    readOnlyMs: 5_000,
     expect: ["liftFence"],
   },
   {
     name: "a primary since just now: what it had received is applied before it takes writes",
     member: a.member(0, { superReadOnly: true }),
-    fencedMs: 4_999,
+    readOnlyMs: 4_999,
     expect: [],
   },
   {
     name: "a primary without which the others went on: it stays fenced",
     member: a.member(0, { superReadOnly: true, expelledIn: "17954600589357117:6", ...closed }),
-    fencedMs: 5_000,
+    readOnlyMs: 5_000,
     expect: ["refuseClients"],
   },
   {
@@ -243,11 +243,11 @@ const GUARDS: readonly Row[] = [
 
 for (const { name, expect, ...input } of GUARDS) {
   t.test(`decideGuards() ${name}`, (t) => {
-    const settled = { before: undefined, openMs: BEGUN_MS, fencedMs: 0 };
+    const settled = { before: undefined, unfencedMs: GROUP_START_GRACE_MS, readOnlyMs: 0 };
     const calm = {
       busy: false,
       caughtUp: true,
-      doubts: false,
+      awaitsConfirmation: false,
       leaving: false,
       recorded: true,
       paused: false,

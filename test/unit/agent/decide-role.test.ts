@@ -23,7 +23,7 @@ type Row = {
   age?: number;
   labels: Record<string, string | null>;
   service?: string;
-  mayBeNext?: boolean;
+  mayBeElected?: boolean;
 };
 
 const ROLES: readonly Row[] = [
@@ -45,7 +45,7 @@ const ROLES: readonly Row[] = [
     ordinal: 0,
     local: a.up(a.member(0, { members: silent })),
     labels: { "main-0": S },
-    mayBeNext: true,
+    mayBeElected: true,
   },
   {
     name: "a member that is not ONLINE loses its label",
@@ -108,7 +108,7 @@ const ROLES: readonly Row[] = [
   },
 ];
 
-for (const { name, ordinal, local, recorded, age, labels, service, mayBeNext } of ROLES) {
+for (const { name, ordinal, local, recorded, age, labels, service, mayBeElected } of ROLES) {
   t.test(`decideRoles() ${name}`, (t) => {
     const plan = decideRoles({
       now: a.NOW + (age ?? 0),
@@ -119,7 +119,7 @@ for (const { name, ordinal, local, recorded, age, labels, service, mayBeNext } o
     });
     t.same(Object.fromEntries(plan.labels), labels);
     t.equal(plan.primary?.pod, service);
-    t.equal(plan.mayBeNext ?? false, mayBeNext ?? false);
+    t.equal(plan.mayBeElected ?? false, mayBeElected ?? false);
     t.end();
   });
 }

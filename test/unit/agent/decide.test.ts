@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import { ACTION_TYPES } from "../../../src/agent/decide/actions.ts";
-import { decide, needsMore } from "../../../src/agent/decide/decide.ts";
+import { decide, needsPeers } from "../../../src/agent/decide/decide.ts";
 import { WAIT_REASONS } from "../../../src/api/conditions.ts";
 import * as a from "./builders.ts";
 import { DOWN, offline, testDecisions } from "./situations.ts";
@@ -40,15 +40,15 @@ t.test("the table reaches every action and every reason, and so does the README"
   t.end();
 });
 
-t.test("needsMore()", (t) => {
-  t.notOk(needsMore({ local: a.up(a.member(1)) }, true), "a steady member asks nobody");
-  t.ok(needsMore({ local: a.up(a.member(0)) }, false), "until the creation is recorded");
-  t.ok(needsMore({ local: offline() }, true));
-  t.notOk(needsMore({ local: DOWN }, true));
+t.test("needsPeers()", (t) => {
+  t.notOk(needsPeers({ local: a.up(a.member(1)) }, true), "a steady member asks nobody");
+  t.ok(needsPeers({ local: a.up(a.member(0)) }, false), "until the creation is recorded");
+  t.ok(needsPeers({ local: offline() }, true));
+  t.notOk(needsPeers({ local: DOWN }, true));
   const recovering = a.member(1, { members: [a.row(1, { state: "RECOVERING" })] });
-  t.notOk(needsMore({ local: a.up(recovering) }, true));
+  t.notOk(needsPeers({ local: a.up(recovering) }, true));
   const unknown = a.data({ metadata: a.metadata(0) });
-  t.ok(needsMore({ local: a.up(a.member(1), unknown) }, true), "not in the metadata");
+  t.ok(needsPeers({ local: a.up(a.member(1), unknown) }, true), "not in the metadata");
   t.end();
 });
 
@@ -60,7 +60,7 @@ t.test("a plan that waits for approval says the command, and what it costs", (t)
     message,
     `kubectl annotate --overwrite -n db mysqlcluster main mysql.oracle.com/approve-plan=${plan?.hash}`,
   );
-  t.match(message, "what main-2 alone holds cannot be known");
+  t.match(message, "main-2 may have transactions that no other member has");
   const early = decide(withoutMain2(1, a.cluster()));
   t.match(early, { message: /main-2 may still be running|it may still be running/ });
   t.notMatch(early, { message: /kubectl annotate/ }, "what cannot be approved is not offered");

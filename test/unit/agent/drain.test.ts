@@ -27,20 +27,20 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
   };
   const note = (what: string) => (...args: unknown[]) =>
     Promise.resolve(void done.push(`${what} ${args[0] ?? ""}`.trim()));
-  const held = { stillMine: () => true, release: note("Lease given up") };
+  const held = { isStillHeld: () => true, release: note("Lease given up") };
   const server = { blocked: false, lags: false, kills: 0, isWatched: false };
   const blockers = {
-    findHold: () => Promise.resolve(server.blocked ? "connection 7" : undefined),
+    findBlockingReason: () => Promise.resolve(server.blocked ? "connection 7" : undefined),
     catchesUp: () => Promise.resolve(!server.lags),
     end: () => Promise.resolve(server.blocked ? [server.kills++] : []),
-    keepEnding: () => server.isWatched = true,
+    keepKilling: () => server.isWatched = true,
     close: () => server.isWatched = false,
   };
   const drainer = new Drainer({
     blockersOf: () => blockers,
     identity: a.identity(0),
     multiPrimary: false,
-    look: () => {
+    observe: () => {
       if (view.refused) return Promise.resolve({ server: "unusable", at: 0, detail: "switching" });
       return Promise.resolve(a.up(a.member(0, { members: view.members })));
     },
@@ -91,7 +91,7 @@ t.test("the Service moves as soon as the group has switched, under the Lease to 
   await w.clock.advance(100);
   t.strictSame(w.done, ["Service to main-1", "clients ended", "labels go on"]);
   w.end();
-  t.equal(await drained, "handed over to main-1");
+  t.equal(await drained, "switched over to main-1");
   t.strictSame(w.done.slice(3), ["Shell ended", "Lease given up", "closed"]);
 });
 
@@ -102,7 +102,7 @@ t.test("a Shell that fails, and a group that did not switch", async (t) => {
   w.end();
   await settle();
   for (let n = 0; n < 110; n++) await w.clock.advance(50);
-  t.match(await drained, /not handed over: 51004/);
+  t.match(await drained, /switchover failed: 51004/);
   t.strictSame(w.done.slice(2), ["Shell ended", "labels go on", "Lease given up", "closed"]);
 });
 
@@ -140,7 +140,7 @@ t.test("no wait where it helps nobody", async (t) => {
 
 t.test("a Pod that was deleted by force hands nothing over: its name is another one's", async (t) => {
   const w = world({ own: { uid: "another" } });
-  t.match(await w.drainer.drain(NEVER), /^its Pod is gone/);
+  t.match(await w.drainer.drain(NEVER), /^the Pod is gone/);
   t.strictSame(w.done, ["closed"], "clients are kept out before mysqld leaves the group");
 });
 
@@ -161,7 +161,7 @@ t.test("clients stay outside until mysqld has stopped, or nobody stops it", asyn
 
 t.test("who is asked to take over makes itself the primary", async (t) => {
   const w = world({ members: SWITCHED });
-  const done = w.drainer.handOverTo({ to: a.addressOfOrdinal(0) }, NEVER);
+  const done = w.drainer.switchOverTo({ to: a.addressOfOrdinal(0) }, NEVER);
   await settle();
   w.view.members = [a.row(0), a.row(1)];
   await w.clock.advance(100);
@@ -196,7 +196,7 @@ t.test("a rollback that outlasts the drain leaves the primary to an election", a
   w.server.blocked = true;
   const drained = w.drainer.drain(NEVER);
   await pass(w, 25_200);
-  t.match(await drained, /^not handed over: a killed statement is still being rolled back/);
+  t.match(await drained, /^switchover failed: a killed statement is still being rolled back/);
   t.strictSame(w.calls, []);
 });
 
@@ -218,7 +218,7 @@ t.test("a drain tries again when MySQL Shell finds a member full", async (t) => 
     w.end();
     await pass(w, 5_500);
   }
-  t.match(await drained, /not handed over: 1040/);
+  t.match(await drained, /switchover failed: 1040/);
   t.equal(w.calls.length, 3);
 });
 
@@ -226,9 +226,9 @@ t.test("a requested switchover ends a blocker only if it is forced", async (t) =
   const w = world();
   const to = a.addressOfOrdinal(1);
   w.server.blocked = true;
-  await t.rejects(w.drainer.handOverTo({ to }, NEVER), { name: "SwitchoverHeld" });
+  await t.rejects(w.drainer.switchOverTo({ to }, NEVER), { name: "SwitchoverPostponed" });
   t.equal(w.server.kills, 0);
-  w.drainer.handOverTo({ to, force: true }, NEVER);
+  w.drainer.switchOverTo({ to, force: true }, NEVER);
   await pass(w, 1_000);
   t.ok(w.server.kills > 0);
   t.strictSame(w.calls, [], "neither starts before the rollback has ended");

@@ -23,7 +23,7 @@ t.test("whose disk takes no writes is told by the reason, not by the words of a 
     ],
   };
   const facts = clusterFacts({ ...KIND, metadata: { name: "main" }, spec: {}, status }, 0);
-  t.strictSame(facts.stuck, ["main-0", "main-1"]);
+  t.strictSame(facts.podsWithDiskProblem, ["main-0", "main-1"]);
   t.end();
 });
 

@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import {
+  createDiskIo,
+  type DiskIo,
   DiskObserver,
-  type DiskPorts,
   FULL_BYTES,
   STALL_MS,
-  volumePorts,
 } from "../../../src/agent/observe/disk.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
@@ -21,16 +21,16 @@ function observed() {
     free: FULL_BYTES,
     write: () => Promise.resolve(),
   };
-  const ports: DiskPorts = {
+  const ports: DiskIo = {
     freeBytes: () => Promise.resolve(disk.free),
     write: () => disk.write(),
   };
   const observer = new DiskObserver(ports, clock);
   const later = async (ms: number) => {
     await clock.advance(ms);
-    observer.look();
+    observer.poll();
     await turn();
-    return observer.look();
+    return observer.poll();
   };
   return { disk, later, observer };
 }
@@ -79,10 +79,10 @@ t.test("a disk that refuses says why", async (t) => {
 t.test("a real volume", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "volume-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
-  const ports = volumePorts(folder);
+  const ports = createDiskIo(folder);
   t.ok(await ports.freeBytes() > FULL_BYTES);
   await ports.write();
   await ports.write();
   t.same(readdirSync(folder), ["agent-probe"]);
-  await t.rejects(volumePorts(join(folder, "gone")).write(), { code: "ENOENT" });
+  await t.rejects(createDiskIo(join(folder, "gone")).write(), { code: "ENOENT" });
 });

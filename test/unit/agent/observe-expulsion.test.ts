@@ -1,5 +1,5 @@
 import t from "tap";
-import { wentOnWithout } from "../../../src/agent/decide/facts.ts";
+import { provesExpulsion } from "../../../src/agent/decide/facts.ts";
 import { ExpulsionObserver } from "../../../src/agent/observe/expulsion.ts";
 import type { MemberFacts } from "../../../src/mysql/queries.ts";
 import { Secret } from "../../../src/base/secret.ts";
@@ -52,8 +52,8 @@ const WORDS: readonly { name: string; other: MemberFacts; own?: MemberFacts; exp
 ];
 
 for (const { name, other, own = CUT_OFF, expect } of WORDS) {
-  t.test(`wentOnWithout() ${name}`, (t) => {
-    t.equal(wentOnWithout(own, other), expect);
+  t.test(`provesExpulsion() ${name}`, (t) => {
+    t.equal(provesExpulsion(own, other), expect);
     t.end();
   });
 }
@@ -83,10 +83,10 @@ function observed(says: Record<string, MemberFacts | SqlError>) {
   /** Looks every 100 ms for so long, as the guard does while there is doubt. */
   const look = async (member: MemberFacts, ms: number, everyMs = 100): Promise<MemberFacts> => {
     for (let time = 0; time < ms; time += everyMs) {
-      observer.judge(member);
+      observer.check(member);
       await clock.advance(everyMs);
     }
-    return observer.judge(member);
+    return observer.check(member);
   };
   return { clock, look, observer, says, seen };
 }
@@ -105,7 +105,7 @@ t.test("after its first seconds a member asks one of the others twice a second, 
   );
   t.ok(times.every((count) => count === 10 || count === 11), `${times} times in 10 s`);
   t.equal(seen.sessions, 2);
-  t.notOk(observer.asks);
+  t.notOk(observer.isSuspected);
 });
 
 t.test("who missed nobody hears that it was expelled, too", async (t) => {
@@ -145,7 +145,7 @@ t.test("who misses another member asks ten times a second", async (t) => {
   await look(a.member(0), 5_000);
   seen.asked = [];
   await look(CUT_OFF, 1_000);
-  t.ok(observer.asks);
+  t.ok(observer.isSuspected);
   t.ok(seen.asked.length >= 9, `${seen.asked.length} times in a second`);
 });
 
@@ -157,10 +157,10 @@ t.test("whoever asks one of them in vain asks all of them, before the server mis
   await look(a.member(0), 5_000);
   says[a.hostOf(1)] = new SqlError("Access denied", { errno: 1045 });
   await look(a.member(0), 3_000, 1_000);
-  t.notOk(observer.asks, "a refusal is an answer");
+  t.notOk(observer.isSuspected, "a refusal is an answer");
   says[a.hostOf(1)] = new SqlError("no answer within 2000 ms", {});
   await look(a.member(0), 3_000, 1_000);
-  t.ok(observer.asks);
+  t.ok(observer.isSuspected);
   says[a.hostOf(2)] = LATER;
   t.equal((await look(a.member(0), 200)).expelledIn, LATER.viewId);
 });
@@ -176,7 +176,7 @@ t.test("whoever stood still asks when it goes on", async (t) => {
     [a.hostOf(2)]: a.member(2),
   });
   await look(a.member(1), 4_000);
-  t.notOk(observer.asks);
+  t.notOk(observer.isSuspected);
   await clock.advance(3_100);
   seen.asked = [];
   await look(a.member(1), 1_000);
@@ -186,10 +186,10 @@ t.test("whoever stood still asks when it goes on", async (t) => {
 t.test("as long as nobody answers it goes on asking", async (t) => {
   const { look, observer, says } = observed({ [a.hostOf(2)]: a.outside(7) });
   await look(a.member(1), 20_000);
-  t.ok(observer.asks);
+  t.ok(observer.isSuspected);
   says[a.hostOf(2)] = a.member(2);
   await look(a.member(1), 200);
-  t.notOk(observer.asks);
+  t.notOk(observer.isSuspected);
 });
 
 t.test("a server outside the group asks nobody", async (t) => {
@@ -200,31 +200,31 @@ t.test("a server outside the group asks nobody", async (t) => {
 
 t.test("it doubts until one says that it is a member, or for 2.5 s", async (t) => {
   const { look, observer, says } = observed({ [a.hostOf(0)]: a.outside(7) });
-  observer.judge(a.member(1));
+  observer.check(a.member(1));
   await settle();
-  t.ok(observer.doubts, "nobody has answered");
+  t.ok(observer.awaitsConfirmation, "nobody has answered");
   await look(a.member(1), 2_000);
-  t.ok(observer.doubts, "and whoever has the name of a member says nothing of it");
+  t.ok(observer.awaitsConfirmation, "and whoever has the name of a member says nothing of it");
   says[a.hostOf(2)] = a.member(2);
   // main-2 hangs in its first question and is asked by nobody else.
   await look(a.member(1), 600);
-  t.notOk(observer.doubts);
-  t.ok(observer.asks, "it goes on asking");
+  t.notOk(observer.awaitsConfirmation);
+  t.ok(observer.isSuspected, "it goes on asking");
 });
 
 t.test("the word of one who knows it ends the doubt", async (t) => {
   const before = a.member(2, { viewId: `${CREATED}:4`, members: [a.row(0), a.row(2)] });
   const { look, observer, says } = observed({ [a.hostOf(2)]: before });
   await look(a.member(1), 200);
-  t.ok(observer.doubts, "a view from before it joined says nothing");
+  t.ok(observer.awaitsConfirmation, "a view from before it joined says nothing");
   says[a.hostOf(2)] = a.member(2);
   await look(a.member(1), 200);
-  t.notOk(observer.doubts);
+  t.notOk(observer.awaitsConfirmation);
 });
 
 t.test("a session that opens after the end is closed", async (t) => {
   const { observer, seen } = observed({ [a.hostOf(1)]: a.member(1), [a.hostOf(2)]: a.member(2) });
-  observer.judge(CUT_OFF);
+  observer.check(CUT_OFF);
   observer.close();
   await settle();
   t.equal(seen.sessions, 0);

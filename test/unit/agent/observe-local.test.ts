@@ -1,12 +1,12 @@
 import t from "tap";
-import { LocalObserver, type OwnLook } from "../../../src/agent/observe/local.ts";
+import { LocalObserver, type MemberReading } from "../../../src/agent/observe/local.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import { type Session, SqlError } from "../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 
 /** What one look says while somebody else looks, and how often the own session was asked for the member. */
-async function lookBeside(share: (clock: FakeClock) => Promise<OwnLook>) {
+async function lookBeside(share: (clock: FakeClock) => Promise<MemberReading>) {
   const clock = new FakeClock();
   let asked = 0;
   const query = (sql: string): Promise<object[]> => {
@@ -22,9 +22,9 @@ async function lookBeside(share: (clock: FakeClock) => Promise<OwnLook>) {
     login: () => Promise.resolve({ user: "agent", password: new Secret("") }),
     ping: () => Promise.resolve({ state: "alive" }),
     isRunning: () => Promise.resolve(true),
-    judge: (member) => member,
+    checkExpulsion: (member) => member,
   });
-  const looking = observer.look(new AbortController().signal, () => share(clock));
+  const looking = observer.observe(new AbortController().signal, () => share(clock));
   await clock.advance(10_000);
   await settle();
   const { at, server } = await looking;
@@ -43,7 +43,7 @@ t.test("where their session was ended it asks with its own", async (t) => {
 });
 
 t.test("a server that hangs is not waited for twice", async (t) => {
-  const share = async (clock: FakeClock): Promise<OwnLook> => {
+  const share = async (clock: FakeClock): Promise<MemberReading> => {
     await clock.sleep(3_000, new AbortController().signal);
     throw new SqlError("no answer within 3000 ms", {});
   };
@@ -64,9 +64,9 @@ t.test("a login that takes 3 s is reported as slow, and gets more time", async (
     login: () => Promise.resolve({ user: "agent", password: new Secret("") }),
     ping: () => Promise.resolve({ state: "alive" }),
     isRunning: () => Promise.resolve(true),
-    judge: (member) => member,
+    checkExpulsion: (member) => member,
   });
   const { signal } = new AbortController();
-  t.match(await observer.look(signal), { server: "unusable", isSlow: true });
-  t.match(await observer.look(signal), { server: "up" });
+  t.match(await observer.observe(signal), { server: "unusable", isSlow: true });
+  t.match(await observer.observe(signal), { server: "up" });
 });

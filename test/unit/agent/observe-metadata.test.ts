@@ -1,6 +1,6 @@
 import t from "tap";
 import { confineSessions } from "../../../src/agent/observe/confine.ts";
-import { judgeMetadata } from "../../../src/agent/observe/metadata.ts";
+import { describeMetadataDamage } from "../../../src/agent/observe/metadata.ts";
 import type { DataFacts, MemberFacts } from "../../../src/mysql/queries.ts";
 import type { Session, SessionOptions } from "../../../src/mysql/session.ts";
 import {
@@ -40,7 +40,7 @@ const CASES: readonly [title: string, MemberFacts, Partial<DataFacts>, says?: Re
 
 t.test("damaged metadata", async (t) => {
   for (const [title, server, changes, says] of CASES) {
-    const found = judgeMetadata(
+    const found = describeMetadataDamage(
       { cluster: cluster(), local: up(server) },
       data(changes),
       identity(0),
@@ -50,7 +50,7 @@ t.test("damaged metadata", async (t) => {
   }
   const creating = { cluster: UNBORN, local: up(member(0)) };
   t.equal(
-    judgeMetadata(creating, data(DROPPED), identity(0)),
+    describeMetadataDamage(creating, data(DROPPED), identity(0)),
     undefined,
     "the group is being created",
   );

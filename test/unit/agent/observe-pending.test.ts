@@ -58,17 +58,17 @@ t.test("PendingSettings looks again after a while, and keeps what it knows when 
       ? Promise.reject(new Error("gone"))
       : Promise.resolve({ written: file("a = 1"), wanted: file(wanted), by: wanted });
   const pending = new PendingSettings({ serverFiles, clock, log: silentLogger });
-  const look = async () => {
-    pending.look();
+  const poll = async () => {
+    pending.poll();
     await settle();
-    return pending.look();
+    return pending.poll();
   };
-  t.strictSame(await look(), []);
+  t.strictSame(await poll(), []);
   wanted = "a = 2";
-  t.strictSame(await look(), [], "not asked again at once");
+  t.strictSame(await poll(), [], "not asked again at once");
   await clock.advance(15_000);
-  t.strictSame(await look(), ["a"]);
+  t.strictSame(await poll(), ["a"]);
   wanted = undefined;
   await clock.advance(15_000);
-  t.strictSame(await look(), ["a"]);
+  t.strictSame(await poll(), ["a"]);
 });

@@ -7,7 +7,7 @@ import { perform } from "../../../src/agent/act/perform.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { clusterFacts } from "../../../src/agent/observe/cluster.ts";
 import type { ShellCall } from "../../../src/mysql/shell/request.ts";
-import { REFUSE } from "../../../src/mysql/client-fencing.ts";
+import { ADD_FENCE_MARKER } from "../../../src/mysql/client-fencing.ts";
 import { type Session, SqlError } from "../../../src/mysql/session.ts";
 import * as a from "./builders.ts";
 import { out } from "./situations.ts";
@@ -27,13 +27,13 @@ async function leave(
   const withSession = (use: (session: Session) => Promise<unknown>) => use(session);
   const identity = { endpointOf: () => ({ host: "main-0", port: 3306 }) };
   const options = { local: { withSession }, identity } as unknown as PerformOptions;
-  const permit = { stillMine: () => true, signal: new AbortController().signal };
+  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   await perform({ type: "leave-group" }, out({ local: a.up(member) }), { options, permit });
   return told;
 }
 
 t.test("leave-group sends the clients away before another member can be elected", async (t) => {
-  const expected = [`SET ${REFUSE}, GLOBAL offline_mode = ON`, "STOP GROUP_REPLICATION"];
+  const expected = [`SET ${ADD_FENCE_MARKER}, GLOBAL offline_mode = ON`, "STOP GROUP_REPLICATION"];
   t.same(await leave(() => Promise.resolve()), expected);
   const unanswered = () => Promise.reject(new SqlError("no answer within 10000 ms", {}));
   t.same(await leave(unanswered), expected, "it goes on without us");
@@ -63,7 +63,7 @@ t.test("create-cluster goes by the Cluster as it is now", async (t) => {
     ...{ shell: { run }, cluster: { writeStatus: async () => {} } },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
   } as unknown as PerformOptions;
-  const permit = { stillMine: () => true, signal: new AbortController().signal };
+  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   const action = { type: "create-cluster", startOver: false } as const;
   const facts = a.facts(0, { cluster: { ...a.UNBORN, groupReplication } });
   await t.rejects(perform(action, facts, { options, permit }), /enough/);
@@ -90,7 +90,7 @@ async function giveUp(unapplied: string, conflict = CONFLICT): Promise<string[]>
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
     saveErrant: (_: Session, what: object) => Promise.resolve(done.push(JSON.stringify(what))),
   } as unknown as PerformOptions;
-  const permit = { stillMine: () => true, signal: new AbortController().signal };
+  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   const seed = { name: "main-0", fate: "Seed", gtids: `${a.GROUP}:1-10`, beyond: `${a.GROUP}:11` };
   const plan = { hash: "1", action: "RestartGroup", seed: "main-0", members: [seed] } as const;
   const action = { type: "reboot-cluster", plan } as unknown as AgentAction;
@@ -109,6 +109,8 @@ t.test("a seed saves its logs before it forgets what it cannot apply", async (t)
 });
 
 t.test("it forgets nothing that the plan does not say, nor what it could apply", async (t) => {
-  t.match(await giveUp(`${a.GROUP}:11-12`), [/the plan gives up .*:11, and now it is .*:11-12$/]);
-  t.match(await giveUp(`${a.GROUP}:11`, ""), [/the plan gives up/]);
+  t.match(await giveUp(`${a.GROUP}:11-12`), [
+    /plan discards .*:11, and the unapplied transactions are now .*:11-12$/,
+  ]);
+  t.match(await giveUp(`${a.GROUP}:11`, ""), [/the approved plan discards/]);
 });

@@ -2,9 +2,9 @@ import t from "tap";
 import { type AgentAction, wait } from "../../../src/agent/decide/actions.ts";
 import { renderReport, type ReportInput } from "../../../src/agent/publish/report.ts";
 import {
+  isSameReport,
   parseInstanceReport,
   renderInstanceReport,
-  sameMeaning,
 } from "../../../src/api/agent/instance-report.ts";
 import type { RecoveryPlan } from "../../../src/api/agent/recovery-plan.ts";
 import { aReport } from "../controllers/cluster/builders.ts";
@@ -156,7 +156,7 @@ t.test("renderReport() keeps since when the reason stays", (t) => {
   const before = renderReport(input({ decision }));
   const after = renderReport(input({ decision, before, time: "2026-01-01T00:02:00Z" }));
   t.equal(after.waiting?.since, before.waiting?.since);
-  t.ok(sameMeaning(before, after), "nothing to write");
+  t.ok(isSameReport(before, after), "nothing to write");
   const other = renderReport(input({ decision: wait("NoQuorum", "x"), before, time: "later" }));
   t.equal(other.waiting?.since, "later");
   t.end();

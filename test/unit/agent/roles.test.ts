@@ -85,18 +85,18 @@ t.test("the primary Service is read before an election, and only written after i
   };
   const primary = { pod: "main-1", viewId: "1:7" };
   const read = "get main-primary";
-  t.strictSame(await want({ mayBeNext: true }), [read]);
-  t.strictSame(await want({ mayBeNext: true }), [], "once");
+  t.strictSame(await want({ mayBeElected: true }), [read]);
+  t.strictSame(await want({ mayBeElected: true }), [], "once");
   t.strictSame(await want({ primary }), ["look", "patch demo/main-primary of 7 main-1"]);
 
-  t.strictSame(await want({ mayBeNext: true }), [read]);
+  t.strictSame(await want({ mayBeElected: true }), [read]);
   t.strictSame(await want({}), [], "the primary is back");
   live = leading("main-2", "9");
   const moved = [read, "look", "patch demo/main-primary of 9 main-1"];
   t.strictSame(await want({ primary }), moved, "what was read for another election is forgotten");
 
   live = leading("main-1", "11");
-  t.strictSame(await want({ mayBeNext: true }), [read]);
+  t.strictSame(await want({ mayBeElected: true }), [read]);
   live = leading("main-0", "12");
   const again = [read, "look", "patch demo/main-primary of 12 main-1"];
   t.strictSame(await want({ primary }), again, "that it leads there is not taken from before");

@@ -126,7 +126,10 @@ t.test("saveErrant() keeps relay logs when some were received and never applied"
 
 t.test("saveErrant() refuses when one is in no log any more, and leaves nothing half", async (t) => {
   const { options, errant } = place(t, `${OWN}:1`);
-  await t.rejects(saveErrant({ ...options, errant: `${OWN}:1-2` }), /in no binary log any more/);
+  await t.rejects(
+    saveErrant({ ...options, errant: `${OWN}:1-2` }),
+    /was purged from the binary logs/,
+  );
   t.notOk(existsSync(errant));
 });
 

@@ -323,7 +323,7 @@ export const JOIN: readonly Row[] = [ // joining
       local: a.up(
         a.member(2, { uuid: NEW, members: [a.row(0), a.row(1), a.row(2, { uuid: NEW })] }),
       ),
-      named: NEW,
+      uuidAtOwnAddress: NEW,
     }),
     expect: { type: "remove-instance", via: VIA },
   },

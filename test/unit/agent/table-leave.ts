@@ -13,7 +13,7 @@ const view = (ordinal: number, ...rows: ReturnType<typeof a.row>[]) =>
 const lost = (ordinal: number) => a.row(ordinal, { state: "UNREACHABLE" });
 const lastIsPrimary = [a.row(0, { role: "SECONDARY" }), a.row(1), a.row(2, { role: "PRIMARY" })];
 const wants = (wantedPrimary: string) => a.facts(0, { cluster: a.cluster({ wantedPrimary }) });
-const HELD = { ...NO_HISTORY, isSwitchoverHeld: true };
+const HELD = { ...NO_HISTORY, isSwitchoverBlocked: true };
 const forced = (forcedTo: string) =>
   a.facts(0, {
     cluster: a.cluster({ wantedPrimary: "main-1", switchover: { forcedTo, schemasDiffer: true } }),
@@ -100,7 +100,7 @@ export const LEAVE: readonly Row[] = [
   ...Object.entries({
     request: wants("main-1"),
     "scale-down": asked(2, { local: view(2, ...lastIsPrimary) }, 2),
-    "agent upgrade": a.facts(1, { cluster: a.cluster({ heir: "main-1" }) }),
+    "agent upgrade": a.facts(1, { cluster: a.cluster({ upgradeCandidate: "main-1" }) }),
   }).flatMap(([why, facts]): Row[] => [{
     name: `the switchover of a ${why} is held by a long statement`,
     facts: { ...facts, history: HELD },
@@ -125,17 +125,17 @@ export const LEAVE: readonly Row[] = [
   },
   {
     name: "the operator asks this secondary to take over",
-    facts: a.facts(1, { cluster: a.cluster({ heir: "main-1" }) }),
+    facts: a.facts(1, { cluster: a.cluster({ upgradeCandidate: "main-1" }) }),
     expect: { type: "set-primary", to: a.addressOfOrdinal(1) },
   },
   {
     name: "the operator asks another secondary",
-    facts: a.facts(1, { cluster: a.cluster({ heir: "main-2" }) }),
+    facts: a.facts(1, { cluster: a.cluster({ upgradeCandidate: "main-2" }) }),
     expect: { type: "steady" },
   },
   {
     name: "it has taken over",
-    facts: a.facts(0, { cluster: a.cluster({ heir: "main-0" }) }),
+    facts: a.facts(0, { cluster: a.cluster({ upgradeCandidate: "main-0" }) }),
     expect: { type: "steady" },
   },
   {

@@ -61,17 +61,17 @@ export const MEMBER: readonly Row[] = [
   },
   {
     name: "a Pod that was replaced: its name leads to the new one",
-    facts: out({ named: a.uuidOf(7) }),
+    facts: out({ uuidAtOwnAddress: a.uuidOf(7) }),
     expect: wait("Replaced"),
   },
   {
     name: "the own name leads here",
-    facts: out({ named: a.uuidOf(2) }),
+    facts: out({ uuidAtOwnAddress: a.uuidOf(2) }),
     expect: { type: "start-group-replication" },
   },
   {
     name: "the own name leads nowhere yet",
-    facts: out({ named: undefined }),
+    facts: out({ uuidAtOwnAddress: undefined }),
     expect: { type: "start-group-replication" },
   },
   // in the group

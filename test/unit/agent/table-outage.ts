@@ -252,7 +252,7 @@ export const OUTAGE: readonly Row[] = [
   {
     name: "the plan is approved, and was carried out before",
     facts: approved(withoutMain2(1), {
-      donePlan: approved(withoutMain2(1)).cluster?.approvedPlan,
+      completedPlan: approved(withoutMain2(1)).cluster?.approvedPlan,
     }),
     expect: wait("CompleteOutage"),
   },

@@ -180,7 +180,7 @@ export const RETURN: readonly Row[] = [
   },
   {
     name: "errant transactions, the approved plan was carried out before",
-    facts: approved(ERRANT, { donePlan: approved(ERRANT).cluster?.approvedPlan }),
+    facts: approved(ERRANT, { completedPlan: approved(ERRANT).cluster?.approvedPlan }),
     expect: wait("Diverged"),
   },
   {
@@ -309,7 +309,7 @@ export const RETURN: readonly Row[] = [
   },
   {
     name: "a Pod that was replaced, with errant transactions that may be cloned away",
-    facts: diverged({ cluster: RECLONE, named: a.uuidOf(7) }),
+    facts: diverged({ cluster: RECLONE, uuidAtOwnAddress: a.uuidOf(7) }),
     expect: wait("Replaced"),
   },
 ];

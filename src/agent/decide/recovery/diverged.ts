@@ -1,17 +1,18 @@
-// Pure: what becomes of a server whose data cannot be a part of the group's: it has transactions that the group has
-// not, or other rows under the same ones. It stays out and read-only until somebody allows to discard that.
+// Pure: the next action for a diverged server, one that has errant transactions, or different rows
+// under the same GTIDs. It stays outside the group and read-only until the user allows its data to
+// be replaced.
 
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts, MetadataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import { addressOf, type Facts, isRegistered, type UpView } from "../facts.ts";
 import type { ExistingGroup } from "../group.ts";
-import { approval, isApproved, planReclone } from "./recovery-plan.ts";
+import { approvalCommand, isApproved, planReclone } from "./recovery-plan.ts";
 
 export type LocalWithData = UpView & { readonly data: DataFacts };
 
-/** What it does about that; undefined when its data is a part of the group's, as far as is known. */
-export function diverged(
+/** The action for a diverged server, or undefined if no divergence is known. */
+export function decideDiverged(
   facts: Facts,
   local: LocalWithData,
   group: ExistingGroup,
@@ -21,55 +22,63 @@ export function diverged(
   const errant = relation?.errant ?? "";
   if (errant === "" && conflict === "") return undefined;
   const registered = isRegistered(group.metadata, local.member.uuid);
-  // A set is errant only against all that the group has, and that the primary has for certain.
+  // Only the primary is certain to have all of the group's transactions. Without its GTID set, a
+  // transaction cannot be called errant.
   const primary = group.online.find(({ address }) => address === group.primary);
   if (primary === undefined) {
     return wait(
       "WaitingForPrimary",
-      "this member holds what those who answer do not; the primary must answer first",
+      "this member may have diverged from the reachable members; waiting for the primary to " +
+        "confirm that",
     );
   }
-  const message = describe(errant, conflict);
+  const message = describeDivergence(errant, conflict);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
   const plan = planReclone(facts, local, errant);
-  // Other rows may be the right ones: the spec allows to discard transactions of its own and nothing else.
-  const asked = cluster.recovery.diverged === "Report" || conflict !== "";
-  if (asked && !isApproved(plan, cluster)) {
-    const offer = `${message}. To save ${conflict === "" ? "them as a file" : "its logs"} on its ` +
-      `volume and replace its data by the group's: ${approval(plan, facts)}`;
+  // spec.recovery.diverged only covers errant transactions. Differing rows always need approval,
+  // because this member's may be the correct ones.
+  const needsApproval = cluster.recovery.diverged === "Report" || conflict !== "";
+  if (needsApproval && !isApproved(plan, cluster)) {
+    const saved = conflict === "" ? "those transactions" : "its logs";
+    const offer = `${message}. To save ${saved} on its volume and replace its data with a clone ` +
+      `from the group: ${approvalCommand(plan, facts)}`;
     return { ...wait("Diverged", offer), plan };
   }
-  const old = waitForOldSelf(local, group, self.address);
-  if (old !== undefined) return old;
+  const listed = waitUntilExpelled(local, group, self.address);
+  if (listed !== undefined) return listed;
   const via = primary.address;
-  if (!registered && isStale(group.metadata, self.address)) return { type: "remove-instance", via };
-  const how = { via, errant, conflict, registered, ...(asked ? { plan } : {}) };
-  return { type: "reclone-instance", ...how };
+  if (!registered && hasEntryAt(group.metadata, self.address)) {
+    return { type: "remove-instance", via };
+  }
+  const approved = needsApproval ? { plan } : {};
+  return { type: "reclone-instance", via, errant, conflict, registered, ...approved };
 }
 
-function describe(errant: string, conflict: string): string {
-  const own = `this member holds transactions that the group does not: ${describeGtidSet(errant)}`;
-  const other = "this member has other rows than the group, although its transactions are the " +
-    `group's: ${conflict}. Compare them with the other members'; once they are mended, ` +
-    "restart mysqld here";
-  const found = [errant === "" ? [] : own, conflict === "" ? [] : other].flat().join("; ");
-  return `${found}; it stays out and read-only, and nothing is discarded`;
+function describeDivergence(errant: string, conflict: string): string {
+  const gtids = `this member has errant transactions: ${describeGtidSet(errant)}`;
+  const rows = `this member's rows differ from the group's under the same GTIDs: ${conflict}. ` +
+    "Compare them with the other members', repair them, then restart mysqld on this member";
+  const found = [errant === "" ? [] : gtids, conflict === "" ? [] : rows].flat().join("; ");
+  return `${found}. It stays outside the group and read-only, and no data is discarded`;
 }
 
-/** Whether the metadata has this address with another server: the volume was replaced. */
-export function isStale(metadata: MetadataFacts | undefined, own: string): boolean {
-  return metadata?.instances.some(({ address }) => address === own) === true;
+/**
+ * Whether the metadata has an entry at this address. For a server whose UUID is not registered,
+ * that entry is stale: the volume was replaced.
+ */
+export function hasEntryAt(metadata: MetadataFacts | undefined, ownAddress: string): boolean {
+  return metadata?.instances.some(({ address }) => address === ownAddress) === true;
 }
 
-/** Why it cannot do anything yet: the group still lists it. */
-export function waitForOldSelf(
+/** Waits while the group's view still lists this server or its address from before it left. */
+export function waitUntilExpelled(
   { member: { uuid } }: UpView,
   { view }: ExistingGroup,
-  own: string,
+  ownAddress: string,
 ): AgentAction | undefined {
-  const old = view.find((row) => row.uuid === uuid || addressOf(row) === own);
-  return old && wait(
+  const listed = view.find((row) => row.uuid === uuid || addressOf(row) === ownAddress);
+  return listed && wait(
     "WaitingForView",
-    `the group still lists this member as ${old.state}; it may return once it is expelled`,
+    `the group still lists this member as ${listed.state}; it can rejoin once it is expelled`,
   );
 }

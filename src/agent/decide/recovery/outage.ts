@@ -1,8 +1,10 @@
-// Pure: what a complete outage is, judged by everything that was seen with SQL: who holds what, who could be
-// the seed, whose data nobody can see. Which set contains which a server has computed (facts.outage).
+// Pure: assesses a complete outage: which server has which transactions, which can be the seed of
+// the reboot, and which members are missing. MySQL has already compared the GTID sets
+// (facts.outage).
 //
-// Why a majority that holds everything is not enough: members acknowledge a transaction when they have it in
-// memory. After a power cut it may be on the disk of one of them alone, and that may be the missing one.
+// A majority of the members is not enough for a safe reboot. Members acknowledge a transaction once
+// it is in their memory, so after a power failure it may be on only one disk, and that may be the
+// missing member's.
 
 import { podName } from "../../../api/names.ts";
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
@@ -15,112 +17,116 @@ import {
   type OutageFacts,
   stateOf,
 } from "../facts.ts";
-import { sealPlan } from "./recovery-plan.ts";
+import { withPlanHash } from "./recovery-plan.ts";
 
 type Server = { readonly address: string; readonly member: MemberFacts; readonly data: DataFacts };
-type Holding = OutageFacts["holdings"][number];
+type ServerGtids = OutageFacts["holdings"][number];
 
 export type Outage = {
-  readonly holdings: readonly Holding[];
+  readonly holdings: readonly ServerGtids[];
   readonly beyond: OutageFacts["beyond"];
   readonly unapplied: OutageFacts["unapplied"];
   readonly lackPurged: OutageFacts["lackPurged"];
-  /** Index of the holding that would become the group's data; undefined: no server is this group's. */
+  /** Index of the seed in `holdings`. Undefined if no reachable server belongs to the group. */
   readonly seed: number | undefined;
-  /** Whether the seed holds everything that anybody who answers holds. */
+  /** Whether the seed has every transaction that any reachable server has. */
   readonly complete: boolean;
-  /** Members whose data nobody can see. */
+  /** Members whose data cannot be inspected: they are unreachable, or their volume was replaced. */
   readonly absent: readonly { readonly address: string; readonly why: "silent" | "replaced" }[];
-  /** Servers that received what they cannot apply, and why not. */
-  readonly stuck: readonly { readonly name: string; gtids: string; conflict: string }[];
-  /** Servers that have not come to rest outside the group. */
-  readonly unsettled: readonly string[];
-  /** Servers outside the group whose part of it may still be at work. */
+  /** Servers that cannot apply transactions they have received, with the applier's error. */
+  readonly cannotApply: readonly { readonly name: string; gtids: string; conflict: string }[];
+  /** Servers that are still in a group, or are starting Group Replication. */
+  readonly stillInGroup: readonly string[];
+  /** Servers in ERROR, whose Group Replication threads may still be running. */
   readonly leaving: readonly string[];
 };
 
 /** Why a server without an applier error cannot apply what it received. */
-const RESET = "its GTID set was reset";
+const GTID_RESET_CAUSE = "its GTID set was reset";
 
-/** The outage as this agent sees it; undefined while the servers' data has not been compared. */
-export function judgeOutage(facts: Facts, cluster: ClusterFacts): Outage | undefined {
+/** Assesses the outage. Returns undefined until the servers' GTID sets have been compared. */
+export function assessOutage(facts: Facts, cluster: ClusterFacts): Outage | undefined {
   const { outage } = facts;
   if (outage === undefined) return undefined;
   const servers = serversOf(facts);
   const candidates = outage.holdings.flatMap((holding, index) => {
     const server = servers.find(({ address }) => address === holding.address);
-    return server !== undefined && isOfGroup(server, facts, cluster) ? [{ index, server }] : [];
+    return server !== undefined && belongsToGroup(server, facts, cluster)
+      ? [{ index, server }]
+      : [];
   });
-  const whole = candidates.find(({ index }) => outage.beyond.every((row) => row[index] === ""));
-  const failed = ({ server }: (typeof candidates)[0]) => Number(server.data.conflict !== "");
-  const best = whole ??
+  const completeSeed = candidates.find(({ index }) =>
+    outage.beyond.every((row) => row[index] === "")
+  );
+  const hasConflict = ({ server }: (typeof candidates)[0]) => Number(server.data.conflict !== "");
+  const best = completeSeed ??
     candidates.toSorted((a, b) =>
-      lostBy(outage, a.index) - lostBy(outage, b.index) || failed(a) - failed(b) ||
+      countLost(outage, a.index) - countLost(outage, b.index) || hasConflict(a) - hasConflict(b) ||
       a.index - b.index
     )[0];
-  const copies = whole === undefined ? candidates : [whole];
+  const copies = completeSeed === undefined ? candidates : [completeSeed];
   return {
     ...outage,
     seed: best?.index,
-    complete: whole !== undefined,
+    complete: completeSeed !== undefined,
     absent: absentMembers(facts, cluster, copies.map(({ server }) => server.data.metadata)),
-    stuck: servers.flatMap(({ address, data: { conflict } }) => {
+    cannotApply: servers.flatMap(({ address, data: { conflict } }) => {
       const index = outage.holdings.findIndex((holding) => holding.address === address);
       const gtids = outage.beyond[index]?.[index] ?? "";
       return gtids === ""
         ? []
-        : [{ name: nameOf(facts, address), gtids, conflict: conflict || RESET }];
+        : [{ name: nameOf(facts, address), gtids, conflict: conflict || GTID_RESET_CAUSE }];
     }),
-    unsettled: servers.filter(({ member, data }) => !isSettled(member, data))
+    stillInGroup: servers.filter(({ member, data }) => !isOutsideGroup(member, data))
       .map(({ address, member }) => `${nameOf(facts, address)} (${stateOf(member)})`),
     leaving: servers.filter(({ member }) => stateOf(member) === "ERROR")
       .map(({ address }) => nameOf(facts, address)),
   };
 }
 
-/** The Pod behind an address; the address if it is none of the Cluster's. */
+/** The Pod name for an address, or the address itself if it is not one of this Cluster's. */
 export function nameOf({ self }: Facts, address: string): string {
   const ordinal = self.addresses.indexOf(address);
   return ordinal < 0 ? address : podName(self.clusterName, ordinal);
 }
 
-/** What a person may approve: the seed's data becomes the group's. */
-export function planRestart(facts: Facts, outage: Outage, cluster: ClusterFacts): RecoveryPlan {
+/** The recovery plan for a reboot from the seed's data, for the user to approve. */
+export function planReboot(facts: Facts, outage: Outage, cluster: ClusterFacts): RecoveryPlan {
   const { absent, beyond, holdings, seed = 0 } = outage;
   const present = holdings.map(({ address, gtids }, index) => {
-    const own = beyond[index]?.[seed] ?? "";
+    const surplus = beyond[index]?.[seed] ?? "";
     const name = nameOf(facts, address);
-    const extra = own === "" ? {} : { beyond: own };
+    const extra = surplus === "" ? {} : { beyond: surplus };
     if (index === seed) return { name, fate: "Seed" as const, gtids, ...extra };
-    if (own === "") return { name, fate: "Rejoin" as const, gtids };
+    if (surplus === "") return { name, fate: "Rejoin" as const, gtids };
     return { name, fate: "Diverges" as const, gtids, ...extra };
   });
-  const unseen = absent.map(({ address, why }) => {
+  const absentEntries = absent.map(({ address, why }) => {
     const name = nameOf(facts, address);
     const stopped = why === "replaced" || cluster.stopped.includes(name);
     return { name, fate: "Absent" as const, stopped };
   });
-  return sealPlan({
+  return withPlanHash({
     action: "RestartGroup",
     seed: nameOf(facts, holdings[seed]?.address ?? ""),
-    members: [...present, ...unseen].toSorted((a, b) => a.name < b.name ? -1 : 1),
+    members: [...present, ...absentEntries].toSorted((a, b) => a.name < b.name ? -1 : 1),
   });
 }
 
 function serversOf({ local, peers, self }: Facts): Server[] {
-  const own = local.server === "up" && local.data !== undefined
+  const localServer = local.server === "up" && local.data !== undefined
     ? [{ address: self.address, member: local.member, data: local.data }]
     : [];
-  return [...own, ...peers.filter((peer) => peer.reachable)];
+  return [...localServer, ...peers.filter((peer) => peer.reachable)];
 }
 
-function isSettled(member: MemberFacts, data: DataFacts): boolean {
+function isOutsideGroup(member: MemberFacts, data: DataFacts): boolean {
   const state = stateOf(member);
   return (state === "OFFLINE" || state === "ERROR") && data.starting !== "atBoot";
 }
 
 // The metadata must name the Cluster, the recorded group, and the server itself.
-function isOfGroup({ data, member }: Server, { self }: Facts, cluster: ClusterFacts): boolean {
+function belongsToGroup({ data, member }: Server, { self }: Facts, cluster: ClusterFacts): boolean {
   const { clusters = [] } = data.metadata ?? {};
   const recorded = cluster.bootstrap.groupName;
   return isRegistered(data.metadata, member.uuid) &&
@@ -129,12 +135,12 @@ function isOfGroup({ data, member }: Server, { self }: Facts, cluster: ClusterFa
     );
 }
 
-/** How many transactions would not be in the group with this seed; the same one may count twice. */
-function lostBy({ beyond }: OutageFacts, seed: number): number {
+/** How many transactions a reboot from this seed would lose, counted once per server. */
+function countLost({ beyond }: OutageFacts, seed: number): number {
   return beyond.reduce((sum, row) => sum + countTransactions(row[seed] ?? ""), 0);
 }
 
-// Members by their server's uuid, not by their name: a name may lead to a new server with an empty volume.
+// Members are identified by server_uuid, because an address may now belong to a new, empty server.
 function absentMembers(
   facts: Facts,
   cluster: ClusterFacts,
@@ -150,7 +156,8 @@ function absentMembers(
     const answers = servers.some((server) => server.address === address);
     absent.set(address, answers ? "replaced" : "silent");
   }
-  // One that the metadata does not know may have been in the group: it joins before it is written down.
+  // A member that is not in the metadata may still have been in the group, because a server joins
+  // before it is registered.
   for (const address of facts.self.addresses.slice(0, cluster.members)) {
     if (!servers.some((server) => server.address === address)) absent.set(address, "silent");
   }

@@ -1,7 +1,8 @@
-// Pure: what a server does when the group was created and nobody who answers is in it with a majority. The
-// group starts again by itself only if that can lose nothing: every member is up and outside any group, and
-// one of them holds all that any of them executed or received. In every other case a person decides, by
-// approving exactly the plan that this agent publishes.
+// Pure: the next action in a complete outage, when the group was created but no reachable member
+// has quorum. The agents reboot the group automatically only if no transaction can be lost: every
+// member is up and outside any group, and one of them, the seed, has everything that any member has
+// executed or received. Otherwise the user must approve the recovery plan that the seed's agent
+// publishes.
 
 import { describeGtidSet, unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../../mysql/queries.ts";
@@ -10,36 +11,37 @@ import {
   type ClusterFacts,
   type Facts,
   hasData,
-  hasUntoldData,
+  hasDataWithoutGtids,
   stateOf,
   type UpView,
 } from "../facts.ts";
-import { judgeOutage, nameOf, type Outage, planRestart } from "./outage.ts";
-import { approval, describePlan, isApproved } from "./recovery-plan.ts";
+import { assessOutage, nameOf, type Outage, planReboot } from "./outage.ts";
+import { approvalCommand, describePlan, isApproved } from "./recovery-plan.ts";
 import { rebootStep } from "./seed.ts";
 
 type LocalWithData = UpView & { readonly data: DataFacts };
 
-/** The next step of a server whose group is gone. */
+/** The next action for a server in a complete outage. */
 export function decideOutage(
   facts: Facts,
   local: LocalWithData,
   cluster: ClusterFacts,
 ): AgentAction {
   return waitForAccess(facts) ?? waitForData(facts, local, cluster) ??
-    restartGroup(facts, local, cluster);
+    decideReboot(facts, local, cluster);
 }
 
-// With another password, or a certificate that is not trusted here, the group may run while this agent sees none.
+// A peer that rejects the password, or whose certificate is untrusted, may be in a running group
+// that this agent cannot see.
 function waitForAccess(facts: Facts): AgentAction | undefined {
-  const closed = facts.peers.flatMap((peer) => peer.reachable || !peer.alive ? [] : [peer]);
-  const [first] = closed;
+  const rejecting = facts.peers.flatMap((peer) => peer.reachable || !peer.alive ? [] : [peer]);
+  const [first] = rejecting;
   if (first === undefined) return undefined;
-  const names = closed.map(({ address }) => nameOf(facts, address)).join(", ");
+  const names = rejecting.map(({ address }) => nameOf(facts, address)).join(", ");
   return wait(
     "WaitingForPeers",
-    `${names} runs and may be in the group, but lets this member's agent not in: ${first.detail}. ` +
-      "Certificates and passwords must fit together again",
+    `${names} is running and may be in the group, but this member's agent cannot log in to it: ` +
+      `${first.detail}. Check that the members have matching certificates and passwords`,
   );
 }
 
@@ -48,98 +50,104 @@ function waitForData(
   local: LocalWithData,
   cluster: ClusterFacts,
 ): AgentAction | undefined {
-  const silent = facts.peers.filter((peer) => !peer.reachable).map(({ address }) => address);
+  const unreachable = facts.peers.filter((peer) => !peer.reachable).map(({ address }) => address);
   const withData = facts.peers.filter((peer) => peer.reachable && hasData(peer.data));
   if (hasData(local.data)) return undefined;
   if (withData.length > 0) {
-    return leaveFirst(facts) ?? wait(
+    return leaveIfInError(facts) ?? wait(
       "CompleteOutage",
-      "no data here; a member that has data must start the group again",
+      "this member has no data; waiting for a member with data to reboot the group",
     );
   }
-  return silent.length > 0 || facts.peers.length < cluster.members - 1
-    ? wait("WaitingForPeers", `no data here; ${silent.join(", ")} must answer first`)
+  return unreachable.length > 0 || facts.peers.length < cluster.members - 1
+    ? wait(
+      "WaitingForPeers",
+      `this member has no data; ${unreachable.join(", ")} must answer first`,
+    )
     : wait(
       "DataLost",
-      "the group was created, and every volume is new: restore from a backup, or delete the " +
-        "Cluster and create it again to start with no data",
+      "the group was created, but every volume is now empty: restore from a backup, or delete " +
+        "the Cluster and create it again to start with no data",
     );
 }
 
-function restartGroup(facts: Facts, local: LocalWithData, cluster: ClusterFacts): AgentAction {
-  const outage = judgeOutage(facts, cluster);
+function decideReboot(facts: Facts, local: LocalWithData, cluster: ClusterFacts): AgentAction {
+  const outage = assessOutage(facts, cluster);
   if (outage === undefined) {
-    return wait("WaitingForPeers", "the members' transactions cannot be compared yet");
+    return wait("WaitingForPeers", "the members' GTID sets cannot be compared yet");
   }
-  if (outage.unsettled.length > 0) {
+  if (outage.stillInGroup.length > 0) {
     return wait(
       "NoQuorum",
-      `${
-        outage.unsettled.join(", ")
-      } must first find the majority of the group, or leave or give up`,
+      `waiting for ${outage.stillInGroup.join(", ")} to regain quorum or leave the group`,
     );
   }
   const seed = outage.seed === undefined ? undefined : outage.holdings[outage.seed];
   if (seed === undefined) {
-    const silent = outage.absent.map(({ address }) => nameOf(facts, address));
-    if (silent.length > 0) {
+    const unreachable = outage.absent.map(({ address }) => nameOf(facts, address));
+    if (unreachable.length > 0) {
       return wait(
         "WaitingForPeers",
-        `no server that answers is a member of the group; ${silent.join(", ")} must answer first`,
+        `no reachable server is a member of the group; ${unreachable.join(", ")} must answer first`,
       );
     }
     return wait(
       "ForeignData",
-      `no server that answers belongs to the recorded group ${cluster.bootstrap.groupName}; nothing ` +
-        `is changed. This one has ${held(local)}. Bring back the volume of a current member, or ` +
-        "replace the data with a Restore",
+      `no reachable server belongs to the recorded group ${cluster.bootstrap.groupName}, so the ` +
+        `group is not rebooted. This server has ${describeLocalGtids(local)}. Bring back the ` +
+        "volume of a current member, or replace the data with a Restore",
     );
   }
-  const doubt = doubtsOf(facts, outage, cluster);
-  const mine = seed.address === facts.self.address;
-  if (doubt !== undefined) return restartByPlan(facts, { local, outage, cluster, doubt, mine });
-  if (mine) return restartHere(facts, outage, rebootStep(facts, { local, outage }));
-  return leaveFirst(facts) ?? wait(
+  const reason = approvalReason(facts, outage, cluster);
+  const isSeed = seed.address === facts.self.address;
+  if (reason !== undefined) {
+    return rebootWithApproval(facts, { local, outage, cluster, reason, isSeed });
+  }
+  if (isSeed) return rebootWhenReady(facts, outage, rebootStep(facts, { local, outage }));
+  return leaveIfInError(facts) ?? wait(
     "CompleteOutage",
-    `every member is up and none is in the group; ${nameOf(facts, seed.address)} holds ` +
-      "everything and starts it again",
+    `every member is up and none is in the group; ${nameOf(facts, seed.address)} has ` +
+      "every transaction and will reboot the group",
   );
 }
 
-function restartHere(facts: Facts, { leaving }: Outage, reboot: AgentAction): AgentAction {
-  const first = leaveFirst(facts);
+function rebootWhenReady(facts: Facts, { leaving }: Outage, reboot: AgentAction): AgentAction {
+  const first = leaveIfInError(facts);
   if (first !== undefined) return first;
   if (leaving.length > 0) {
     return wait(
       "CompleteOutage",
-      `this member starts the group again as soon as ${leaving.join(", ")} ` +
-        "(in ERROR) has left the one that was",
+      `this member will reboot the group as soon as ${leaving.join(", ")} ` +
+        "(in ERROR) has left the old group",
     );
   }
-  const untold = facts.peers.filter((peer) => peer.reachable && hasUntoldData(peer.data));
-  if (untold.length > 0) {
-    const names = untold.map(({ address }) => nameOf(facts, address)).join(", ");
+  const withoutGtids = facts.peers.filter((peer) =>
+    peer.reachable && hasDataWithoutGtids(peer.data)
+  );
+  if (withoutGtids.length > 0) {
+    const names = withoutGtids.map(({ address }) => nameOf(facts, address)).join(", ");
     return wait(
       "ForeignData",
-      `${names} holds databases but no transaction of any group, and MySQL Shell would take that into the group ` +
-        "that this member starts again. Give it an empty volume, or move that data away",
+      `${names} holds databases but no GTIDs, and MySQL Shell would add it to the rebooted group ` +
+        "with that data. Give it an empty volume, or move that data away",
     );
   }
   return reboot;
 }
 
 /**
- * A server that lost the majority is in ERROR at once and needs half a minute to leave. What its clients were never
- * told to be committed is still on its way until then, and has come up in the group that was started again meanwhile:
- * as a transaction that the new primary cannot apply (seen with MySQL 9.7.4). STOP returns when that is over.
+ * A member in ERROR must stop Group Replication before a reboot. After losing quorum, a server
+ * reports ERROR at once but takes half a minute to leave. Until then its unacknowledged
+ * transactions are still in flight, and can surface in the rebooted group, where the new primary
+ * cannot apply them (seen with MySQL 9.7.4). STOP GROUP_REPLICATION returns once it has left.
  */
-function leaveFirst({ local }: Facts): AgentAction | undefined {
+function leaveIfInError({ local }: Facts): AgentAction | undefined {
   const isLeaving = local.server === "up" && stateOf(local.member) === "ERROR";
   return isLeaving ? { type: "leave-group" } : undefined;
 }
 
-/** Why the group must not start again by itself; undefined when nothing can be lost. */
-function doubtsOf(facts: Facts, outage: Outage, cluster: ClusterFacts): string | undefined {
+/** Why the reboot needs the user's approval, or undefined if it does not. */
+function approvalReason(facts: Facts, outage: Outage, cluster: ClusterFacts): string | undefined {
   const names = outage.absent.map(({ address, why }) =>
     `${nameOf(facts, address)} ${why === "silent" ? "does not answer" : "has a new volume"}`
   );
@@ -148,48 +156,51 @@ function doubtsOf(facts: Facts, outage: Outage, cluster: ClusterFacts): string |
       "transactions that the others do not";
   }
   if (!outage.complete) {
-    const why = outage.stuck.map(({ name, gtids, conflict }) =>
+    const why = outage.cannotApply.map(({ name, gtids, conflict }) =>
       `${name} received ${describeGtidSet(gtids)} and cannot apply it (${conflict})`
     );
-    return `no member holds everything: ${why.join("; ") || "their transactions have diverged"}`;
+    const cause = why.join("; ") || "their GTID sets have diverged";
+    return `no member has every transaction: ${cause}`;
   }
-  // Whoever stopped all has approved that they start.
+  // Starting after a planned stop needs no approval.
   if (cluster.recovery.completeOutage === "Manual" && !cluster.wasStopped) {
     return "no member is in the group, and spec.recovery.completeOutage is Manual";
   }
   return undefined;
 }
 
-function restartByPlan(
+function rebootWithApproval(
   facts: Facts,
-  { local, outage, cluster, doubt, mine }: {
+  { local, outage, cluster, reason, isSeed }: {
     local: LocalWithData;
     outage: Outage;
     cluster: ClusterFacts;
-    doubt: string;
-    mine: boolean;
+    reason: string;
+    isSeed: boolean;
   },
 ): AgentAction {
-  const plan = planRestart(facts, outage, cluster);
-  if (!mine) {
-    const first = isApproved(plan, cluster) ? leaveFirst(facts) : undefined;
-    return first ?? wait("CompleteOutage", `${doubt}. ${plan.seed} has the plan to approve`);
+  const plan = planReboot(facts, outage, cluster);
+  if (!isSeed) {
+    const first = isApproved(plan, cluster) ? leaveIfInError(facts) : undefined;
+    return first ??
+      wait("CompleteOutage", `${reason}. ${plan.seed} publishes the recovery plan to approve`);
   }
   const running = plan.members.filter(({ stopped }) => stopped === false).map(({ name }) => name);
   if (running.length > 0) {
     const message =
-      `${doubt}. ${describePlan(plan)}. Bring ${running.join(", ")} back. If it is gone ` +
-      "for good, delete its volume claim and Pod so that it starts anew: then a plan can be approved";
+      `${reason}. ${describePlan(plan)}. Bring ${running.join(", ")} back. If it is gone ` +
+      "for good, delete its volume claim and Pod so that it is recreated empty; a plan can then " +
+      "be approved";
     return { ...wait("CompleteOutage", message), plan };
   }
   if (!isApproved(plan, cluster)) {
-    const message = `${doubt}. To start the group again: ${approval(plan, facts)} ` +
+    const message = `${reason}. To reboot the group: ${approvalCommand(plan, facts)} ` +
       `(${describePlan(plan)})`;
     return { ...wait("CompleteOutage", message), plan };
   }
-  return restartHere(facts, outage, rebootStep(facts, { local, outage, plan }));
+  return rebootWhenReady(facts, outage, rebootStep(facts, { local, outage, plan }));
 }
 
-function held(local: LocalWithData): string {
+function describeLocalGtids(local: LocalWithData): string {
   return describeGtidSet(unionGtidSets(local.data.executed, local.data.received));
 }

@@ -1,4 +1,4 @@
-// Pure: plans that a person has to approve: their hash, whether one is approved, and how to say so.
+// Pure: builds, hashes and describes the recovery plans that the user must approve.
 
 import { APPROVE_PLAN_ANNOTATION } from "../../../api/labels.ts";
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
@@ -7,19 +7,23 @@ import { describeGtidSet, unionGtidSets } from "../../../mysql/replication/gtid.
 import type { DataFacts } from "../../../mysql/queries.ts";
 import type { ClusterFacts, Facts } from "../facts.ts";
 
-/** The plan with its hash: over everything in it, so that an approval never fits another plan. */
-export function sealPlan(plan: Omit<RecoveryPlan, "hash">): RecoveryPlan {
+/**
+ * Adds the hash. It covers the entire plan, so an approval never matches a different plan. Keys,
+ * their order and values must stay the same across versions, or an approval would be lost in an
+ * upgrade.
+ */
+export function withPlanHash(plan: Omit<RecoveryPlan, "hash">): RecoveryPlan {
   return { hash: shortHash(JSON.stringify(plan)), ...plan };
 }
 
-/** What a person may approve: what a diverged member has of its own leaves the group. */
+/** The recovery plan that replaces a diverged member's data with a clone. */
 export function planReclone(
   { self }: Facts,
   { data }: { readonly data: DataFacts },
   errant: string,
 ): RecoveryPlan {
   const gtids = unionGtidSets(data.executed, data.received);
-  return sealPlan({
+  return withPlanHash({
     action: "Reclone",
     seed: "",
     members: [{
@@ -31,37 +35,39 @@ export function planReclone(
   });
 }
 
-/** Approved, and not carried out before. */
+/** Whether the plan is approved and has not been completed already. */
 export function isApproved({ hash }: RecoveryPlan, cluster: ClusterFacts): boolean {
-  return cluster.approvedPlan === hash && cluster.donePlan !== hash;
+  return cluster.approvedPlan === hash && cluster.completedPlan !== hash;
 }
 
 /** The exact command that approves a plan. */
-export function approval({ hash }: RecoveryPlan, { self }: Facts): string {
+export function approvalCommand({ hash }: RecoveryPlan, { self }: Facts): string {
   return `kubectl annotate --overwrite -n ${self.namespace} mysqlcluster ${self.clusterName} ` +
     `${APPROVE_PLAN_ANNOTATION}=${hash}`;
 }
 
-/** What the plan costs, member by member. */
+/** Describes what the plan does to each member's data. */
 export function describePlan(plan: RecoveryPlan): string {
   return plan.members.map(({ name, fate, gtids, beyond, stopped }) => {
     switch (fate) {
       case "Seed": {
-        const but = beyond === undefined
+        const exception = beyond === undefined
           ? ""
-          : `, but for ${describeGtidSet(beyond)}, which it cannot apply; its logs are saved first`;
-        return `${name} (${describeGtidSet(gtids ?? "")}) is the seed${but}`;
+          : `, except for ${
+            describeGtidSet(beyond)
+          }, which it cannot apply; its logs are saved first`;
+        return `${name} (${describeGtidSet(gtids ?? "")}) is the seed${exception}`;
       }
       case "Rejoin":
-        return `${name} holds nothing beyond that`;
+        return `${name} has no transactions that the seed lacks`;
       case "Diverges":
-        return `${name} also holds ${describeGtidSet(beyond ?? "")} and stays outside`;
+        return `${name} also holds ${describeGtidSet(beyond ?? "")} and stays outside the group`;
       case "Reclone":
         return `${name} loses ${describeGtidSet(beyond ?? "")}, which is saved as a file first`;
       case "Differs":
-        return `${name} loses its rows; its logs are saved first`;
+        return `${name} has its data replaced by a clone; its logs are saved first`;
       case "Absent":
-        return `what ${name} alone holds cannot be known, and it ${
+        return `${name} may have transactions that no other member has, and it ${
           stopped === true ? "is known to have stopped" : "may still be running"
         }`;
     }
