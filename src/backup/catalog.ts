@@ -1,5 +1,6 @@
-// The catalog has one small, unencrypted entry for each stored backup that the archive can extend. The agent reads the recovery
-// window from it, and pruning reads it for backups whose key it does not have.
+// The catalog has one small, unencrypted entry for each stored backup that can start a
+// point-in-time recovery. The agent reads the recovery window from it. Pruning uses it for backups
+// whose encryption key it does not have.
 
 import {
   type CatalogEntry,
@@ -15,7 +16,7 @@ import { getText, putRecord } from "../objectstore/records.ts";
 import type { SealKey } from "../objectstore/seal.ts";
 import { type Manifest, manifestKey, readManifest } from "./manifest.ts";
 
-export type CatalogPlace = {
+export type CatalogLocation = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly key: SealKey | undefined;
@@ -27,9 +28,12 @@ export type Catalog = {
   readonly unknown: readonly string[];
 };
 
-/** Announces a new backup to the agents. @throws StoreError */
+/**
+ * Adds a new backup to the catalog and to the archive, where the agents find it.
+ * @throws StoreError
+ */
 export async function registerBackup(
-  { key, store }: Omit<CatalogPlace, "root">,
+  { key, store }: Omit<CatalogLocation, "root">,
   { folder, manifest }: { readonly folder: string; readonly manifest: Manifest },
   signal: AbortSignal,
 ): Promise<void> {
@@ -40,12 +44,16 @@ export async function registerBackup(
   await putRecord(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
 }
 
-/** Gives every stored backup an entry, also those of release 696730c, and removes the other entries. @throws StoreError */
+/**
+ * Adds the missing entries, such as those for backups of release 696730c, and removes the entries
+ * of deleted backups.
+ * @throws StoreError
+ */
 export async function syncCatalog(
-  { key, root, store }: CatalogPlace,
+  { key, root, store }: CatalogLocation,
   signal: AbortSignal,
 ): Promise<Catalog> {
-  // Listed first: an entry that another Job adds meanwhile is then not taken for a stale one.
+  // List the entries first, so that one that another Job adds meanwhile is not mistaken for stale.
   const stale = new Set(await listKeys(store, `${catalogFolder(root)}/`, signal));
   const entries: CatalogEntry[] = [];
   const unknown: string[] = [];

@@ -1,8 +1,9 @@
-// Pure: what is known of mysqldump's text and messages.
+// Pure: mysqldump's options, and checks and filters for its output.
 
 /**
- * One transaction and no lock. What it leaves out by default and an application may have: routines and events. No GTIDs:
- * a group refuses those of others, and to read them takes a global lock.
+ * The dump is one transaction and takes no lock. It includes routines and events, which mysqldump
+ * omits by default. It has no GTIDs: a group rejects foreign ones, and reading them takes a global
+ * lock.
  */
 export const DUMP_FLAGS = [
   "--single-transaction",
@@ -16,29 +17,33 @@ export const DUMP_FLAGS = [
   "--max-allowed-packet=1G",
 ];
 
-/** @throws when it is not whole */
-export function assertWhole(
+/** `end` is the last part of the output. @throws if mysqldump failed or did not finish */
+export function assertDumpComplete(
   { code, stderr }: { readonly code: number | null; readonly stderr: string },
   end: string,
 ): void {
   if (code === 0 && end.includes(CLOSING_LINE)) return;
   const lines = stderr.split("\n").filter((line) => line !== "" && !line.includes("[Warning]"));
-  const why = lines.at(-1) ?? `it has ended with ${code ?? "a signal"}`;
-  throw new Error(`the dump is not whole: ${why}`);
+  const why = lines.at(-1) ??
+    `mysqldump ended with ${code === null ? "a signal" : `exit code ${code}`}`;
+  throw new Error(`the dump is incomplete: ${why}`);
 }
 
 /** The start of the last line that mysqldump writes. */
 export const CLOSING_LINE = "-- Dump completed";
-/** Room for the closing line and for thousands of the statements that may follow it. */
+/** Enough for the closing line and for thousands of the statements that may follow it. */
 const TAIL_BYTES = 1 << 20;
 const NAME = "`(?:[^`]|``)*`";
 /** Earlier versions of this operator put these after the closing line. */
-const ENABLING = new RegExp(
+const ENABLE_EVENT_STATEMENT = new RegExp(
   `^ALTER DEFINER = ${NAME}@${NAME} EVENT ${NAME}\\.${NAME} ENABLE;$`,
   "gm",
 );
 
-/** Keeps the end of a dump, to tell whether mysqldump finished it. A cut dump can still be a valid gzip file. */
+/**
+ * Keeps the end of a dump, to check that mysqldump finished it. A truncated dump can still be a
+ * valid gzip file.
+ */
 export class DumpTail {
   #chunks: Buffer[] = [Buffer.from("\n")];
   #bytes = 1;
@@ -59,30 +64,30 @@ export class DumpTail {
     const delimiter = text.lastIndexOf("\nDELIMITER ", closing);
     const isInRoutine = delimiter >= 0 && !/^\nDELIMITER ;\r?\n/.test(text.slice(delimiter));
     const rest = text.slice(closing + 1).replace(/^.*/, "");
-    return !isInRoutine && rest.replace(ENABLING, "").trim() === "";
+    return !isInRoutine && rest.replace(ENABLE_EVENT_STATEMENT, "").trim() === "";
   }
 }
 
 const NEWLINE = 10;
 const SEMICOLON = 59;
-/** So much of a line tells what it is. */
+/** The number of bytes needed to classify a line. */
 const HEAD_BYTES = 40;
 
 /**
- * Leaves out of a dump what concerns GTIDs: a group refuses those of another server, and without the binary log its other
- * members would get nothing. Only whole statements of mysqldump's own go. Text of users stands within a line, or between
- * lines that change the delimiter.
+ * Removes mysqldump's GTID_PURGED and SQL_LOG_BIN statements from a dump. A group rejects another
+ * server's GTIDs, and without the binary log the other members would not get the data. User data is
+ * never removed, because it appears only within a line or between DELIMITER lines.
  */
 export class GtidFilter {
-  /** The beginning of a line that is too short to tell. */
-  #held: Buffer = Buffer.alloc(0);
+  /** The start of a line that is still too short to classify. */
+  #buffered: Buffer = Buffer.alloc(0);
   #isWithinLine = false;
   #isDropping = false;
   #isRoutine = false;
   #lastDropped = 0;
 
   push(chunk: Buffer): Buffer {
-    const data = Buffer.concat([this.#held, chunk]);
+    const data = Buffer.concat([this.#buffered, chunk]);
     const kept: Buffer[] = [];
     let at = 0;
     while (at < data.length) {
@@ -97,13 +102,13 @@ export class GtidFilter {
       this.#isWithinLine = newline < 0;
       at = end;
     }
-    this.#held = data.subarray(at);
+    this.#buffered = data.subarray(at);
     return Buffer.concat(kept);
   }
 
-  /** What is left when nothing more comes. */
+  /** Returns the buffered remainder at the end of the input. */
   end(): Buffer {
-    return this.#held;
+    return this.#buffered;
   }
 
   #begin(head: string): void {
@@ -113,7 +118,7 @@ export class GtidFilter {
       /^SET @@(GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b/.test(head);
   }
 
-  /** A set of GTIDs may have many lines. */
+  /** Drops text up to the semicolon, because a GTID set may span many lines. */
   #drop(part: Buffer, isLineOver: boolean): void {
     this.#lastDropped = part.at(-1) ?? this.#lastDropped;
     if (isLineOver && this.#lastDropped === SEMICOLON) this.#isDropping = false;

@@ -1,5 +1,6 @@
-// `backup dump` and `backup load`: SQL of some databases as one compressed object, the way the original operator made it.
-// mysqldump and mysql do the work; nothing lies on a disk in between.
+// `backup dump` and `backup load`: a logical backup of selected databases as one gzip object, in
+// the format of oracle/mysql-operator. The SQL is streamed from mysqldump and into mysql, without a
+// temporary file.
 
 import { createHash } from "node:crypto";
 import { pipeline as connect, Readable } from "node:stream";
@@ -9,45 +10,48 @@ import type { BackupResult } from "../api/backup/backup.ts";
 import { formatTime } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { startProgress } from "../base/progress.ts";
-import { enablingStatements } from "../mysql/scheduled-events.ts";
+import { readEnableEventStatements } from "../mysql/scheduled-events.ts";
 import { type PipedProgram, startPiped } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { type ObjectStore, PART_BYTES, StoreError } from "../objectstore/object-store.ts";
 import { chooseDonor, choosePrimary } from "./create/donor.ts";
-import { assertWhole, CLOSING_LINE, DUMP_FLAGS, DumpTail, GtidFilter } from "./dump-text.ts";
+import { assertDumpComplete, CLOSING_LINE, DUMP_FLAGS, DumpTail, GtidFilter } from "./dump-text.ts";
 import { findMember, type Group, withMember } from "./group.ts";
-import { sizeProblem } from "./create/read-back.ts";
+import { findSizeProblem } from "./create/read-back.ts";
 import { openStore, type StorageOptions } from "./storage.ts";
 
 export type DumpOptions = StorageOptions & Group & {
-  /** Key of the dump. */
+  /** The object key of the dump. */
   readonly path: string;
   readonly databases: readonly string[];
-  /** Of the two programs, with the login. */
+  /** The option file with the credentials for mysqldump and mysql. */
   readonly optionFile: string;
 };
 
-/** So soon it is said that a storage cannot be reached; later it may be away for as long as PATIENCE_MS. */
-const CHECK_MS = 20_000;
-const PATIENCE_MS = 600_000;
-/** Views whose tables or columns are gone: by one of them mysqldump ends, and a load too. Others have the comment VIEW. */
+/** The storage check fails quickly. Later requests are retried for STORAGE_RETRY_MS. */
+const CHECK_RETRY_MS = 20_000;
+const STORAGE_RETRY_MS = 600_000;
+/**
+ * Selects views whose tables or columns are gone. Such a view makes mysqldump or the load fail. A
+ * valid view has the comment "VIEW".
+ */
 const BROKEN_VIEWS_SQL =
   `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW' AND TABLE_SCHEMA IN `;
-/** Enough for the line that says that it is over. */
+/** Enough for mysqldump's closing line. */
 const END_BYTES = 200;
 const SLICE_BYTES = 64 * 1024;
 
-/** @throws with what stood in the way */
+/** `backup dump`: streams a dump from a member to the storage. */
 export async function dumpDatabases(
   options: DumpOptions,
   signal: AbortSignal,
 ): Promise<BackupResult> {
   const { clock, databases, log, path } = options;
-  await checkReach(options, signal);
+  await checkStorageReachable(options, signal);
   const { member, primary } = await findMember(options, (rows) => chooseDonor(rows));
   const readEvents = () =>
-    withMember(options, primary, (session) => enablingStatements(session, databases));
+    withMember(options, primary, (session) => readEnableEventStatements(session, databases));
   const before = await readEvents();
   log.info("dumping", { from: member.host, role: member.role });
   const broken = await withMember(options, member, async (session) => {
@@ -58,15 +62,16 @@ export async function dumpDatabases(
     return rows.map(({ name }) => String(name));
   });
   const ignored = broken.map((name) => `--ignore-table=${name}`);
-  const program = run("mysqldump", options, {
+  const program = startClient("mysqldump", options, {
     server: member,
     args: [...DUMP_FLAGS, ...ignored, "--databases", "--", ...databases],
   }, signal);
-  let [bytes, storedBytes] = [0, 0];
+  let bytes = 0;
+  let storedBytes = 0;
   const hash = createHash("sha256");
   async function* text(): AsyncGenerator<Buffer> {
     const report = startProgress({ clock, log, activity: "dumping the databases", unit: "bytes" });
-    // The end is held back, so that the closing line can stay the last one.
+    // Hold back the end, so that statements can be inserted before the closing line.
     let end: Buffer = Buffer.alloc(0);
     for await (const chunk of program.stdout as AsyncIterable<Buffer>) {
       bytes += chunk.length;
@@ -75,8 +80,8 @@ export async function dumpDatabases(
       end = data.subarray(-END_BYTES);
       if (data.length > END_BYTES) yield data.subarray(0, -END_BYTES);
     }
-    assertWhole(await program.end, end.toString("latin1"));
-    // Only those that are surely in the dump, which was begun in between.
+    assertDumpComplete(await program.end, end.toString("latin1"));
+    // Enable only the events that existed both before and after the dump, so they are in it.
     const after = await readEvents();
     const events = before.filter((statement) => after.includes(statement));
     const closing = end.lastIndexOf(CLOSING_LINE);
@@ -84,33 +89,39 @@ export async function dumpDatabases(
     yield Buffer.from(events.map((statement) => `${statement};\n`).join(""));
     yield end.subarray(closing);
   }
-  const store = openStore(options, PATIENCE_MS);
+  const store = openStore(options, STORAGE_RETRY_MS);
   try {
-    // An error reaches putParts() through the stream, so that it can discard its upload before the store is closed.
+    // An error reaches putParts() through the stream, so that it can discard its upload before the
+    // store is closed.
     const packed = connect(Readable.from(text()), createGzip({ level: 1 }), () => {});
     const count = (part: Buffer): void => {
       storedBytes += part.length;
       hash.update(part);
     };
-    await store.putParts(path, inParts(packed, count), signal);
-    const problem = await sizeProblem(store, { key: path, bytes: storedBytes }, signal);
+    await store.putParts(path, splitIntoParts(packed, count), signal);
+    const problem = await findSizeProblem(store, { key: path, bytes: storedBytes }, signal);
     if (problem !== undefined) {
       throw new StoreError(
-        `the storage does not have what it accepted: ${problem}; check the storage and any proxy in front of it`,
+        `the storage has lost uploaded data: ${problem}; check the storage and any proxy in front of it`,
       );
     }
   } finally {
     await store.close();
   }
   return {
-    ...{ location: path, instance: member.host.split(".")[0] ?? "", version: member.version },
-    ...{ bytes, storedBytes, sha256: hash.digest("hex"), completedAt: formatTime(clock.now()) },
+    location: path,
+    instance: member.host.split(".")[0] ?? "",
+    version: member.version,
+    bytes,
+    storedBytes,
+    sha256: hash.digest("hex"),
+    completedAt: formatTime(clock.now()),
     ...(broken.length > 0 && { leftOut: broken }),
   };
 }
 
-async function checkReach(options: DumpOptions, signal: AbortSignal): Promise<void> {
-  const store = openStore(options, CHECK_MS);
+async function checkStorageReachable(options: DumpOptions, signal: AbortSignal): Promise<void> {
+  const store = openStore(options, CHECK_RETRY_MS);
   try {
     for await (const _ of store.list(options.path, signal)) break;
   } finally {
@@ -118,7 +129,7 @@ async function checkReach(options: DumpOptions, signal: AbortSignal): Promise<vo
   }
 }
 
-async function* inParts(
+async function* splitIntoParts(
   source: AsyncIterable<Buffer>,
   count: (part: Buffer) => void,
 ): AsyncGenerator<Buffer> {
@@ -127,7 +138,8 @@ async function* inParts(
   for await (const chunk of source) {
     for (let at = 0; at < chunk.length;) {
       const copied = chunk.copy(part, length, at);
-      [at, length] = [at + copied, length + copied];
+      at += copied;
+      length += copied;
       if (length < PART_BYTES) continue;
       count(part);
       yield part;
@@ -139,39 +151,42 @@ async function* inParts(
 }
 
 type LoadOptions = Omit<DumpOptions, "databases"> & {
-  /** Of the stored object, as its Backup recorded it; "" for a dump of an earlier release. */
+  /** The object's SHA-256 as its Backup recorded it; "" for a dump of an earlier release. */
   readonly sha256?: string | undefined;
 };
 
-/** Runs the dump on the primary, over whatever is there. @throws with what stood in the way */
+/** `backup load`: runs the dump on the primary, replacing the tables that it contains. */
 export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<void> {
-  const store = openStore(options, PATIENCE_MS);
+  const store = openStore(options, STORAGE_RETRY_MS);
   try {
     const checked = await checkDump(options, store, signal);
-    await runDump(options, sameParts(options, { store, checked }, signal), signal);
+    await runDump(options, readVerifiedParts(options, { store, checked }, signal), signal);
   } finally {
     await store.close();
   }
 }
 
 /** The stored object as it was checked: its size, and the SHA-256 of each part. */
-type Checked = { readonly bytes: number; readonly hashes: readonly string[] };
+type VerifiedDump = { readonly bytes: number; readonly hashes: readonly string[] };
 
-/** Reads the whole dump once before any of it runs, because it drops each table before it fills it. */
+/**
+ * Verifies the entire dump before any of it runs, because a dump drops each table before it fills
+ * it.
+ */
 async function checkDump(
   { clock, log, path, sha256: expected }: LoadOptions,
   store: ObjectStore,
   signal: AbortSignal,
-): Promise<Checked> {
+): Promise<VerifiedDump> {
   log.info("checking", { path });
   const report = startProgress({ clock, log, activity: "checking the dump", unit: "bytes" });
   const hashes: string[] = [];
-  const whole = createHash("sha256");
+  const totalHash = createHash("sha256");
   let bytes = 0;
   async function* parts(): AsyncGenerator<Buffer> {
-    for await (const part of partsOf(store, path, signal)) {
+    for await (const part of downloadParts(store, path, signal)) {
       hashes.push(sha256(part));
-      whole.update(part);
+      totalHash.update(part);
       bytes += part.length;
       report(bytes);
       yield part;
@@ -191,16 +206,16 @@ async function checkDump(
   if (!tail.isComplete) {
     throw new Error(refusal(`is incomplete (it does not end with the line "${CLOSING_LINE}")`));
   }
-  if (expected && whole.digest("hex") !== expected) {
+  if (expected && totalHash.digest("hex") !== expected) {
     throw new Error(refusal("is not the one that its Backup stored (the SHA-256 differs)"));
   }
   return { bytes, hashes };
 }
 
-/** The parts again. @throws before it yields one that differs from what was checked */
-async function* sameParts(
+/** Downloads the parts again. @throws instead of yielding a part that changed since the check */
+async function* readVerifiedParts(
   { clock, log, path }: LoadOptions,
-  { checked, store }: { readonly store: ObjectStore; readonly checked: Checked },
+  { checked, store }: { readonly store: ObjectStore; readonly checked: VerifiedDump },
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   const total = checked.bytes;
@@ -211,7 +226,7 @@ async function* sameParts(
     if (part === undefined || sha256(part) !== hash) {
       throw new StoreError(`the dump at ${path} changed in the storage while it was loaded`);
     }
-    // A whole part may take minutes to load.
+    // Yield slices to report progress, because one part may take minutes to load.
     for (let at = 0; at < part.length; at += SLICE_BYTES) {
       report(from + at);
       yield part.subarray(at, at + SLICE_BYTES);
@@ -226,23 +241,23 @@ async function runDump(
 ): Promise<void> {
   const { member: primary } = await findMember(options, choosePrimary);
   options.log.info("loading", { path: options.path, into: primary.host });
-  const program = run("mysql", options, {
+  const program = startClient("mysql", options, {
     server: primary,
-    // In this mode no line of a dump can be a command to the program.
+    // With --binary-mode, no line of a dump is interpreted as a command of the mysql client.
     args: ["--binary-mode", "--skip-reconnect", "--max-allowed-packet=1G"],
   }, signal);
   program.stdout.resume();
   const sent = pipeline(Readable.from(parts), createGunzip(), withoutGtids, program.stdin);
   const failure = await sent.then(() => undefined, (error: unknown) => error);
   const { code, stderr } = await program.end;
-  // Then mysql only complains about the half of a statement.
+  // Report a storage error first: mysql would only complain about a truncated statement.
   if (failure instanceof StoreError) throw failure;
-  // It ends at the first error, and then takes no more.
+  // mysql exits at its first error, which also breaks the pipe. Its own message is the cause.
   if (code !== 0) throw new Error(stderr.trim() || "mysql was killed");
   if (failure !== undefined) throw failure;
 }
 
-async function* partsOf(
+async function* downloadParts(
   store: ObjectStore,
   path: string,
   signal: AbortSignal,
@@ -261,16 +276,16 @@ async function* withoutGtids(source: AsyncIterable<Buffer>): AsyncGenerator<Buff
   yield filter.end();
 }
 
-function run(
+function startClient(
   file: string,
   { env, optionFile }: Pick<DumpOptions, "env" | "optionFile">,
   { args, server }: { readonly args: readonly string[]; readonly server: Endpoint },
   signal: AbortSignal,
 ): PipedProgram {
-  const place = [`--host=${server.host}`, `--port=${server.port}`, "--protocol=TCP"];
+  const connectionArgs = [`--host=${server.host}`, `--port=${server.port}`, "--protocol=TCP"];
   return startPiped({
     file,
-    args: [`--defaults-file=${optionFile}`, ...place, ...args],
+    args: [`--defaults-file=${optionFile}`, ...connectionArgs, ...args],
     env: { PATH: env["PATH"] ?? "/usr/bin", LC_ALL: "C.UTF-8" },
   }, signal);
 }

@@ -1,4 +1,4 @@
-// The members of a Cluster, asked from a Pod that is none of them.
+// Connects to the members of a Cluster from a Job's Pod.
 
 import type { Clock } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
@@ -6,10 +6,10 @@ import type { Logger } from "../base/log.ts";
 import { type Login, openSession, type Session } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import type { GroupRow } from "./create/donor.ts";
-import { LIMITS } from "./scratch-server.ts";
+import { SESSION_TIMEOUTS } from "./scratch-server.ts";
 
 export type Group = {
-  /** Where members may be; who is in the group, one of them tells. */
+  /** The addresses to try. The first suitable one provides the group's membership. */
   readonly members: readonly Endpoint[];
   readonly login: Login;
   readonly clock: Clock;
@@ -20,12 +20,16 @@ const GROUP_SQL = `
   SELECT MEMBER_HOST host, MEMBER_PORT port, MEMBER_STATE state, MEMBER_ROLE role, MEMBER_VERSION version
     FROM performance_schema.replication_group_members`;
 
-/** The one that `choose` takes, which otherwise says why it takes none. @throws with what each of them said */
+/**
+ * Reads the group's membership from each server in turn until `choose` returns a member instead of
+ * a reason.
+ * @throws with each server's reason or error
+ */
 export async function findMember(
   group: Group,
   choose: (rows: readonly GroupRow[]) => GroupRow | string,
 ): Promise<{ member: GroupRow; primary: GroupRow }> {
-  const seen: string[] = [];
+  const reasons: string[] = [];
   for (const server of group.members) {
     try {
       const rows = (await withMember(group, server, (session) => session.query(GROUP_SQL)))
@@ -40,13 +44,13 @@ export async function findMember(
       if (typeof member !== "string") {
         return { member, primary: rows.find(({ role }) => role === "PRIMARY") ?? member };
       }
-      seen.push(`${server.host}: ${member}`);
+      reasons.push(`${server.host}: ${member}`);
     } catch (error) {
-      group.log.debug("member not asked", { host: server.host, err: error });
-      seen.push(`${server.host}: ${describeError(error)}`);
+      group.log.debug("cannot query member", { host: server.host, err: error });
+      reasons.push(`${server.host}: ${describeError(error)}`);
     }
   }
-  throw new Error(`no member can be used now. ${seen.join("; ")}`);
+  throw new Error(`no suitable member is available. ${reasons.join("; ")}`);
 }
 
 /** @throws SqlError */
@@ -55,6 +59,6 @@ export async function withMember<T>(
   server: Endpoint,
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
-  const session = await openSession({ server, login, ...LIMITS, clock });
+  const session = await openSession({ server, login, ...SESSION_TIMEOUTS, clock });
   return await work(session).finally(() => session.close());
 }

@@ -1,39 +1,44 @@
-// What is in a backup. It is written last: without it there is none. Whoever has it needs nothing else to restore.
+// The manifest describes a physical backup. It is written last, so a backup without one is
+// incomplete. A restore needs only the manifest and the chunks that it lists.
 //
 //   PREFIX/NAMESPACE.CLUSTER.UID/backups/TIME-UID-TRY/
-//     begun             since when somebody writes here
-//     data/000000 …     the files of the data directory, one after the other, cut into chunks, each sealed
-//     manifest.json     this; sealed too if there is a key
+//     begun             the time at which this attempt started
+//     data/000000 …     the data directory's files, concatenated and split into chunks;
+//                       each chunk is compressed, and encrypted if there is a key
+//     manifest.json     the manifest; also encrypted if there is a key
 
 import { z } from "zod";
 import { parseJson } from "../base/json.ts";
 import { seal, type SealKey, unseal } from "../objectstore/seal.ts";
 
-/** Of the whole layout. A newer one is refused. */
+/** The version of the stored format. A backup with a newer version is rejected. */
 const FORMAT = 1;
 
-/** Relative, and below the data directory whatever is done with it. */
+/** A relative path that cannot escape the data directory. */
 const filePath = z.string().regex(
   /^(?!\/)(?!(.*\/)?\.\.?(\/|$))[^\0]+$/,
-  "a path inside of the data",
+  "must be a path inside the data directory",
 );
 
 const contentSchema = z.object({
   format: z.literal(FORMAT),
-  /** Version of the operator. */
+  /** The version of the operator that made the backup. */
   madeBy: z.string(),
   cluster: z.string(),
   backup: z.string(),
-  /** The Pod whose data it is. */
+  /** The Pod that was cloned. */
   instance: z.string(),
   serverVersion: z.string(),
-  /** Fixed when a data directory is initialised: a server with other values cannot open it. Older manifests lack both. */
+  /**
+   * These two are fixed when a data directory is initialised, and a server with other values cannot
+   * open it. Older manifests lack both.
+   */
   lowerCaseTableNames: z.int().optional(),
   innodbPageSize: z.int().optional(),
   gtidExecuted: z.string(),
-  /** Of the archive of binary logs that goes on from it. */
+  /** The epoch of the binary log archive that continues this backup. */
   epoch: z.string().optional(),
-  /** When the copy had everything that is in it. */
+  /** When the clone ended. The copy has no later write. */
   copiedAt: z.string(),
   /** The copy has every write that was acknowledged up to this time, and some later ones. */
   completeUntil: z.string().optional(),
@@ -41,13 +46,16 @@ const contentSchema = z.object({
   chunkBytes: z.int().positive(),
   folders: z.array(filePath),
   files: z.array(z.object({ path: filePath, bytes: z.int().nonnegative() })),
-  /** As stored. */
+  /** The size and hash of each chunk as stored, after compression and encryption. */
   chunks: z.array(z.object({ bytes: z.int().nonnegative(), sha256: z.string() })),
 });
 
 export type Manifest = z.infer<typeof contentSchema>;
 
-/** The time that a restore of the backup alone reaches. Release 696730c recorded only the end of the copy. */
+/**
+ * The time that a restore reaches without binary logs. Release 696730c recorded only the end of the
+ * clone.
+ */
 export function timeOfBackup(manifest: Pick<Manifest, "completeUntil" | "copiedAt">): string {
   return manifest.completeUntil ?? manifest.copiedAt;
 }
@@ -56,7 +64,7 @@ const sealedSchema = z.object({ format: z.literal(FORMAT), key: z.string(), seal
 
 export const manifestKey = (folder: string): string => `${folder}/manifest.json`;
 
-/** By its place in the folder; a chunk is sealed under it. */
+/** A chunk's key relative to the backup's folder. Its encryption is bound to this name. */
 export const chunkName = (number: number): string => `data/${String(number).padStart(6, "0")}`;
 
 export async function writeManifest(manifest: Manifest, key?: SealKey): Promise<Buffer> {
@@ -66,13 +74,13 @@ export async function writeManifest(manifest: Manifest, key?: SealKey): Promise<
   return Buffer.from(JSON.stringify({ format: FORMAT, key: key.id, sealed }));
 }
 
-/** @throws an error that says why this one cannot be used */
+/** @throws an error that explains why the manifest cannot be used */
 export async function readManifest(data: Buffer, key?: SealKey): Promise<Manifest> {
   const outer = JSON.parse(data.toString()) as unknown;
   const { format } = z.looseObject({ format: z.int() }).parse(outer);
   if (format > FORMAT) {
     throw new Error(
-      `it was made by a newer version (its format is ${format}, this one reads ${FORMAT}): use a newer operator`,
+      `it was made by a newer version (its format is ${format}, this operator reads ${FORMAT}): use a newer operator`,
     );
   }
   const sealed = sealedSchema.safeParse(outer);
@@ -89,23 +97,23 @@ export async function readManifest(data: Buffer, key?: SealKey): Promise<Manifes
   return contentSchema.parse(JSON.parse(text.toString()));
 }
 
-/** The one of these keys with which the stored manifest is encrypted. */
+/** Finds the key with which the stored manifest is encrypted. */
 export function keyOfManifest(data: Buffer, keys: readonly SealKey[]): SealKey | undefined {
   const outer: { key?: unknown } = Object(parseJson(data.toString()));
   return keys.find(({ id }) => id === outer.key);
 }
 
-export type Piece = {
+export type FilePiece = {
   readonly path: string;
-  /** In the file. */
+  /** The offset in the file. */
   readonly position: number;
-  /** In the chunk. */
+  /** The offset in the chunk. */
   readonly offset: number;
   readonly length: number;
 };
 
-/** Of a manifest's files: how many chunks they fill, and which pieces of them are in a chunk. */
-export function layOut({ files, chunkBytes }: Pick<Manifest, "files" | "chunkBytes">) {
+/** Computes how many chunks the files fill, and which pieces of which files each chunk holds. */
+export function computeChunkLayout({ files, chunkBytes }: Pick<Manifest, "files" | "chunkBytes">) {
   const starts: number[] = [];
   let total = 0;
   for (const { bytes } of files) {
@@ -117,10 +125,10 @@ export function layOut({ files, chunkBytes }: Pick<Manifest, "files" | "chunkByt
     total,
     count: Math.ceil(total / chunkBytes),
     lengthOf,
-    *piecesOf(chunk: number): Generator<Piece> {
+    *piecesOf(chunk: number): Generator<FilePiece> {
       const from = chunk * chunkBytes;
       const to = from + lengthOf(chunk);
-      for (let index = lastNotAfter(starts, from); index < files.length; index++) {
+      for (let index = findLastAtOrBefore(starts, from); index < files.length; index++) {
         const { path = "", bytes = 0 } = files[index] ?? {};
         const start = starts[index] ?? 0;
         if (start >= to) return;
@@ -132,9 +140,10 @@ export function layOut({ files, chunkBytes }: Pick<Manifest, "files" | "chunkByt
   };
 }
 
-/** By halves: a database may have a hundred thousand files. */
-function lastNotAfter(starts: readonly number[], value: number): number {
-  let [low, high] = [0, starts.length - 1];
+/** Uses a binary search, because a database may have a hundred thousand files. */
+function findLastAtOrBefore(starts: readonly number[], value: number): number {
+  let low = 0;
+  let high = starts.length - 1;
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
     if ((starts[middle] ?? 0) <= value) low = middle;

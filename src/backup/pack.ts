@@ -1,5 +1,6 @@
-// A data directory that no server uses, to a storage and back. Two chunks are under way at once: one is compressed while
-// another is sent. Their buffers are used again, because memory that waits for the collector would double what is needed.
+// Uploads the data directory of a stopped server to the storage, and downloads it again. Two chunks
+// are in flight at once: one is compressed while the other is sent. Their buffers are reused,
+// because waiting for the garbage collector would double the memory use.
 
 import { mkdir, open, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -9,41 +10,44 @@ import { type Logger, silentLogger } from "../base/log.ts";
 import { startProgress } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
 import { bodyOf, type ObjectStore } from "../objectstore/object-store.ts";
-import { chunkName, layOut, type Manifest } from "./manifest.ts";
+import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
 import { seal, type SealKey, unseal } from "../objectstore/seal.ts";
 
-export type Place = {
+export type BackupLocation = {
   readonly store: ObjectStore;
-  /** Of this backup. */
+  /** The backup's folder in the storage. */
   readonly folder: string;
   readonly key?: SealKey | undefined;
-  /** Gets the progress. */
+  /** Receives progress messages. */
   readonly log?: Logger | undefined;
   readonly clock?: Clock | undefined;
 };
 
-export type Packed = Pick<Manifest, "chunkBytes" | "folders" | "files" | "chunks">;
+export type PackedFiles = Pick<Manifest, "chunkBytes" | "folders" | "files" | "chunks">;
 
 const CHUNK_BYTES = 8 << 20;
-const AT_ONCE = 2;
-/** What a server recreates, and what belongs to this one alone: identity, certificates, logs. A tablespace may have any name. */
-const LEFT_OUT =
+const PARALLEL_CHUNKS = 2;
+/**
+ * Files that a server recreates or that belong to one server only: its identity, certificates and
+ * logs. A tablespace is kept even if its name looks like a log's.
+ */
+const EXCLUDED_FILES =
   /^(auto\.cnf|mysqld-auto\.cnf|[^/]*\.pem|ib_buffer_pool|(binlog\.|relay-bin)[^/]*(?<!\.ib[du])|#innodb_temp\/.*|#clone(\/.*)?)$/;
 
-/** Stores everything in `directory`. @throws when a file changes meanwhile */
+/** Uploads the files in `directory`. @throws if a file shrinks meanwhile */
 export async function pack(
   directory: string,
-  place: Place,
+  location: BackupLocation,
   signal: AbortSignal,
-): Promise<Packed> {
-  const { folder, key, store } = place;
+): Promise<PackedFiles> {
+  const { folder, key, store } = location;
   const content = { chunkBytes: CHUNK_BYTES, ...await listFiles(directory) };
-  const layout = layOut(content);
+  const layout = computeChunkLayout(content);
   const chunks: Manifest["chunks"] = [];
-  const buffers = Array.from({ length: AT_ONCE }, () => Buffer.allocUnsafe(CHUNK_BYTES));
-  const count = countBytes(place, "uploading the backup", layout.total);
-  await inTurns(layout.count, async (number, turn) => {
-    const data = (buffers[turn] as Buffer).subarray(0, layout.lengthOf(number));
+  const buffers = Array.from({ length: PARALLEL_CHUNKS }, () => Buffer.allocUnsafe(CHUNK_BYTES));
+  const count = startByteProgress(location, "uploading the backup", layout.total);
+  await forEachChunk(layout.count, async (number, worker) => {
+    const data = (buffers[worker] as Buffer).subarray(0, layout.lengthOf(number));
     for (const { path, position, offset, length } of layout.piecesOf(number)) {
       const file = await open(join(directory, path));
       const { bytesRead } = await file.read(data, offset, length, position)
@@ -59,31 +63,31 @@ export async function pack(
   return { ...content, chunks };
 }
 
-/** Writes all files into `directory`, which is made anew; when it returns, they outlive a power cut. */
+/** Recreates `directory` and downloads all files into it. They are synced to disk on return. */
 export async function unpack(
   directory: string,
   manifest: Manifest,
-  place: Place,
+  location: BackupLocation,
   signal: AbortSignal,
 ): Promise<void> {
-  const { folder, key, store } = place;
+  const { folder, key, store } = location;
   await rm(directory, { recursive: true, force: true });
   await mkdir(directory, { recursive: true });
-  const layout = layOut(manifest);
-  await assertRoom(directory, layout.total);
+  const layout = computeChunkLayout(manifest);
+  await assertFreeSpace(directory, layout.total);
   for (const path of manifest.folders) await mkdir(join(directory, path), { recursive: true });
   for (const { path, bytes } of manifest.files) {
     const file = await open(join(directory, path), "wx", 0o640);
     await file.truncate(bytes).finally(() => file.close());
   }
-  const count = countBytes(place, "downloading the backup", layout.total);
-  await inTurns(layout.count, async (number) => {
+  const count = startByteProgress(location, "downloading the backup", layout.total);
+  await forEachChunk(layout.count, async (number) => {
     const name = chunkName(number);
     const sealed = await store.get(`${folder}/${name}`, signal);
     if (sealed === undefined) throw new Error(`${folder}/${name} is missing in the storage`);
     if (sha256(sealed) !== manifest.chunks[number]?.sha256) {
       throw new Error(
-        `${folder}/${name} is damaged: the storage gave other bytes than were stored`,
+        `${folder}/${name} is damaged: its SHA-256 differs from the manifest's`,
       );
     }
     const data = await unseal(sealed, name, key);
@@ -106,8 +110,8 @@ export async function unpack(
 }
 
 /** Returns a function that takes the size of each finished chunk. */
-function countBytes(
-  { clock = systemClock, log = silentLogger }: Place,
+function startByteProgress(
+  { clock = systemClock, log = silentLogger }: BackupLocation,
   activity: string,
   total: number,
 ): (bytes: number) => void {
@@ -121,7 +125,7 @@ async function listFiles(directory: string): Promise<Pick<Manifest, "files" | "f
   const found = entries.map((entry) => ({
     entry,
     path: join(entry.parentPath, entry.name).slice(join(directory, "/").length),
-  })).filter(({ path }) => !LEFT_OUT.test(path)).sort((a, b) => a.path < b.path ? -1 : 1);
+  })).filter(({ path }) => !EXCLUDED_FILES.test(path)).sort((a, b) => a.path < b.path ? -1 : 1);
   const files = found.filter(({ entry }) => entry.isFile()).map(async ({ path }) => ({
     path,
     bytes: (await stat(join(directory, path))).size,
@@ -132,31 +136,33 @@ async function listFiles(directory: string): Promise<Pick<Manifest, "files" | "f
   };
 }
 
-/** Bytes that a volume has left. */
-export async function roomOn(directory: string): Promise<number> {
+/** The free bytes of the volume that holds `directory`. */
+export async function readFreeBytes(directory: string): Promise<number> {
   const { bavail, bsize } = await statfs(directory);
   return bavail * bsize;
 }
 
-async function assertRoom(directory: string, bytes: number): Promise<void> {
-  const room = await roomOn(dirname(directory));
-  if (room > bytes) return;
+async function assertFreeSpace(directory: string, bytes: number): Promise<void> {
+  const freeBytes = await readFreeBytes(dirname(directory));
+  if (freeBytes > bytes) return;
   const gib = (amount: number) => (amount / 2 ** 30).toFixed(2);
   throw new Error(
-    `the volume has room for ${gib(room)} GiB, and the backup has ${gib(bytes)} GiB: ` +
-      "ask for a larger one in volumeClaimTemplate",
+    `the volume has ${gib(freeBytes)} GiB free, but the backup needs ${gib(bytes)} GiB: ` +
+      "request a larger volume in volumeClaimTemplate",
   );
 }
 
-/** All of them, some at once; nothing new begins after a failure. */
-async function inTurns(
+/**
+ * Runs `work` for each chunk number, PARALLEL_CHUNKS at a time. No chunk starts after a failure.
+ */
+async function forEachChunk(
   count: number,
-  work: (number: number, turn: number) => Promise<void>,
+  work: (number: number, worker: number) => Promise<void>,
 ): Promise<void> {
   let next = 0;
-  await Promise.all(Array.from({ length: AT_ONCE }, async (_, turn) => {
+  await Promise.all(Array.from({ length: PARALLEL_CHUNKS }, async (_, worker) => {
     while (next < count) {
-      await work(next++, turn).catch((error: unknown) => {
+      await work(next++, worker).catch((error: unknown) => {
         next = count;
         throw error;
       });

@@ -1,5 +1,5 @@
 // Checks of a backup that need no server. A restore runs them before it downloads the backup, or
-// before it deletes the previous data to make room for it.
+// before it deletes the previous data to free space.
 
 import { lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,10 +11,10 @@ import {
 } from "../api/cluster/version.ts";
 import { TerminalError } from "../base/errors.ts";
 import { sha256 } from "../base/hash.ts";
-import { variableOf } from "../mysql/config/enforced-settings.ts";
-import { parseOptionFile, plainValue } from "../mysql/config/option-file.ts";
-import { chunkName, layOut, type Manifest } from "./manifest.ts";
-import type { Place } from "./pack.ts";
+import { canonicalVariableName } from "../mysql/config/enforced-settings.ts";
+import { parseOptionFile, unquoteOptionValue } from "../mysql/config/option-file.ts";
+import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
+import type { BackupLocation } from "./pack.ts";
 
 /** The server that is going to run on the restored data. */
 export type TargetServer = {
@@ -24,13 +24,13 @@ export type TargetServer = {
   readonly optionFile: string;
 };
 
-type Source = Pick<Manifest, "serverVersion" | "lowerCaseTableNames" | "innodbPageSize">;
+type SourceServer = Pick<Manifest, "serverVersion" | "lowerCaseTableNames" | "innodbPageSize">;
 
 const SERIES: readonly string[] = SUPPORTED_SERIES;
 const DEFAULT_PAGE_SIZE = 16_384;
 
-/** Pure: why the server cannot open the backup, with the remedy. Unknown values are not compared. */
-export function describeMismatch(source: Source, target: TargetServer): string | undefined {
+/** Pure: why the server cannot open the backup, with the remedy. Unknown values are skipped. */
+export function describeMismatch(source: SourceServer, target: TargetServer): string | undefined {
   return versionMismatch(source.serverVersion, target.version) ?? settingMismatch(source, target);
 }
 
@@ -50,11 +50,11 @@ function versionMismatch(source: string, target: string): string | undefined {
   }`;
 }
 
-function settingMismatch(source: Source, { optionFile }: TargetServer): string | undefined {
+function settingMismatch(source: SourceServer, { optionFile }: TargetServer): string | undefined {
   const { options } = parseOptionFile(optionFile, "");
   const valueOf = (variable: string, fallback: number): number => {
-    const option = options.findLast(({ name }) => variableOf(name) === variable);
-    return option === undefined ? fallback : parseSize(plainValue(option.value ?? "1"));
+    const option = options.findLast(({ name }) => canonicalVariableName(name) === variable);
+    return option === undefined ? fallback : parseSize(unquoteOptionValue(option.value ?? "1"));
   };
   const settings = [{
     name: "lower_case_table_names",
@@ -76,26 +76,26 @@ function settingMismatch(source: Source, { optionFile }: TargetServer): string |
   return undefined;
 }
 
-/** NaN if the text is no number, with or without the suffix K. */
+/** Parses a number with an optional suffix K. Returns NaN for anything else. */
 function parseSize(text: string): number {
   const [, digits, suffix] = /^(\d+)(k?)$/i.exec(text) ?? [];
   return Number(digits) * (suffix ? 1024 : 1);
 }
 
-/** Reads the whole backup and writes nothing. @throws if a chunk is missing or damaged */
+/** Downloads every chunk and checks its hash. @throws if a chunk is missing or damaged */
 export async function verifyChunks(
   manifest: Manifest,
-  { folder, store }: Place,
+  { folder, store }: BackupLocation,
   report: (bytes: number) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const { count, total } = layOut(manifest);
+  const { count, total } = computeChunkLayout(manifest);
   for (let number = 0; number < count; number++) {
     const key = `${folder}/${chunkName(number)}`;
     const stored = await store.get(key, signal);
     if (stored === undefined) throw new TerminalError(`${key} is missing in the storage`);
     if (sha256(stored) !== manifest.chunks[number]?.sha256) {
-      throw new Error(`${key} is damaged: the storage gave other bytes than were stored`);
+      throw new Error(`${key} is damaged: its SHA-256 differs from the manifest's`);
     }
     report(Math.min(total, (number + 1) * manifest.chunkBytes));
   }

@@ -1,8 +1,8 @@
-// `backup restore`: downloads a backup to the volume of a Cluster's first member. The files are
-// complete before they get the name under which `backup replay`, or the member's `initialize`
-// container (src/agent/init/scripts.ts), looks for them.
+// `backup restore`: downloads a backup to the volume of a Cluster's first member. Only when the
+// files are complete is their directory renamed to the name that `backup replay`, or the member's
+// `initialize` container (src/agent/init/scripts.ts), expects.
 //
-// Existing data is deleted only for `previousData: Delete`, only if the volume has no room for
+// Existing data is deleted only with `previousData: Delete`, only if the volume is too small for
 // both, and only after every check that needs no server has passed.
 
 import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
@@ -10,7 +10,7 @@ import {
   dataDirectoryOn,
   replayingDirectory,
   RESTORE_REQUEST,
-  RESTORED,
+  RESTORED_FILE,
   restoredDirectory,
   unpackingDirectory,
 } from "../api/agent/pod-paths.ts";
@@ -22,45 +22,45 @@ import { startProgress } from "../base/progress.ts";
 import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { SealKey } from "../objectstore/seal.ts";
 import {
+  computeChunkLayout,
   keyOfManifest,
-  layOut,
   type Manifest,
   manifestKey,
   readManifest,
   timeOfBackup,
 } from "./manifest.ts";
-import { type Place, roomOn, unpack } from "./pack.ts";
+import { type BackupLocation, readFreeBytes, unpack } from "./pack.ts";
 import { describeMismatch, diskUsage, type TargetServer, verifyChunks } from "./preflight.ts";
 import { checkRecoveryTarget } from "./point-in-time/open-recovery.ts";
 import { openStore, readKeys, readSealKey, type StorageOptions } from "./storage.ts";
 
 export type RestoreOptions = StorageOptions & {
-  /** Of the backup: the location in its Backup's status. */
+  /** The backup's folder, as in the Backup's status.location. */
   readonly path: string;
-  /** "", or the recovery target of the replay that follows (point-in-time/replay.ts). */
+  /** The recovery target of the replay that follows (point-in-time/replay.ts), or "" for none. */
   readonly until: string;
   readonly volumeDirectory: string;
   readonly archiveKeyDirectory?: string;
-  /** "", or the Restore for which the volume may hold other data, of a Cluster that is stopped. */
+  /** Identifies the Restore if this is an in-place restore beside existing data; otherwise "". */
   readonly beside?: string;
   readonly previousData?: PreviousData;
-  /** If set, `backup replay` follows also without `until`, and starts this server on the data. */
+  /** If set, `backup replay` follows even without `until`, and starts this server on the data. */
   readonly target?: TargetServer | undefined;
-  /** Called before the previous data is deleted, and by later tries that find it gone. */
+  /** Called before the previous data is deleted, and by later attempts that find it gone. */
   readonly reportDeletion?: () => Promise<void>;
   /** The free bytes of a volume. Default: what its file system reports. */
   readonly freeSpace?: (volume: string) => Promise<number>;
   readonly log: Logger;
 };
 
-const PATIENCE_MS = 600_000;
-const FIRST_MS = 20_000;
-/** For the redo log and the temporary tablespaces of a server that starts on the data. */
-const SERVER_BYTES = 128 << 20;
+const STORAGE_RETRY_MS = 600_000;
+const MANIFEST_RETRY_MS = 20_000;
+/** Space for the redo log and the temporary tablespaces of the server that starts on the data. */
+const SERVER_OVERHEAD_BYTES = 128 << 20;
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 
-/** Does nothing if it has been done. @throws with what stood in the way */
+/** Downloads the backup, unless an earlier attempt has completed the same restore. */
 export async function restoreBackup(options: RestoreOptions, signal: AbortSignal): Promise<void> {
   const { beside = "", clock, log, path: folder, target, until, volumeDirectory: volume } = options;
   const hasData = await exists(dataDirectoryOn(volume));
@@ -69,14 +69,16 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   const request = { folder, until, beside };
   const isRepeated = sameJson(await readRequest(volume), request);
   if (beside === "" && hasData) {
-    if (isRepeated) return log.info("restored and taken up already");
+    if (isRepeated) return log.info("the backup is already restored and in use");
     throw new TerminalError(
       "the first member's volume holds data that is not from this restore, and nothing is " +
         "overwritten. To keep that data, remove spec.initFrom; a Restore can replace it later. " +
         "To keep both, give the Cluster another name",
     );
   }
-  if (isRepeated && await exists(restoredDirectory(volume))) return log.info("restored already");
+  if (isRepeated && await exists(restoredDirectory(volume))) {
+    return log.info("the backup is already restored");
+  }
 
   const { key, manifest } = await fetchManifest(options, signal);
   const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
@@ -84,21 +86,21 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   const mismatch = target && describeMismatch(manifest, target);
   if (mismatch !== undefined) throw new TerminalError(mismatch);
 
-  // What earlier tries left must not count as used space.
+  // Remove the leftovers of earlier attempts, so that they do not count as used space.
   const unpacking = unpackingDirectory(volume);
   for (const path of [restoredDirectory(volume), replayingDirectory(volume), unpacking]) {
     await remove(path);
   }
   await mkdir(unpacking, { recursive: true });
-  const place = { store: openStore(options, PATIENCE_MS), folder, key, clock, log };
+  const location = { store: openStore(options, STORAGE_RETRY_MS), folder, key, clock, log };
   try {
-    if (mayDelete && hasData) await makeRoom(options, manifest, place, signal);
-    await unpack(unpacking, manifest, place, signal);
+    if (mayDelete && hasData) await deletePreviousDataIfNeeded(options, manifest, location, signal);
+    await unpack(unpacking, manifest, location, signal);
   } finally {
-    await place.store.close();
+    await location.store.close();
   }
   const time = timeOfBackup(manifest);
-  await writeRecord(`${volume}/${RESTORED}`, { folder, gtidExecuted, time, beside });
+  await writeRecord(`${volume}/${RESTORED_FILE}`, { folder, gtidExecuted, time, beside });
   await writeRecord(`${volume}/${RESTORE_REQUEST}`, request);
   const isFinal = until === "" && target === undefined;
   await rename(unpacking, isFinal ? restoredDirectory(volume) : replayingDirectory(volume));
@@ -111,11 +113,11 @@ async function fetchManifest(
 ): Promise<{ key: SealKey | undefined; manifest: Manifest }> {
   const { encryptionDirectory, path } = options;
   const current = await readSealKey(options);
-  const store = openStore(options, FIRST_MS);
+  const store = openStore(options, MANIFEST_RETRY_MS);
   const data = await store.get(manifestKey(path), signal).finally(() => store.close());
   if (data === undefined) {
     throw new TerminalError(
-      `there is no backup at ${path}: correct the path, which ends before /manifest.json`,
+      `there is no backup at ${path}: set the path to the folder that contains manifest.json`,
     );
   }
   const key = keyOfManifest(data, await readKeys(encryptionDirectory)) ?? current;
@@ -125,33 +127,33 @@ async function fetchManifest(
   return { key, manifest };
 }
 
-/** Gives up the previous data if the restore needs its space and is expected to succeed. */
-async function makeRoom(
+/** Deletes the previous data if the restore needs its space and is expected to succeed. */
+async function deletePreviousDataIfNeeded(
   options: RestoreOptions,
   manifest: Manifest,
-  place: Place,
+  location: BackupLocation,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, freeSpace = roomOn, log, until, volumeDirectory: volume } = options;
+  const { clock, freeSpace = readFreeBytes, log, until, volumeDirectory: volume } = options;
   const data = dataDirectoryOn(volume);
   const { logBytes } = until === "" ? { logBytes: 0 } : await checkRecoveryTarget(options, signal);
-  const { total } = layOut(manifest);
-  const needed = total + logBytes + SERVER_BYTES;
+  const { total } = computeChunkLayout(manifest);
+  const needed = total + logBytes + SERVER_OVERHEAD_BYTES;
   const free = await freeSpace(volume);
   if (free > needed) return;
   const available = free + await diskUsage(data);
   if (available <= needed) {
     const gib = (bytes: number): string => (bytes / 2 ** 30).toFixed(2);
     throw new TerminalError(
-      `even without its previous data the volume has room for only ${gib(available)} GiB, and ` +
+      `even without its previous data the volume has only ${gib(available)} GiB free, but ` +
         `the restore needs ${gib(needed)} GiB, of which ${gib(logBytes)} GiB are binary logs: ` +
-        "ask for a larger one in volumeClaimTemplate",
+        "request a larger volume in volumeClaimTemplate",
     );
   }
   const activity = "verifying the backup";
   const progress = startProgress({ clock, log, activity, unit: "bytes", total });
-  await verifyChunks(manifest, place, progress, signal);
-  log.info("deleting the previous data, because there is no room for both");
+  await verifyChunks(manifest, location, progress, signal);
+  log.info("deleting the previous data, because the volume is too small for both");
   await options.reportDeletion?.();
   // The rename is atomic, and unpack() then empties the directory. A member that has started
   // meanwhile has removed that directory, so the rename fails and the member keeps its data.
@@ -161,7 +163,10 @@ async function makeRoom(
   await syncFolder(volume);
 }
 
-/** What the last download to this volume was for; undefined also if an older version made it. */
+/**
+ * Reads the request of the last download to this volume. Undefined if there was none, or if an
+ * older release made it.
+ */
 async function readRequest(volume: string): Promise<unknown> {
   return parseJson(await readFile(`${volume}/${RESTORE_REQUEST}`, "utf8").catch(() => ""));
 }

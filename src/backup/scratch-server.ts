@@ -1,4 +1,4 @@
-// The throw-away server of a Pod that makes or restores a backup. It runs beside the program and is of no group.
+// The scratch server: a temporary mysqld, outside any group, in the Pod of a backup or restore Job.
 
 import type { Clock } from "../base/clock.ts";
 import { isRecoveryAccount } from "../mysql/binlog/logged-statements.ts";
@@ -14,60 +14,67 @@ import type { Endpoint } from "../mysql/shell/request.ts";
 export type ScratchServer = {
   readonly login: Login;
   readonly server: Endpoint;
-  /** Once it runs no more. */
+  /** Returns the server's exit code, or undefined while it runs. */
   readonly exitCode: () => Promise<string | undefined>;
   readonly clock: Clock;
 };
 
-/** Also after crash recovery of a large database. */
-const START_MS = 3_600_000;
-const LOOK_MS = 1_000;
-export const LIMITS = { connectTimeoutMs: 10_000, queryTimeoutMs: 60_000 };
+/** Long enough for the crash recovery of a large database. */
+const START_STOP_TIMEOUT_MS = 3_600_000;
+const POLL_MS = 1_000;
+export const SESSION_TIMEOUTS = { connectTimeoutMs: 10_000, queryTimeoutMs: 60_000 };
 
-/** @throws when it has ended, or lets nobody in */
-export async function whenUp(
+/** Waits until the server accepts a session. @throws if it exits or rejects the login */
+export async function waitForScratchServer(
   { clock, exitCode, login, server }: ScratchServer,
   signal: AbortSignal,
 ): Promise<Session> {
-  const end = clock.monotonic() + START_MS;
+  const deadline = clock.monotonic() + START_STOP_TIMEOUT_MS;
   for (;;) {
     try {
-      const session = await openSession({ server, login, ...LIMITS, clock });
-      // One that is about to restart still answers.
+      const session = await openSession({ server, login, ...SESSION_TIMEOUTS, clock });
+      // A server that is about to restart may still accept a login, so test the session.
       await session.query("DO 0");
       return session;
     } catch (error) {
-      if (clock.monotonic() > end || sqlErrno(error) === ACCESS_DENIED) throw error;
+      if (clock.monotonic() > deadline || sqlErrno(error) === ACCESS_DENIED) throw error;
     }
     const code = await exitCode();
     if (code !== undefined) {
       throw new Error(
-        `the throw-away server has ended with ${code}; the log of its container says why`,
+        `the Job's temporary mysqld exited with code ${code}: see the log of its container`,
       );
     }
-    await clock.sleep(LOOK_MS, signal);
+    await clock.sleep(POLL_MS, signal);
   }
 }
 
-/** Only a server that was shut down in order leaves files that may be copied. */
-export async function stop(
+/** Shuts the server down. Its files are safe to copy only after a clean shutdown. */
+export async function stopScratchServer(
   session: Session,
   { clock, exitCode }: ScratchServer,
   signal: AbortSignal,
 ): Promise<void> {
   await session.query("SHUTDOWN");
   session.close();
-  const end = clock.monotonic() + START_MS;
+  const deadline = clock.monotonic() + START_STOP_TIMEOUT_MS;
   let code = await exitCode();
-  while (code === undefined && clock.monotonic() < end) {
-    await clock.sleep(LOOK_MS, signal);
+  while (code === undefined && clock.monotonic() < deadline) {
+    await clock.sleep(POLL_MS, signal);
     code = await exitCode();
   }
-  if (code !== "0") throw new Error(`the throw-away server did not stop in order: ${code}`);
+  if (code !== "0") {
+    throw new Error(
+      `the Job's temporary mysqld did not shut down cleanly (exit code ${code ?? "unknown"})`,
+    );
+  }
 }
 
-/** What a server of a group has and one that is restored must not have. No transaction is made of it. */
-export async function leaveGroup(session: Session): Promise<void> {
+/**
+ * Drops the old group's metadata, recovery accounts and replication channels, which a restored
+ * server must not have. The statements get no GTIDs.
+ */
+export async function removeGroupState(session: Session): Promise<void> {
   await session.query("SET SESSION sql_log_bin = 0");
   for (const { name } of await session.query(METADATA_SQL)) {
     await session.query(`DROP SCHEMA \`${name}\``);

@@ -1,5 +1,6 @@
-// A backup holds the data directory of a copy made by CLONE. This finds the data that such a backup would lack: files that
-// the server keeps elsewhere, and tables of engines that CLONE does not copy. A Backup fails and names them.
+// A physical backup holds the data directory of a copy made by CLONE. This module finds the data
+// that it would lack: files outside the data directory, and tables of engines that CLONE does not
+// copy. The Backup then fails and names them.
 
 import { basename, relative, resolve } from "node:path";
 import { quoteName } from "../mysql/quote.ts";
@@ -8,18 +9,21 @@ import { type Session, sqlErrno } from "../mysql/session.ts";
 export type ServerFile = {
   /** Absolute. */
   readonly path: string;
-  /** Tablespaces have the same path in a copy. The other kinds go where the copying server's settings put them. */
+  /** A tablespace keeps its path in a copy. The other kinds follow the recipient's settings. */
   readonly kind: "tablespace" | "system tablespace" | "undo tablespace" | "redo log";
 };
 
 export type ServerFiles = { readonly dataDirectory: string; readonly files: readonly ServerFile[] };
 
-/** The server opens every tablespace for this, and there may be a hundred thousand. */
-const DICTIONARY_MS = 3_600_000;
+/** Dictionary queries open every tablespace, and there may be a hundred thousand. */
+const DICTIONARY_TIMEOUT_MS = 3_600_000;
 const SETTINGS_SQL =
   `SELECT @@datadir data, @@innodb_data_home_dir home, @@innodb_data_file_path systemFiles,
   @@innodb_undo_directory undoDirectory, @@innodb_log_group_home_dir redoDirectory`;
-/** The view ignores innodb_data_home_dir for the system tablespace. A discarded tablespace has no file. */
+/**
+ * The view ignores innodb_data_home_dir for the system tablespace. A discarded tablespace has no
+ * file.
+ */
 const FILES_SQL =
   `SELECT FILE_NAME name, FILE_TYPE type, TABLESPACE_NAME tablespace FROM information_schema.FILES
   WHERE ENGINE = 'InnoDB' AND TABLESPACE_NAME NOT IN ('innodb_system', 'innodb_temporary')`;
@@ -36,9 +40,9 @@ export async function readServerFiles(session: Session): Promise<ServerFiles> {
     path: pathIn(settings.home, file.split(":")[0] ?? ""),
     kind: "system tablespace",
   }));
-  const rows = await session.query(FILES_SQL, [], DICTIONARY_MS);
+  const rows = await session.query(FILES_SQL, [], DICTIONARY_TIMEOUT_MS);
   const discarded = rows.some(({ type }) => type === null)
-    ? (await session.query(DISCARDED_SQL, [], DICTIONARY_MS)).map(({ name }) => name)
+    ? (await session.query(DISCARDED_SQL, [], DICTIONARY_TIMEOUT_MS)).map(({ name }) => name)
     : [];
   const others = rows.filter(({ tablespace }) => !discarded.includes(tablespace))
     .map((row): ServerFile => {
@@ -62,7 +66,7 @@ const REMEDIES: Readonly<Record<ServerFile["kind"], string>> = {
   "redo log": "use a Cluster without innodb_log_group_home_dir",
 };
 
-/** The paths of the data files, relative to the data directory. @throws if a file lies outside of it */
+/** Returns the data files' paths relative to the data directory. @throws if a file is outside it */
 export function pathsInDataDirectory({ dataDirectory, files }: ServerFiles): string[] {
   const inside = ({ path }: ServerFile): string => relative(dataDirectory, path);
   const outside = files.filter((file) => /^\.\.(\/|$)/.test(inside(file)));
@@ -70,12 +74,12 @@ export function pathsInDataDirectory({ dataDirectory, files }: ServerFiles): str
   const remedies = new Set(outside.map(({ kind }) => REMEDIES[kind]));
   throw new Error(
     `a physical backup holds only the data directory, and these files lie outside of it: ${
-      nameSome(outside.map(({ kind, path }) => `${path} (${kind})`))
+      formatNames(outside.map(({ kind, path }) => `${path} (${kind})`))
     }. Take a dump with executor.mysqldump, or ${[...remedies].join("; ")}`,
   );
 }
 
-/** Left out: the server's two log tables, and the engines that keep no rows on this server's disk. */
+/** Excludes the server's two log tables, and engines that keep no rows on this server's disk. */
 const OTHER_ENGINES_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, ENGINE engine FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'BASE TABLE'
@@ -90,7 +94,11 @@ const NO_SUCH_TABLE = 1146;
 export async function assertClonableTables(session: Session, host: string): Promise<void> {
   const lost: string[] = [];
   for (
-    const { engine, name, schema } of await session.query(OTHER_ENGINES_SQL, [], DICTIONARY_MS)
+    const { engine, name, schema } of await session.query(
+      OTHER_ENGINES_SQL,
+      [],
+      DICTIONARY_TIMEOUT_MS,
+    )
   ) {
     const table = quoteName(schema, name);
     if (!CREATED_EMPTY.has(String(engine)) || await hasRows(session, table)) {
@@ -100,7 +108,7 @@ export async function assertClonableTables(session: Session, host: string): Prom
   if (lost.length === 0) return;
   throw new Error(
     `a physical backup copies only InnoDB tables, and would lose these tables of ${host}: ${
-      nameSome(lost)
+      formatNames(lost)
     }. Convert them with ALTER TABLE ... ENGINE = InnoDB, drop them, or take a dump with executor.mysqldump`,
   );
 }
@@ -124,15 +132,17 @@ export function assertAllStored(
   if (missing.length === 0) return;
   throw new Error(
     `the data dictionary names files that are not regular files in the copy: ${
-      nameSome(missing)
+      formatNames(missing)
     }. Check these tablespaces on the members`,
   );
 }
 
-/** The message must fit into a container's termination message. */
-const MOST_NAMED = 6;
+/** Limits the names in a message, which must fit into a container's termination message. */
+const MAX_LISTED_NAMES = 6;
 
-function nameSome(names: readonly string[]): string {
-  const more = names.length > MOST_NAMED ? ` and ${names.length - MOST_NAMED} more` : "";
-  return names.slice(0, MOST_NAMED).join(", ") + more;
+function formatNames(names: readonly string[]): string {
+  const more = names.length > MAX_LISTED_NAMES
+    ? ` and ${names.length - MAX_LISTED_NAMES} more`
+    : "";
+  return names.slice(0, MAX_LISTED_NAMES).join(", ") + more;
 }

@@ -1,18 +1,20 @@
-// From what a manifest says of a storage to something that objects can be put into.
+// Opens the object store that a resource's storage provider describes, and reads the encryption
+// keys.
 
 import { readdir, readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/backup/storage-provider.ts";
 import type { Clock } from "../base/clock.ts";
+import { assertNever } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
-import { exists, FolderStore, unlessGone } from "../objectstore/folder.ts";
+import { exists, FolderStore, ignoreNotFound } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import { keysOf } from "../objectstore/s3-keys.ts";
+import { credentialsProvider } from "../objectstore/s3-keys.ts";
 import { type S3Place, S3Store } from "../objectstore/s3.ts";
-import { type SealKey, sealKey, SHORTEST_KEY } from "../objectstore/seal.ts";
+import { MIN_KEY_LENGTH, type SealKey, sealKey } from "../objectstore/seal.ts";
 
 export type StorageOptions = {
   readonly storage: StorageProvider;
-  /** Where a Pod has the Secrets and the volume. */
+  /** The mount paths of the credentials Secret, the backup volume and the encryption Secret. */
   readonly keysDirectory: string;
   readonly backupsDirectory: string;
   readonly encryptionDirectory: string;
@@ -22,26 +24,52 @@ export type StorageOptions = {
   readonly log?: Logger | undefined;
 };
 
-/** @throws StoreError when there are no keys */
-export function openStore(options: StorageOptions, patienceMs: number): ObjectStore {
-  const { backupsDirectory, clock, env, keysDirectory, storage: { s3 } } = options;
-  if (s3 === undefined) return new FolderStore(backupsDirectory);
+/** Failed S3 requests are retried for `retryMs`. @throws StoreError if there are no credentials */
+export function openStore(options: StorageOptions, retryMs: number): ObjectStore {
+  const kind = storageKind(options.storage);
+  switch (kind) {
+    case "s3":
+      return openS3Store(options, options.storage.s3!, retryMs);
+    case "persistentVolumeClaim":
+      return new FolderStore(options.backupsDirectory);
+    default:
+      return assertNever(kind);
+  }
+}
+
+/** Returns the provider field that is set. A new field needs a case in `openStore` to compile. */
+function storageKind(storage: StorageProvider): keyof StorageProvider {
+  const kinds = Object.keys(storage) as (keyof StorageProvider)[];
+  const kind = kinds.find((name) => storage[name] !== undefined);
+  if (kind === undefined) throw new Error("the storage provider is empty");
+  return kind;
+}
+
+function openS3Store(
+  options: StorageOptions,
+  s3: NonNullable<StorageProvider["s3"]>,
+  retryMs: number,
+): ObjectStore {
+  const { clock, env, keysDirectory } = options;
   const { bucket, credentialsSecret, forcePathStyle, region } = s3;
   const directory = credentialsSecret === undefined ? undefined : keysDirectory;
   return new S3Store({
     place: {
-      ...{ bucket, forcePathStyle, region, endpoint: endpointOf(s3.endpoint) },
+      bucket,
+      forcePathStyle,
+      region,
+      endpoint: endpointOf(s3.endpoint),
       ca: s3.caBundle === undefined ? undefined : pemOf(s3.caBundle),
       headers: encryptionHeaders(s3.serverSideEncryption),
     },
-    keys: keysOf({ directory, region, env, clock }),
-    patienceMs,
+    keys: credentialsProvider({ directory, region, env, clock }),
+    retryMs,
     clock,
     log: options.log,
   });
 }
 
-/** The original took an address without a scheme. */
+/** Defaults to https, because oracle/mysql-operator accepted an endpoint without a scheme. */
 function endpointOf(endpoint: string | undefined): string | undefined {
   return endpoint === undefined || /^https?:/.test(endpoint) ? endpoint : `https://${endpoint}`;
 }
@@ -59,7 +87,7 @@ function encryptionHeaders(
   return { [header]: type, ...(keyId !== undefined && { [`${header}-aws-kms-key-id`]: keyId }) };
 }
 
-/** Undefined if the Pod was given none. @throws when it cannot be used */
+/** Reads the encryption key; undefined if the Pod has none. @throws if the key is unusable */
 export async function readSealKey(
   { encryptionDirectory }: StorageOptions,
 ): Promise<SealKey | undefined> {
@@ -67,14 +95,17 @@ export async function readSealKey(
   return sealKey((await readFile(`${encryptionDirectory}/key`, "utf8")).trim());
 }
 
-/** Every entry of a mounted Secret that can be a key, so that a Secret can keep former keys beside the current one. */
+/**
+ * Reads every entry of a mounted Secret that is long enough to be a key, so that a Secret can keep
+ * former keys together with the current one.
+ */
 export async function readKeys(directory: string | undefined): Promise<SealKey[]> {
-  const names = directory === undefined ? [] : await readdir(directory).catch(unlessGone) ?? [];
+  const names = directory === undefined ? [] : await readdir(directory).catch(ignoreNotFound) ?? [];
   const keys: SealKey[] = [];
   // The kubelet's own entries start with two dots.
   for (const name of names.filter((one) => !one.startsWith(".."))) {
     const text = (await readFile(`${directory}/${name}`, "utf8")).trim();
-    if (text.length >= SHORTEST_KEY) keys.push(sealKey(text));
+    if (text.length >= MIN_KEY_LENGTH) keys.push(sealKey(text));
   }
   return keys;
 }

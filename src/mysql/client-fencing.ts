@@ -1,29 +1,33 @@
-// Pure: how a server turns away everybody but administrators, also while its offline_mode is off. MySQL Shell ends that
-// mode before it starts a member, and setting it again at that moment would end threads of Group Replication.
+// Pure: client fencing that rejects everyone but administrators even while offline_mode is off.
+// MySQL Shell turns offline_mode off before it starts a member, and turning it on again at that
+// moment would kill threads of Group Replication.
 //
-// `init_connect` is run for each client without CONNECTION_ADMIN. If it fails, the server refuses the client's first
-// statement and ends the connection; who is connected already, and the server's own threads, notice nothing. So what
-// is no statement stands in front of what the user has there.
+// The server runs `init_connect` for each client without CONNECTION_ADMIN. If it fails, the server
+// rejects the client's first statement and closes the connection. Existing connections and the
+// server's threads are not affected. So the agent fences a server by putting an invalid statement,
+// the fence marker, in front of the user's `init_connect`.
 
-/** Not SQL on purpose; without quotes, so that it fits into a value with or without them. */
-export const REFUSAL = "CLOSED_BY_THE_AGENT;";
+/** Deliberately invalid SQL. It has no quotes, so it fits into both quoted and unquoted values. */
+export const FENCE_MARKER = "CLOSED_BY_THE_AGENT;";
 
-/** Selects whether the server turns clients away by this. */
-export const REFUSES_SQL = `LEFT(@@global.init_connect, ${REFUSAL.length}) = '${REFUSAL}'`;
+/** An SQL expression that is true while `init_connect` starts with the fence marker. */
+export const IS_FENCED_SQL =
+  `LEFT(@@global.init_connect, ${FENCE_MARKER.length}) = '${FENCE_MARKER}'`;
 
-const USERS_OWN = `REPLACE(@@global.init_connect, '${REFUSAL}', '')`;
+const USER_INIT_CONNECT = `REPLACE(@@global.init_connect, '${FENCE_MARKER}', '')`;
 
-/** Assignments for SET; each may be repeated. */
-export const REFUSE = `GLOBAL init_connect = CONCAT('${REFUSAL}', ${USERS_OWN})`;
-export const ADMIT = `GLOBAL init_connect = ${USERS_OWN}`;
+/** Idempotent assignments for a SET statement. */
+export const ADD_FENCE_MARKER =
+  `GLOBAL init_connect = CONCAT('${FENCE_MARKER}', ${USER_INIT_CONNECT})`;
+export const REMOVE_FENCE_MARKER = `GLOBAL init_connect = ${USER_INIT_CONNECT}`;
 
-/** What of such a value is the user's. */
-export function withoutRefusal(value: string): string {
-  return value.replace(REFUSAL, "");
+/** Returns the user's part of an `init_connect` value. */
+export function withoutFenceMarker(value: string): string {
+  return value.replace(FENCE_MARKER, "");
 }
 
-/** The user's `init_connect` of an option file as the server starts with it: closed. */
-export function closedFromTheStart(value = ""): string {
+/** Adds the marker to an option file's `init_connect` value, so that the server starts fenced. */
+export function withFenceMarker(value = ""): string {
   const [, quote = "", rest = ""] = /^(["']?)([\s\S]*)$/.exec(value.trim()) ?? [];
-  return `${quote}${REFUSAL}${rest}`;
+  return `${quote}${FENCE_MARKER}${rest}`;
 }

@@ -1,5 +1,4 @@
-// What the clients of a server are doing, as far as a switchover is concerned. Statement texts are
-// never read.
+// Reads the client activity that can block a switchover. Statement texts are never read.
 //
 // `readClients` uses only performance_schema, one table at a time: during a switchover the primary
 // refuses every statement that names another table, even a derived one.
@@ -11,13 +10,13 @@ export type Client = {
   readonly user: string;
   /** Kind of the running statement, such as "ALTER TABLE"; undefined if the connection is idle. */
   readonly statement?: string | undefined;
-  /** How often the server's clock has passed a full second since the statement began. */
+  /** The age of the statement, counted in full-second ticks of the server's clock. */
   readonly seconds: number;
   /** The statement changes data or definitions, so the server cannot become read-only. */
   readonly writes?: boolean;
   /** A lock that outlasts statements. */
   readonly lock?: "LOCK TABLES" | "FLUSH TABLES WITH READ LOCK" | undefined;
-  /** Changed by its open transaction; known only from `withRowsModified`. */
+  /** Rows changed by the open transaction. Set only by `withRowsModified`. */
   readonly rowsModified?: number;
 };
 
@@ -42,10 +41,11 @@ const STATEMENTS_SQL = `
   SELECT THREAD_ID thread, EVENT_NAME name FROM performance_schema.events_statements_current
    WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'statement/sql/%' ORDER BY EVENT_ID`;
 
-/** For a server whose metadata locks are not instrumented. */
-const WRITING = /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE)/;
+/** Recognises write statements on a server whose metadata locks are not instrumented. */
+const WRITE_STATEMENT =
+  /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE)/;
 
-/** Every connection but the agents' and the group's, by id. @throws SqlError */
+/** Lists all connections except those of the agents and the group, by id. @throws SqlError */
 export async function readClients(session: Session, agentUser: string): Promise<Client[]> {
   const threads = await session.query(THREADS_SQL, [agentUser]);
   if (threads.length === 0) return [];
@@ -57,7 +57,7 @@ export async function readClients(session: Session, agentUser: string): Promise<
     const holds = (type: string): boolean => held.has(`${thread} ${type}`);
     const statement = command === "Sleep" ? undefined : kinds.get(thread) ?? "statement";
     const writes = statement !== undefined &&
-      (holds("INTENTION_EXCLUSIVE") || WRITING.test(statement));
+      (holds("INTENTION_EXCLUSIVE") || WRITE_STATEMENT.test(statement));
     // ALTER TABLE takes the same table locks for a moment.
     const locksTables = (holds("SHARED_READ_ONLY") || holds("SHARED_NO_READ_WRITE")) &&
       !statement?.startsWith("ALTER");
@@ -94,10 +94,10 @@ export async function withRowsModified(
 }
 
 const NO_SUCH_CONNECTION = 1094;
-/** The connection has SYSTEM_USER and the session has not. */
+/** The error for killing a connection that has SYSTEM_USER from a session that lacks it. */
 export const KILL_DENIED = 1095;
 
-/** Ends a connection; its transaction is rolled back afterwards. @throws SqlError */
+/** Kills a connection. The server rolls back its transaction afterwards. @throws SqlError */
 export async function killConnection(session: Session, id: number): Promise<void> {
   await session.query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
     if (sqlErrno(error) !== NO_SUCH_CONNECTION) throw error;
@@ -115,7 +115,10 @@ export async function refusesTransactions(session: Session): Promise<boolean> {
   }
 }
 
-/** Whether `secondary` applies in time all that `primary` has committed by now. @throws SqlError */
+/**
+ * Whether `secondary` applies everything that `primary` has committed so far within `seconds`.
+ * @throws SqlError
+ */
 export async function catchesUp(
   { primary, secondary }: { primary: Session; secondary: Session },
   seconds: number,

@@ -1,16 +1,17 @@
-// MySQL Shell turns super_read_only off while it adds, rejoins or reboots a server. An event that is still
-// enabled there, on a former primary, would then commit an errant transaction.
+// Suspends the event scheduler while MySQL Shell adds, rejoins or reboots a server. MySQL Shell
+// turns super_read_only off for that time, so an event that is still enabled on a former primary
+// would commit an errant transaction.
 
 import type { Session } from "./session.ts";
 import { IS_SET_BY_SELF } from "./config/variables.ts";
 
-/** Until resumeEventScheduler or the next start of mysqld. @throws SqlError */
+/** The scheduler stays off until `resumeEventScheduler` or a restart of mysqld. @throws SqlError */
 export async function suspendEventScheduler(session: Session): Promise<void> {
   const [row] = await session.query("SELECT @@event_scheduler state");
   if (row?.state === "ON") await session.query("SET GLOBAL event_scheduler = OFF");
 }
 
-/** Leaves a scheduler alone that the user has turned off. @throws SqlError */
+/** Turns the scheduler on again, unless it was the user who turned it off. @throws SqlError */
 export async function resumeEventScheduler(session: Session): Promise<void> {
   const suspended = await session.query(
     `SELECT 1 FROM performance_schema.variables_info

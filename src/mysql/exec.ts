@@ -1,9 +1,10 @@
-// The door to other programs; pipe.ts is the one for those whose input or output nobody has in memory. Knows how to run
-// one with an argument array, an environment made of nothing but what it is given, a limit on time and on output. Does not
-// know MySQL. Never a shell.
+// Runs a child process with an argument array, an explicit environment, a timeout and an output
+// limit, and never through a shell. pipe.ts does the same for programs whose input or output is
+// streamed.
 //
-// A program that is too slow, or no longer wanted, gets SIGINT and much later SIGKILL: MySQL Shell
-// finishes its bookkeeping after SIGINT, while any other signal stops it in the middle of a group change.
+// On a timeout or an abort the program gets SIGINT, and SIGKILL much later. MySQL Shell finishes
+// its metadata updates after SIGINT, while any other signal stops it in the middle of a group
+// change.
 
 import { rm, stat } from "node:fs/promises";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -14,17 +15,17 @@ import type { Clock } from "../base/clock.ts";
 export type ExecRequest = {
   readonly file: string;
   readonly args: readonly string[];
-  /** The whole environment of the program. */
+  /** The program's complete environment. Nothing is inherited. */
   readonly env: Readonly<Record<string, string>>;
   readonly stdin?: string;
   readonly cwd?: string;
-  /** SIGINT after this long. */
+  /** The program gets SIGINT after this long. */
   readonly timeoutMs: number;
-  /** SIGKILL this long after the SIGINT. */
+  /** The program gets SIGKILL this long after SIGINT. */
   readonly killAfterMs: number;
 };
 
-/** How a run ended. `code` is null when a signal ended it or it could not be started (`error`). */
+/** `code` is null if a signal killed the program, or if it could not be started (see `error`). */
 export type ExecResult = {
   readonly code: number | null;
   readonly signal: string | null;
@@ -34,13 +35,13 @@ export type ExecResult = {
   readonly error?: Error;
 };
 
-/** Runs a program to its end; never throws. An abort is treated like a timeout. */
+/** Runs a program until it exits, and never throws. An abort is treated like a timeout. */
 export type Exec = (request: ExecRequest, signal: AbortSignal) => Promise<ExecResult>;
 
 const STDOUT_LIMIT_BYTES = 16 << 20;
 export const STDERR_LIMIT_BYTES = 64 << 10;
 
-/** Text that stops growing at a limit, so that an endless program cannot fill our memory. */
+/** Collects output up to a limit, so that a program cannot exhaust this process's memory. */
 export class BoundedText {
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
@@ -51,10 +52,10 @@ export class BoundedText {
   }
 
   add(chunk: Uint8Array): void {
-    const room = this.#limit - this.#bytes;
-    if (room <= 0) return;
-    this.#chunks.push(chunk.subarray(0, room));
-    this.#bytes += Math.min(room, chunk.byteLength);
+    const remaining = this.#limit - this.#bytes;
+    if (remaining <= 0) return;
+    this.#chunks.push(chunk.subarray(0, remaining));
+    this.#bytes += Math.min(remaining, chunk.byteLength);
   }
 
   toString(): string {
@@ -63,19 +64,19 @@ export class BoundedText {
 }
 
 /**
- * Like child.kill(), which on Deno takes the signal it sends for the end of the process: nothing could be
- * sent after an interrupt that the program handles, and its exit code would be lost.
+ * Replaces child.kill(). On Deno, that treats the process as exited once a signal is sent. No
+ * SIGKILL could follow a handled SIGINT, and the exit code would be lost.
  */
 function sendSignal(child: ChildProcess, name: "SIGINT" | "SIGKILL"): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   try {
     process.kill(child.pid, name);
   } catch {
-    // It ended in this moment; its "close" event says how.
+    // The process has just exited; its "close" event has the result.
   }
 }
 
-/** An Exec on real processes. */
+/** Creates an Exec that spawns real processes. */
 export function createExec(clock: Clock): Exec {
   return (request, signal) =>
     new Promise((resolve) => {
@@ -106,7 +107,7 @@ export function createExec(clock: Clock): Exec {
       child.stderr?.on("data", (chunk: Uint8Array) => stderr.add(chunk));
       child.once("error", (error) => finish({ code: null, signal: null, error }));
       child.once("close", (code, name) => finish({ code, signal: name }));
-      // A program that does not read its input closes the pipe; its exit code says the rest.
+      // Ignore EPIPE from a program that does not read its input. Its exit code shows any failure.
       child.stdin?.on("error", () => {});
       child.stdin?.end(request.stdin);
       if (signal.aborted) interrupt();
@@ -114,16 +115,16 @@ export function createExec(clock: Clock): Exec {
     });
 }
 
-const LONGEST_LOG = 1 << 20;
+const MAX_LOG_BYTES = 1 << 20;
 
 /**
- * Removes this log of the programs before a run when it has become long: MySQL Shell's grows with every failure, on the
- * memory volume that mysqld's socket is on. What it says is in our log, too.
+ * Deletes the log file before a run if it has grown too large. MySQL Shell's log grows with every
+ * failure, and shares a memory volume with mysqld's socket. The agent's log has the same messages.
  */
-export function withShortLog(exec: Exec, file: string): Exec {
+export function withLogSizeLimit(exec: Exec, file: string): Exec {
   return async (request, signal) => {
-    const size = await stat(file).then((found) => found.size, () => 0); // there is none before the first run
-    if (size > LONGEST_LOG) await rm(file, { force: true });
+    const size = await stat(file).then((found) => found.size, () => 0); // may not exist yet
+    if (size > MAX_LOG_BYTES) await rm(file, { force: true });
     return await exec(request, signal);
   };
 }

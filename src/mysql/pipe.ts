@@ -1,20 +1,20 @@
-// A program as a source or a target of bytes that nobody has in memory. As with exec.ts: an argument array, nothing in the
-// environment but what it is given, never a shell.
+// Runs a child process whose input or output is too large for memory, and streams it. Like exec.ts,
+// it uses an argument array and an explicit environment, and never a shell.
 
 import { spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { BoundedText, type ExecRequest, STDERR_LIMIT_BYTES } from "./exec.ts";
 
-export type PipeEnd = { readonly code: number | null; readonly stderr: string };
+export type ProgramExit = { readonly code: number | null; readonly stderr: string };
 
 export type PipedProgram = {
   readonly stdin: Writable;
   readonly stdout: Readable;
-  /** Never rejects; without a code it was killed, or could not be started. */
-  readonly end: Promise<PipeEnd>;
+  /** Never rejects. `code` is null if the program was killed or could not be started. */
+  readonly end: Promise<ProgramExit>;
 };
 
-/** Nothing in `args` or `env` may be secret. It is killed when the signal is aborted. */
+/** Nothing in `args` or `env` may be secret. The program is killed when `signal` is aborted. */
 export function startPiped(
   { args, env, file }: Pick<ExecRequest, "args" | "env" | "file">,
   signal: AbortSignal,
@@ -23,7 +23,7 @@ export function startPiped(
   const stderr = new BoundedText(STDERR_LIMIT_BYTES);
   child.stderr.on("data", (chunk: Uint8Array) => stderr.add(chunk));
   const kill = (): unknown => child.kill("SIGKILL");
-  const end = new Promise<PipeEnd>((resolve) => {
+  const end = new Promise<ProgramExit>((resolve) => {
     child.once("error", (error) => resolve({ code: null, stderr: error.message }));
     child.once("close", (code) => resolve({ code, stderr: String(stderr) }));
   }).finally(() => signal.removeEventListener("abort", kill));

@@ -1,12 +1,11 @@
-// The statements by which the agent observes a server, and their rows as values. Reads only, except where
-// the name says otherwise (statements.ts). Cheap enough for every second: readMember is one statement.
+// The read-only queries with which the agent observes a server. Statements that change a server are
+// in statements.ts. `readMember` is a single query, cheap enough to run every second.
 //
-// Servers differ: the names of statements before 8.2, GTID tags from 8.3; the columns read here are the
-// same from 8.0 to 9.7.
+// The columns read here are the same from MySQL 8.0 to 9.7.
 
 import { Secret } from "../base/secret.ts";
 import { CONFLICT_SQL } from "./replication/applier.ts";
-import { REFUSES_SQL } from "./client-fencing.ts";
+import { IS_FENCED_SQL } from "./client-fencing.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
 
@@ -23,24 +22,27 @@ export type ViewMember = {
   readonly queued: number;
 };
 
-/** What a server says about itself and its group, at one moment. */
+/** A server's state and its view of the group, read at one moment. */
 export type MemberFacts = {
   readonly uuid: string;
   readonly version: string;
   readonly serverId: number;
   readonly superReadOnly: boolean;
   readonly offlineMode: boolean;
-  /** Turns clients away whatever its offline_mode is (client-fencing.ts). */
+  /** True if `init_connect` rejects clients, regardless of offline_mode (client-fencing.ts). */
   readonly refusing: boolean;
   /** Changes whenever a member joins or leaves; empty outside a group. */
   readonly viewId: string;
   /** Empty when Group Replication never ran since the server started. */
   readonly members: readonly ViewMember[];
-  /** The view in which the majority went on without this server, by the word of another; the server itself does not know it. */
+  /**
+   * The ID of the view that expelled this server, as reported by a peer. The server itself does not
+   * know of it yet.
+   */
   readonly expelledIn?: string | undefined;
 };
 
-/** More of the same, for decisions; costs several statements. */
+/** The facts about a server's data that decisions need. Reading them takes several queries. */
 export type DataFacts = {
   readonly executed: string;
   readonly purged: string;
@@ -49,21 +51,24 @@ export type DataFacts = {
   /** False until Group Replication has created its applier channel, and after that was reset. */
   readonly hasApplier: boolean;
   readonly groupName: string;
-  /** Under which servers before 8.3 log that a member joined, if not under the group's name; else empty. */
+  /**
+   * group_replication_view_change_uuid, under which servers before 8.3 log view changes. Empty if
+   * they use the group name.
+   */
   readonly viewUuid: string;
-  /** Group Replication is starting by itself, or trying to come back after an expulsion. */
+  /** Whether Group Replication is starting at boot, or auto-rejoining after an expulsion. */
   readonly starting: "no" | "atBoot" | "autoRejoin";
   readonly userSchemas: number;
-  /** Why its rows cannot be the group's, in the server's words: an applier's last error; else empty. */
+  /** The applier error that shows that this server's data differs from the group's, or empty. */
   readonly conflict: string;
-  /** Left behind by a create-cluster that was interrupted. */
+  /** True if an interrupted create-cluster has left its marker channel behind. */
   readonly creating: boolean;
-  /** The password of the account that asks will expire. */
+  /** True if the password of the session's account has a limited lifetime. */
   readonly expires: boolean;
   readonly metadata: MetadataFacts | undefined;
 };
 
-/** The AdminAPI's metadata as this server's copy has it. */
+/** The AdminAPI's metadata, as stored on this server. */
 export type MetadataFacts = {
   readonly clusters: readonly { readonly name: string; readonly groupName: string }[];
   readonly instances: readonly {
@@ -78,7 +83,7 @@ export type MetadataFacts = {
 const MEMBER_SQL = `
   SELECT @@server_uuid uuid, @@version version, @@server_id serverId,
          @@global.super_read_only superReadOnly, @@global.offline_mode offlineMode,
-         ${REFUSES_SQL} refusing,
+         ${IS_FENCED_SQL} refusing,
          m.MEMBER_ID memberId, m.MEMBER_HOST host, m.MEMBER_PORT port, m.MEMBER_STATE state,
          m.MEMBER_ROLE role, s.VIEW_ID viewId,
          s.COUNT_TRANSACTIONS_IN_QUEUE + s.COUNT_TRANSACTIONS_REMOTE_IN_APPLIER_QUEUE queued
@@ -87,18 +92,18 @@ const MEMBER_SQL = `
     LEFT JOIN performance_schema.replication_group_member_stats s
       ON s.MEMBER_ID = m.MEMBER_ID AND s.CHANNEL_NAME = 'group_replication_applier'`;
 
-/** Who the server is and how it sees its group: the statement of every tick. @throws SqlError */
-export async function readMember(session: Session, looks = 3): Promise<MemberFacts> {
+/** Reads the server's identity and its view of the group. Runs on every tick. @throws SqlError */
+export async function readMember(session: Session, attempts = 3): Promise<MemberFacts> {
   const rows = await session.query(MEMBER_SQL);
   const first = rows[0] ?? {};
   const uuid = text(first.uuid);
   const members = rows.filter((row) => row.memberId !== null).map(viewMember);
-  const own = rows.find((row) => row.memberId === uuid);
-  // The server counts its way through the table: a member that leaves meanwhile hides the next one, one that joins has it
-  // there twice.
-  const isTorn = own === undefined && members.length > 0 ||
+  const localRow = rows.find((row) => row.memberId === uuid);
+  // The server reads the membership table by position. If a member leaves during the read, the next
+  // one is skipped; if a member joins, one appears twice. Such a result is read again.
+  const isInconsistent = localRow === undefined && members.length > 0 ||
     new Set(members.map((one) => one.uuid)).size < members.length;
-  if (isTorn && looks > 1) return await readMember(session, looks - 1);
+  if (isInconsistent && attempts > 1) return await readMember(session, attempts - 1);
   return {
     uuid,
     version: text(first.version),
@@ -106,7 +111,7 @@ export async function readMember(session: Session, looks = 3): Promise<MemberFac
     superReadOnly: Number(first.superReadOnly) === 1,
     offlineMode: Number(first.offlineMode) === 1,
     refusing: Number(first.refusing) === 1,
-    viewId: text(own?.viewId),
+    viewId: text(localRow?.viewId),
     members: members.sort((a, b) => a.host < b.host ? -1 : a.host > b.host ? 1 : a.port - b.port),
   };
 }
@@ -145,7 +150,7 @@ const DATA_SQL = `
     (SELECT COUNT(*) FROM mysql.user WHERE CONCAT(User, '@', Host) = CURRENT_USER()
         AND COALESCE(password_lifetime, @@global.default_password_lifetime) > 0) expires`;
 
-/** What data the server holds and which group it belongs to. @throws SqlError */
+/** Reads the server's GTID sets and metadata, and which group it belongs to. @throws SqlError */
 export async function readData(session: Session): Promise<DataFacts> {
   const [row = {}] = await session.query(DATA_SQL);
   const threads = text(row.threads);
@@ -169,9 +174,9 @@ export async function readData(session: Session): Promise<DataFacts> {
   };
 }
 
-// No such schema, table or valid view: there is no metadata. Anything else, such as a missing
-// privilege, is an error and must never be taken for "none".
-const NO_METADATA = [1049, 1146, 1356];
+// Unknown schema, unknown table or invalid view: the server has no metadata. Any other error, such
+// as a missing privilege, must never be mistaken for missing metadata.
+const NO_METADATA_ERRORS = [1049, 1146, 1356];
 
 const CLUSTERS_SQL =
   `SELECT cluster_name name, attributes->>'$.group_replication_group_name' groupName
@@ -193,7 +198,7 @@ async function readMetadata(session: Session): Promise<MetadataFacts | undefined
       })),
     };
   } catch (error) {
-    if (NO_METADATA.includes(sqlErrno(error) ?? 0)) return undefined;
+    if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return undefined;
     throw error;
   }
 }
@@ -208,7 +213,7 @@ export async function subtractGtids(
   return normaliseGtidSet(text(row?.rest));
 }
 
-/** The binary logs, oldest first, each with the set of everything that came before it. @throws SqlError */
+/** Lists the binary logs, oldest first, each with its Previous_gtids set. @throws SqlError */
 export async function binaryLogs(session: Session): Promise<{ name: string; before: string }[]> {
   const logs: { name: string; before: string }[] = [];
   for (const row of await session.query("SHOW BINARY LOGS")) {
@@ -220,8 +225,8 @@ export async function binaryLogs(session: Session): Promise<{ name: string; befo
   return logs;
 }
 
-const EVENTS_AT_ONCE = 5_000;
-const EVENTS_LIMIT_MS = 60_000;
+const EVENTS_PER_PAGE = 5_000;
+const EVENTS_TIMEOUT_MS = 60_000;
 
 /** The events of a binary log, in pages. @throws SqlError */
 export async function* binaryLogEvents(
@@ -231,17 +236,17 @@ export async function* binaryLogEvents(
   let from = 4; // after the magic number
   for (;;) {
     const rows = await session.query(
-      `SHOW BINLOG EVENTS IN ? FROM ${from} LIMIT ${EVENTS_AT_ONCE}`,
+      `SHOW BINLOG EVENTS IN ? FROM ${from} LIMIT ${EVENTS_PER_PAGE}`,
       [name],
-      EVENTS_LIMIT_MS,
+      EVENTS_TIMEOUT_MS,
     );
     for (const row of rows) yield { type: text(row.Event_type), info: text(row.Info) };
-    if (rows.length < EVENTS_AT_ONCE) return;
+    if (rows.length < EVENTS_PER_PAGE) return;
     from = Number(rows.at(-1)?.End_log_pos);
   }
 }
 
-/** What set i has beyond what holder j has: `[i][j]`. @throws SqlError */
+/** Element `[i][j]` of the result is `sets[i]` minus `held[j]`. @throws SqlError */
 export async function compareGtids(
   session: Session,
   sets: readonly string[],
@@ -257,9 +262,10 @@ export async function compareGtids(
 }
 
 /**
- * The account with which this server logs in at the other members when it joins; undefined if it has none.
- * Each add or rejoin gives all members new passwords, and a member that missed it cannot start: it would be
- * refused for a minute. @throws SqlError
+ * Reads the credentials that this server uses for distributed recovery; undefined if it has none.
+ * Each add or rejoin gives all members new passwords. A member that missed the change cannot start
+ * by itself: its peers reject it for a minute before the start fails.
+ * @throws SqlError
  */
 export async function readRecoveryLogin(session: Session): Promise<Login | undefined> {
   const [row] = await session.query(

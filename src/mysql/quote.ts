@@ -1,4 +1,4 @@
-// Names of users in statements, where no placeholder can stand.
+// Quotes identifiers for the places in a statement that take no placeholder.
 
 /** `schema`.`name` */
 export const quoteName = (...parts: readonly unknown[]): string =>

@@ -1,55 +1,59 @@
-// Events of the users at a new primary. By replication each arrives as one that another server runs, whether that one does
-// or not. So the primary keeps a record of those that are switched off, in the AdminAPI's metadata, where clusters have
-// tags: it goes wherever the data goes.
+// Keeps the users' scheduled events (CREATE EVENT) running after a change of primary. A replica
+// stores every event as REPLICA_SIDE_DISABLED, whether or not it is enabled on the primary. So the
+// primary records the disabled events in a cluster tag of the AdminAPI's metadata, which is
+// replicated and cloned with the data.
 
 import { applyEventChanges, type EventChange, type EventName } from "./binlog/logged-statements.ts";
 import { quoteName } from "./quote.ts";
 import type { Session } from "./session.ts";
 
-const RECORD = "operator_events_off";
+const DISABLED_EVENTS_TAG = "operator_events_off";
 const EVENTS_SQL = `
   SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
       UNIX_TIMESTAMP(IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, @@SESSION.time_zone), EXECUTE_AT)) * 1000 executeAt
     FROM information_schema.EVENTS ORDER BY id`;
 const RECORD_SQL =
-  `SELECT attributes->>'$.tags.${RECORD}' record FROM mysql_innodb_cluster_metadata.clusters`;
+  `SELECT attributes->>'$.tags.${DISABLED_EVENTS_TAG}' record FROM mysql_innodb_cluster_metadata.clusters`;
 
 /**
- * Enables what ran on the primary before, and keeps the record. Returns the names of what it enabled. Without a record it
- * enables nothing, because it cannot know. Needs EVENT and the right to name any definer. @throws SqlError
+ * Enables the events that ran on the previous primary, updates the record of disabled events, and
+ * returns the names of the events that it enabled. Without a record it enables nothing. Needs EVENT
+ * and the privilege to set any definer.
+ * @throws SqlError
  */
-export async function keepEvents(session: Session): Promise<string[]> {
+export async function syncScheduledEvents(session: Session): Promise<string[]> {
   const events = await readEvents(session);
   const text = (await session.query(RECORD_SQL))[0]?.record;
   const record = typeof text === "string" ? JSON.parse(text) as string[] : undefined;
-  const due = record === undefined
+  const toEnable = record === undefined
     ? []
-    : events.filter((event) => rests(event) && !record.includes(event.id));
-  for (const event of due) await enable(session, event);
-  const off = events.filter((event) => event.status !== "ENABLED" && !due.includes(event))
+    : events.filter((event) => isReplicaSideDisabled(event) && !record.includes(event.id));
+  for (const event of toEnable) await enable(session, event);
+  const disabled = events.filter((event) => event.status !== "ENABLED" && !toEnable.includes(event))
     .map(({ id }) => id);
-  if (JSON.stringify(off) !== JSON.stringify(record)) await writeRecord(session, off);
-  return due.map(({ id }) => id);
+  if (JSON.stringify(disabled) !== JSON.stringify(record)) await writeRecord(session, disabled);
+  return toEnable.map(({ id }) => id);
 }
 
-/** Has a copy of a replica run these again. @throws SqlError */
+/** Enables these events on a copy of a replica. @throws SqlError */
 export async function enableEvents(session: Session, ids: readonly string[]): Promise<void> {
   for (const event of await readEvents(session)) {
-    if (rests(event) && ids.includes(event.id)) await enable(session, event);
+    if (isReplicaSideDisabled(event) && ids.includes(event.id)) await enable(session, event);
   }
 }
 
 /**
- * Statements by which a copy of some databases runs the same events as this server. A dump of a replica has them disabled.
+ * Returns statements that enable the events that are enabled on this server in these databases. A
+ * dump of a replica needs them, because it has every event disabled.
  * @throws SqlError
  */
-export async function enablingStatements(
+export async function readEnableEventStatements(
   session: Session,
   databases: readonly string[],
 ): Promise<string[]> {
   return (await readEvents(session))
     .filter(({ schema, status }) => status === "ENABLED" && databases.includes(schema))
-    .map(enabling);
+    .map(enableEventStatement);
 }
 
 export type EventStates = readonly (EventName & { readonly enabled: boolean })[];
@@ -62,8 +66,9 @@ export async function readEventStates(session: Session): Promise<EventStates> {
 }
 
 /**
- * After a replay: gives each event the status that it had on the source at `time`. Returns the names of those whose status the
- * statements did not show, which stay disabled. @throws SqlError
+ * After a replay, gives each event the status that it had on the source at `time`. Returns the
+ * names of the events whose status the logged statements did not show; they stay disabled.
+ * @throws SqlError
  */
 export async function restoreEventStates(
   session: Session,
@@ -81,11 +86,11 @@ export async function restoreEventStates(
   const unknown: string[] = [];
   for (const event of await readEvents(session)) {
     const enabled = states.get(keyOf({ schema: event.schema, name: event.plainName }));
-    // The source has run a one-time event whose time has passed, and no statement records that.
+    // A one-time event whose time has passed has run on the source, but no statement records that.
     const runs = enabled === true && (event.executeAt ?? Infinity) > time;
     if (enabled === undefined) unknown.push(event.id);
     else if (event.status !== (runs ? "ENABLED" : "DISABLED")) {
-      await session.query(altering(event, runs ? "ENABLE" : "DISABLE"));
+      await session.query(alterEventStatement(event, runs ? "ENABLE" : "DISABLE"));
     }
   }
   return unknown;
@@ -97,14 +102,14 @@ type UserEvent = {
   /** Quoted, with its schema. */
   readonly name: string;
   readonly plainName: string;
-  /** Of a one-time event, in milliseconds since 1970. */
+  /** When a one-time event runs, in milliseconds since 1970. */
   readonly executeAt: number | undefined;
   readonly definer: string;
   readonly status: string;
 };
 
-/** It came by replication. */
-const rests = ({ status }: UserEvent): boolean => status.endsWith("SIDE_DISABLED");
+/** True if the event is disabled only because it arrived by replication. */
+const isReplicaSideDisabled = ({ status }: UserEvent): boolean => status.endsWith("SIDE_DISABLED");
 
 async function readEvents(session: Session): Promise<UserEvent[]> {
   return (await session.query(EVENTS_SQL)).map((row) => ({
@@ -113,30 +118,30 @@ async function readEvents(session: Session): Promise<UserEvent[]> {
     plainName: String(row.name),
     executeAt: row.executeAt === null ? undefined : Number(row.executeAt),
     name: quoteName(row.schema, row.name),
-    definer: accountOf(String(row.definer)),
+    definer: quoteDefiner(String(row.definer)),
     status: String(row.status),
   }));
 }
 
 async function enable(session: Session, event: UserEvent): Promise<void> {
-  await session.query(enabling(event));
+  await session.query(enableEventStatement(event));
 }
 
 /** Without DEFINER, the session's account would become the definer. */
-const altering = ({ definer, name }: UserEvent, status: "ENABLE" | "DISABLE"): string =>
+const alterEventStatement = ({ definer, name }: UserEvent, status: "ENABLE" | "DISABLE"): string =>
   `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
 
-const enabling = (event: UserEvent): string => altering(event, "ENABLE");
+const enableEventStatement = (event: UserEvent): string => alterEventStatement(event, "ENABLE");
 
-async function writeRecord(session: Session, off: readonly string[]): Promise<void> {
-  const tags = JSON.stringify({ tags: { [RECORD]: off } });
+async function writeRecord(session: Session, disabled: readonly string[]): Promise<void> {
+  const tags = JSON.stringify({ tags: { [DISABLED_EVENTS_TAG]: disabled } });
   await session.query(
     "UPDATE mysql_innodb_cluster_metadata.clusters SET attributes = JSON_MERGE_PATCH(attributes, ?)",
     [tags],
   );
 }
 
-function accountOf(definer: string): string {
+function quoteDefiner(definer: string): string {
   const at = definer.lastIndexOf("@");
   return [definer.slice(0, at), definer.slice(at + 1)].map((part) => quoteName(part)).join("@");
 }

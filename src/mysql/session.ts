@@ -1,8 +1,8 @@
-// The only door to mysqld's protocol: one kept-alive connection per server, a limit on every wait, and
-// errors as values with the server's number. Knows nothing of groups; the statements are in queries.ts.
+// The only module that imports mysql2. A session is one kept-alive connection to one server, with a
+// timeout on every wait. Errors carry the server's error number.
 //
-// After a timeout or a lost connection a session is broken and only good for closing: what became of its
-// statement is unknown, and the caller looks again on a new one.
+// After a timeout or a lost connection a session is broken and can only be closed. The outcome of
+// its last statement is unknown, so the caller must check it on a new session.
 
 import mysql from "mysql2";
 import type { Connection, ConnectionOptions, QueryError } from "mysql2";
@@ -16,9 +16,9 @@ export type Row = Readonly<Record<string, unknown>>;
 export type Login = {
   readonly user: string;
   readonly password: Secret;
-  /** Tried one after the other where the first is refused: the server may not know it yet, or not any more. */
+  /** Fallback passwords, tried in order if `password` is rejected, as during a rotation. */
   readonly others?: readonly Secret[];
-  /** PEM of the CA that signed the servers' certificates; without it any certificate is taken. */
+  /** PEM of the CA that signed the servers' certificates. If unset, any certificate is accepted. */
   readonly ca?: string | undefined;
 };
 
@@ -30,14 +30,14 @@ export type SessionOptions = {
   readonly clock: Clock;
 };
 
-/** A failed connect or statement. `errno` is the server's number; without it no answer came. */
+/** A failed connect or statement. `errno` is the server's error number, if the server answered. */
 export class SqlError extends Error {
   override readonly name = "SqlError";
   readonly code = "MYSQL_SQL";
   readonly errno: number | undefined;
-  /** Nobody listens there. */
+  /** True if the TCP connection was refused. */
   readonly refused: boolean;
-  /** A server runs there, though it lets nobody in, or has a certificate that is not trusted. */
+  /** True if a server answered, even if it rejected the login or its certificate is not trusted. */
   readonly alive: boolean;
   /** The login or the statement got no answer in time. */
   readonly timedOut: boolean;
@@ -60,12 +60,12 @@ export class SqlError extends Error {
   }
 }
 
-/** What happened to a statement or connect, by the server's error numbers. */
+/** The server's error number of a failed statement or connect, if there is one. */
 export function sqlErrno(error: unknown): number | undefined {
   return error instanceof SqlError ? error.errno : undefined;
 }
 
-const SETUP = [
+const SETUP_STATEMENTS = [
   "SET SESSION autocommit = 1, sql_mode = '', lock_wait_timeout = 3, group_concat_max_len = 1048576",
   // Reads must not wait for the group; the variable exists only with the plugin.
   "SET SESSION group_replication_consistency = 'EVENTUAL'",
@@ -80,8 +80,8 @@ export const TOO_MANY_USER_CONNECTIONS = 1203;
 /** During a switchover the old primary refuses statements on tables outside performance_schema. */
 export const PRIMARY_IS_CHANGING = 4094;
 
-/** Whether a login failed with this number because no connection is free. */
-export function isFull(errno: number | undefined): boolean {
+/** Whether the error number means that a connection limit is reached. */
+export function isConnectionLimitError(errno: number | undefined): boolean {
   return errno === TOO_MANY_CONNECTIONS || errno === TOO_MANY_USER_CONNECTIONS;
 }
 
@@ -90,18 +90,20 @@ export class Session {
   readonly #connection: Connection;
   readonly #options: SessionOptions;
   #broken = false;
-  /** Of each statement without an answer: mysql2 forgets those of a connection that we close. */
+  /**
+   * Rejects the pending statements: mysql2 never calls them back after the connection is destroyed.
+   */
   readonly #abandon = new Set<() => void>();
 
   constructor(connection: Connection, options: SessionOptions) {
     this.#connection = connection;
     this.#options = options;
-    // Also keeps an error between two statements from ending the process.
+    // The listener also keeps an error between two statements from crashing the process.
     connection.on("error", () => this.#break());
     connection.on("end", () => this.#break());
   }
 
-  /** True once it can only be closed. */
+  /** True after a timeout, a lost connection or `close`. No more statements can run. */
   get broken(): boolean {
     return this.#broken;
   }
@@ -109,7 +111,7 @@ export class Session {
   /** Runs one statement; `values` replace its question marks. @throws SqlError */
   async query(sql: string, values: readonly SqlValue[] = [], timeoutMs?: number): Promise<Row[]> {
     if (this.#broken) throw new SqlError("the connection is closed", {});
-    const limitMs = timeoutMs ?? this.#options.queryTimeoutMs;
+    const effectiveTimeoutMs = timeoutMs ?? this.#options.queryTimeoutMs;
     return await new Promise<Row[]>((resolve, reject) => {
       const finish = (failure?: SqlError): void => {
         cancel();
@@ -119,11 +121,11 @@ export class Session {
         reject(failure);
       };
       const abandon = (): void => finish(new SqlError("the connection is closed", {}));
-      const cancel = this.#options.clock.setTimer(limitMs, () => {
-        finish(new SqlError(`no answer within ${limitMs} ms`, { timedOut: true }));
+      const cancel = this.#options.clock.setTimer(effectiveTimeoutMs, () => {
+        finish(new SqlError(`no answer within ${effectiveTimeoutMs} ms`, { timedOut: true }));
       });
       this.#abandon.add(abandon);
-      // With none, mysql2 would look for question marks all the same.
+      // Given an empty array, mysql2 would still look for placeholders.
       const given = values.length === 0 ? null : [...values];
       this.#connection.query(sql, given, (error: QueryError | null, rows: unknown) => {
         if (error !== null) return finish(toSqlError(error));
@@ -145,7 +147,7 @@ export class Session {
   }
 }
 
-/** Connects and logs in. @throws SqlError: `refused` when nobody listens, `errno` when the server answered. */
+/** Connects and logs in. @throws SqlError */
 export async function openSession(options: SessionOptions): Promise<Session> {
   const { others = [], ...login } = options.login;
   try {
@@ -174,7 +176,7 @@ async function logIn(options: SessionOptions): Promise<Session> {
       reject(toSqlError(error));
     });
   });
-  for (const statement of SETUP) {
+  for (const statement of SETUP_STATEMENTS) {
     await session.query(statement).catch((error: unknown) => {
       if (sqlErrno(error) === UNKNOWN_VARIABLE) return;
       session.close();
@@ -184,7 +186,10 @@ async function logIn(options: SessionOptions): Promise<Session> {
   return session;
 }
 
-/** One object, so that mysql2 makes one TLS context; no authorities, so that the runtime loads none of its own. */
+/**
+ * A shared object, so that mysql2 creates only one TLS context. The empty CA list keeps the runtime
+ * from loading its built-in CAs.
+ */
 const ANY_CERTIFICATE = { rejectUnauthorized: false, ca: [] };
 
 function connectionOptions(options: SessionOptions): ConnectionOptions {
@@ -195,7 +200,7 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
     user: login.user,
     password: login.password.reveal(),
     connectTimeout: options.connectTimeoutMs,
-    // Pod certificates carry no fixed names: the CA is what is verified.
+    // Only the CA is verified, because the certificates need not contain the Pods' names.
     ssl: login.ca === undefined
       ? ANY_CERTIFICATE
       : { ca: login.ca, rejectUnauthorized: true, verifyIdentity: false },
@@ -203,14 +208,15 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
     supportBigNumbers: true,
     enableKeepAlive: true,
     multipleStatements: false,
-    // None is prepared. The default's cache is half a megabyte for each session, which only a full garbage collection frees.
+    // No statement is prepared. The default cache takes half a megabyte per session, which only a
+    // full garbage collection frees.
     maxPreparedStatements: 1,
   };
 }
 
 function toSqlError(error: QueryError): SqlError {
-  // The driver gives its own and the network's errors no sqlState. Neither does a full server
-  // that refuses a connection before the handshake.
+  // Driver and network errors have no sqlState. Neither has the "too many connections" error that a
+  // server sends before the handshake.
   const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
   const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
   return new SqlError(error.message || error.code, {

@@ -1,152 +1,173 @@
-// The few statements by which the agent changes a server itself, without MySQL Shell: its own server's
-// read-only switches, starting and stopping its own member, ending client connections, and undoing a
-// group that was never recorded. Nothing here touches another member.
+// The statements with which the agent changes its local server without MySQL Shell: fencing,
+// starting and stopping Group Replication, killing client connections, and undoing an unrecorded
+// group creation. Nothing here connects to another member.
 
 import { randomInt } from "node:crypto";
-import { ADMIT, REFUSE } from "./client-fencing.ts";
+import { ADD_FENCE_MARKER, REMOVE_FENCE_MARKER } from "./client-fencing.ts";
 import { CREATING_CHANNEL } from "./queries.ts";
 import { type Session, sqlErrno } from "./session.ts";
 
-/** Longest that START GROUP_REPLICATION was seen to take is a minute: peers that refuse the login. */
-const START_LIMIT_MS = 180_000;
-const STOP_LIMIT_MS = 120_000;
-const CATCH_UP_LIMIT_MS = 24 * 60 * 60_000;
+/** START GROUP_REPLICATION can take a minute, when the peers reject the recovery login. */
+const START_TIMEOUT_MS = 180_000;
+const STOP_TIMEOUT_MS = 120_000;
+const CATCH_UP_TIMEOUT_MS = 24 * 60 * 60_000;
 
-/** Makes the server refuse writes of everybody, also of root. @throws SqlError */
+/** Makes the server reject all writes, including root's. @throws SqlError */
 export async function fence(session: Session): Promise<void> {
   await session.query("SET GLOBAL super_read_only = ON");
 }
 
-/** Takes writes again. Only for a primary: nothing else may be written to. @throws SqlError */
+/** Makes the server writable again. Run it on a primary only. @throws SqlError */
 export async function liftFence(session: Session): Promise<void> {
   await session.query("SET GLOBAL read_only = OFF");
 }
 
-/** Lets administrators in only (CONNECTION_ADMIN), and ends everybody else's connections. @throws SqlError */
+/** Disconnects and rejects all clients except those with CONNECTION_ADMIN. @throws SqlError */
 export async function enterOfflineMode(session: Session): Promise<void> {
-  await session.query(`SET ${REFUSE}, GLOBAL offline_mode = ON`);
+  await session.query(`SET ${ADD_FENCE_MARKER}, GLOBAL offline_mode = ON`);
 }
 
-/** Lets clients in. @throws SqlError */
+/** Accepts clients again. @throws SqlError */
 export async function leaveOfflineMode(session: Session): Promise<void> {
-  await session.query(`SET ${ADMIT}, GLOBAL offline_mode = OFF`);
+  await session.query(`SET ${REMOVE_FENCE_MARKER}, GLOBAL offline_mode = OFF`);
 }
 
-/** Lets no more clients in, whoever ends offline_mode; harmless at any moment. @throws SqlError */
+/** Rejects new clients, even if offline_mode is turned off. Safe at any time. @throws SqlError */
 export async function refuseClients(session: Session): Promise<void> {
-  await session.query(`SET ${REFUSE}`);
+  await session.query(`SET ${ADD_FENCE_MARKER}`);
 }
 
 /**
- * Returns when the server, which must be in the majority, has applied all that the group had agreed on by now: it calls
- * itself ONLINE a little earlier. Takes as long as its queue. @throws SqlError
+ * Waits until the server has applied every transaction that the group has agreed on so far. A
+ * member reports ONLINE slightly before that. The server must be in the majority, and the wait
+ * grows with its applier queue.
+ * @throws SqlError
  */
 export async function catchUp(session: Session): Promise<void> {
   await session.query(
     `SET SESSION group_replication_consistency = 'BEFORE', wait_timeout = ${
-      CATCH_UP_LIMIT_MS / 1000
+      CATCH_UP_TIMEOUT_MS / 1000
     }`,
   );
-  // Reads of tables wait, of anything else they do not.
+  // BEFORE consistency delays only statements that read a table.
   await session.query(
     "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.clusters",
     [],
-    CATCH_UP_LIMIT_MS,
+    CATCH_UP_TIMEOUT_MS,
   );
 }
 
-/** The agent's mark: nobody else sets it, so that an agent that comes after knows that it may take it back. */
-const LEAST_WEIGHT = 1;
+/** Only the agent sets this weight, so a restarted agent knows that it may reset it. */
+const LOWEST_WEIGHT = 1;
 
-/** Another member is elected, if there is one. @throws SqlError */
-export async function weighLeast(session: Session): Promise<void> {
-  await session.query(`SET GLOBAL group_replication_member_weight = ${LEAST_WEIGHT}`);
+/** Makes the group prefer any other member in a primary election. @throws SqlError */
+export async function lowerElectionWeight(session: Session): Promise<void> {
+  await session.query(`SET GLOBAL group_replication_member_weight = ${LOWEST_WEIGHT}`);
 }
 
-/** Takes that back: the weight is again what the AdminAPI has persisted, or the default. @throws SqlError */
-export async function weighAgain(session: Session): Promise<void> {
+/** Undoes `lowerElectionWeight`: restores the persisted weight, or the default. @throws SqlError */
+export async function restoreElectionWeight(session: Session): Promise<void> {
   const [row] = await session.query(
     `SELECT @@global.group_replication_member_weight weight,
       (SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables
         WHERE VARIABLE_NAME = 'group_replication_member_weight') persisted`,
   );
-  if (Number(row?.weight) !== LEAST_WEIGHT) return;
+  if (Number(row?.weight) !== LOWEST_WEIGHT) return;
   const weight = row?.persisted === null ? "DEFAULT" : Number(row?.persisted);
   await session.query(`SET GLOBAL group_replication_member_weight = ${weight}`);
 }
 
-/** Starts the member with the settings that the AdminAPI persisted. Returns when it joined. @throws SqlError */
+/**
+ * Starts Group Replication with the persisted settings, and waits for the join.
+ * @throws SqlError
+ */
 export async function startGroupReplication(session: Session): Promise<void> {
-  await session.query("START GROUP_REPLICATION", [], START_LIMIT_MS);
+  await session.query("START GROUP_REPLICATION", [], START_TIMEOUT_MS);
 }
 
 /**
- * The same for a member that its group no longer has. The others go on trying to connect to the address that it had, each
- * time a second later, and writes wait for that when it joins. An address that is spelt in another way is new to them, and
- * they connect at once. It is not persisted. @throws SqlError
+ * Starts Group Replication on a member that the group has expelled. Its peers keep retrying its old
+ * address, each time a second later, and writes would stall for that long when it joins. They treat
+ * an address in different letter case as new, and connect at once. The changed address is not
+ * persisted.
+ * @throws SqlError
  */
 export async function startUnderNewAddress(session: Session): Promise<void> {
   const [row] = await session.query("SELECT @@group_replication_local_address address");
-  const address = respell(String(row?.address), () => randomInt(2) === 1);
+  const address = randomizeCase(String(row?.address), () => randomInt(2) === 1);
   await session.query("SET GLOBAL group_replication_local_address = ?", [address]);
   await startGroupReplication(session);
 }
 
-/** Host names are the same in upper and lower case. */
-export function respell(address: string, isUpper: () => boolean): string {
+/** Returns the address in different letter case. DNS names are case-insensitive. */
+export function randomizeCase(address: string, isUpper: () => boolean): string {
   const changed = address.replace(
     /[a-z]/gi,
     (letter) => isUpper() ? letter.toUpperCase() : letter.toLowerCase(),
   );
-  return changed === address && /[a-z]/i.test(address) ? respell(address, isUpper) : changed;
+  return changed === address && /[a-z]/i.test(address) ? randomizeCase(address, isUpper) : changed;
 }
 
-/** Reads the certificates anew; open connections stay as they are. @throws SqlError if they cannot be used */
+/**
+ * Reloads the TLS certificates. Open connections are not affected.
+ * @throws SqlError if the certificates are unusable
+ */
 export async function reloadTls(session: Session): Promise<void> {
   await session.query("ALTER INSTANCE RELOAD TLS");
 }
 
-/** The password of the account that asks never expires, at any member. Only for a primary. @throws SqlError */
-export async function expireNever(session: Session): Promise<void> {
+/**
+ * Makes the password of the session's account never expire. Run it on the primary only.
+ * @throws SqlError
+ */
+export async function disablePasswordExpiry(session: Session): Promise<void> {
   await session.query("ALTER USER CURRENT_USER() PASSWORD EXPIRE NEVER");
 }
 
-/** Writes a transaction that changes nothing to the binary log, with the next GTID of the group. @throws SqlError */
-export async function writeNothing(session: Session): Promise<void> {
+/** Commits a transaction that changes nothing but takes the group's next GTID. @throws SqlError */
+export async function writeEmptyTransaction(session: Session): Promise<void> {
   await session.query("FLUSH OPTIMIZER_COSTS");
 }
 
 /** Leaves the group, or ends an ERROR state or an automatic rejoin. @throws SqlError */
 export async function stopGroupReplication(
   session: Session,
-  limitMs = STOP_LIMIT_MS,
+  timeoutMs = STOP_TIMEOUT_MS,
 ): Promise<void> {
-  await session.query("STOP GROUP_REPLICATION", [], limitMs);
+  await session.query("STOP GROUP_REPLICATION", [], timeoutMs);
 }
 
-/** Starts applying the relay log of a server outside any group; it may be running. @throws SqlError */
+/**
+ * Starts applying the relay log of a server outside the group. Does nothing if the applier is
+ * already running.
+ * @throws SqlError
+ */
 export async function startApplier(session: Session): Promise<void> {
   const sql = "START REPLICA SQL_THREAD FOR CHANNEL 'group_replication_applier'";
-  await session.query(sql, [], START_LIMIT_MS);
+  await session.query(sql, [], START_TIMEOUT_MS);
 }
 
 /** Stops what `startApplier` started. @throws SqlError */
 export async function stopApplier(session: Session): Promise<void> {
   const sql = "STOP REPLICA SQL_THREAD FOR CHANNEL 'group_replication_applier'";
-  await session.query(sql, [], STOP_LIMIT_MS);
+  await session.query(sql, [], STOP_TIMEOUT_MS);
 }
 
-const FORGET_RECEIVED = "RESET REPLICA ALL FOR CHANNEL 'group_replication_applier'";
+const RESET_APPLIER_SQL = "RESET REPLICA ALL FOR CHANNEL 'group_replication_applier'";
 
-/** Throws away what a stopped member received and has not applied, and with it what it failed at. @throws SqlError */
-export async function forgetReceived(session: Session): Promise<void> {
-  await session.query(FORGET_RECEIVED, [], STOP_LIMIT_MS);
+/**
+ * Discards the unapplied transactions and the applier error of a stopped member.
+ * @throws SqlError
+ */
+export async function discardRelayLog(session: Session): Promise<void> {
+  await session.query(RESET_APPLIER_SQL, [], STOP_TIMEOUT_MS);
 }
 
 /**
- * Takes back what an interrupted create-cluster did, so that it can run again on an empty server, or on one with the data of
- * a backup, which has exactly the transactions `restored`. Only for a group whose creation was never recorded: no client was
- * ever sent to it. @throws SqlError
+ * Undoes an interrupted create-cluster, so that it can run again. The server is then empty, or has
+ * exactly the `restored` GTID set of its backup. Use it only for a group whose creation was never
+ * recorded, because no client was ever routed to such a group.
+ * @throws SqlError
  */
 export async function undoCreate(
   session: Session,
@@ -163,7 +184,7 @@ export async function undoCreate(
       "DROP SCHEMA IF EXISTS mysql_innodb_cluster_metadata",
       `DROP USER IF EXISTS 'mysql_innodb_cluster_${server.serverId}'@'%'`,
       `RESET REPLICA ALL FOR CHANNEL '${CREATING_CHANNEL}'`,
-      FORGET_RECEIVED,
+      RESET_APPLIER_SQL,
       "RESET REPLICA ALL FOR CHANNEL 'group_replication_recovery'",
       before82 ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS",
       ...restored === undefined ? [] : [`SET GLOBAL gtid_purged = '${restored}'`],
@@ -171,21 +192,23 @@ export async function undoCreate(
       "SET SESSION sql_log_bin = 1",
     ]
   ) {
-    await session.query(statement, [], STOP_LIMIT_MS).catch((error: unknown) => {
+    await session.query(statement, [], STOP_TIMEOUT_MS).catch((error: unknown) => {
       if (sqlErrno(error) !== NO_SUCH_CHANNEL) throw error;
     });
   }
 }
 
 const NO_SUCH_CHANNEL = 3074;
-const GONE = 1094; // the connection ended by itself
-const NOT_OURS_TO_END = [1095, 1227]; // a system account
+const NO_SUCH_CONNECTION = 1094; // the connection has already closed
+const KILL_DENIED_ERRORS = [1095, 1227]; // the connection has SYSTEM_USER
 
 /**
- * Ends the connections of applications; not those of the server, the group, the agent and administrators such as root,
- * nor one that is still logging in: it may be the agent's or MySQL Shell's. @throws SqlError
+ * Kills the applications' connections, and returns how many. It spares those of the server, the
+ * group, the agent and administrators such as root. It also spares connections that are still
+ * logging in, which may be the agent's or MySQL Shell's.
+ * @throws SqlError
  */
-export async function endClientConnections(session: Session, agentUser: string): Promise<number> {
+export async function killClientConnections(session: Session, agentUser: string): Promise<number> {
   const rows = await session.query(
     `SELECT PROCESSLIST_ID id FROM performance_schema.threads
       WHERE TYPE = 'FOREGROUND' AND PROCESSLIST_ID <> CONNECTION_ID() AND PROCESSLIST_USER IS NOT NULL
@@ -195,14 +218,14 @@ export async function endClientConnections(session: Session, agentUser: string):
         AND PROCESSLIST_USER NOT LIKE 'mysql\\_innodb\\_cluster\\_%'`,
     [agentUser],
   );
-  let ended = 0;
+  let killed = 0;
   for (const { id } of rows) {
     try {
       await session.query(`KILL CONNECTION ${Number(id)}`);
-      ended++;
+      killed++;
     } catch (error) {
-      if (![GONE, ...NOT_OURS_TO_END].includes(sqlErrno(error) ?? 0)) throw error;
+      if (![NO_SUCH_CONNECTION, ...KILL_DENIED_ERRORS].includes(sqlErrno(error) ?? 0)) throw error;
     }
   }
-  return ended;
+  return killed;
 }

@@ -1,14 +1,14 @@
-// What the next series of servers would refuse, asked while this one runs. Reads only.
+// Read-only checks for anything that would block an upgrade to the next MySQL release series.
 
 import { readMember } from "./queries.ts";
-import { listed, MOST } from "./shell/reboot-check.ts";
+import { formatNames, MAX_LISTED_NAMES } from "./shell/reboot-check.ts";
 import type { Session } from "./session.ts";
 
-/** A statement that selects names, and the sentence for them. */
+/** A query that selects the names of affected objects, and the message that reports them. */
 type Check = { readonly sql: string; readonly describe: (names: readonly string[]) => string };
 
-/** Servers with many thousands of tables take their time. */
-const LIMIT_MS = 60_000;
+/** The queries are slow on servers with many thousands of tables. */
+const QUERY_TIMEOUT_MS = 60_000;
 
 const accountsSql = (condition: string): string =>
   `SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) name FROM mysql.user WHERE ${condition}`;
@@ -17,23 +17,23 @@ const accountsSql = (condition: string): string =>
 const NATIVE_PASSWORDS: Check = {
   sql: accountsSql("plugin = 'mysql_native_password'"),
   describe: (accounts) =>
-    "accounts that log in with mysql_native_password, which 8.4 has off and 9.x does not have: " +
-    `${listed(accounts)}. Give each another password: ` +
+    "accounts that log in with mysql_native_password, which 8.4 disables and 9.x removes: " +
+    `${formatNames(accounts)}. Change the plugin of each account: ` +
     `ALTER USER ${accounts[0]} IDENTIFIED WITH caching_sha2_password BY '...'`,
 };
 
-/** What only a server of 8.0 can have. */
+/** Features of MySQL 8.0 that 8.4 has removed. */
 const BEFORE_8_4: readonly Check[] = [{
   sql:
     `SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) name FROM information_schema.COLUMNS
          WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%auto_increment%'`,
   describe: (columns) =>
     `FLOAT or DOUBLE columns with AUTO_INCREMENT, on which the upgrade to 8.4 fails: ${
-      listed(columns)
+      formatNames(columns)
     }. ` +
     "Give each an integer type: ALTER TABLE ... MODIFY ... BIGINT AUTO_INCREMENT",
 }, {
-  // PARTITION BY KEY () names no columns, and 8.4 then refuses a prefix index on any.
+  // PARTITION BY KEY () names no columns, and 8.4 then rejects a prefix index on any column.
   sql: `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
           FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
          WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
@@ -42,7 +42,7 @@ const BEFORE_8_4: readonly Check[] = [{
                 OR LOCATE(CONCAT('\`', s.COLUMN_NAME, '\`'), p.PARTITION_EXPRESSION) > 0)`,
   describe: (tables) =>
     `tables that combine PARTITION BY KEY with a prefix index, on which the upgrade to 8.4 fails: ${
-      listed(tables)
+      formatNames(tables)
     }. ` +
     "Name only columns without a prefix index in KEY (...), or run ALTER TABLE ... REMOVE PARTITIONING",
 }, {
@@ -51,24 +51,30 @@ const BEFORE_8_4: readonly Check[] = [{
   ),
   describe: (accounts) =>
     `accounts that log in with authentication_fido, which 8.4 does not have: ${
-      listed(accounts)
+      formatNames(accounts)
     }. ` +
     "Give each another authentication method with ALTER USER",
 }, {
   sql: `SELECT PLUGIN_NAME name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'
            AND PLUGIN_NAME IN ('authentication_fido', 'keyring_file', 'keyring_encrypted_file', 'keyring_oci')`,
   describe: (plugins) =>
-    `plugins that 8.4 does not have: ${listed(plugins)}. Migrate a keyring's keys to the keyring ` +
+    `plugins that 8.4 does not have: ${
+      formatNames(plugins)
+    }. Migrate a keyring's keys to the keyring ` +
     "component, then stop loading the plugin",
 }];
 
-/** Each as a sentence with what to do; empty if nothing is in the way. @throws SqlError */
+/** Returns one message per obstacle, with its remedy. @throws SqlError */
 export async function readUpgradeObstacles(session: Session): Promise<string[]> {
   const { version } = await readMember(session);
   const checks = [NATIVE_PASSWORDS, ...version.startsWith("8.0.") ? BEFORE_8_4 : []];
   const obstacles: string[] = [];
   for (const { describe, sql } of checks) {
-    const rows = await session.query(`${sql} ORDER BY 1 LIMIT ${MOST + 1}`, [], LIMIT_MS);
+    const rows = await session.query(
+      `${sql} ORDER BY 1 LIMIT ${MAX_LISTED_NAMES + 1}`,
+      [],
+      QUERY_TIMEOUT_MS,
+    );
     if (rows.length > 0) obstacles.push(describe(rows.map(({ name }) => String(name))));
   }
   return obstacles;

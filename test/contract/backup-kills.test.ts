@@ -157,7 +157,7 @@ t.test("a backup comes to its end whoever dies", async (t) => {
     }, signal);
     // The copying server sees it at once or, while it connects, only after minutes.
     const refused = t.rejects(copying, {
-      message: /was being copied, and (that broke off|does not answer any more)/,
+      message: /the clone of \S+ was interrupted/,
     });
     let donor: Mysqld | undefined;
     await waitFor("the copy to begin", 30_000, async () => {

@@ -10,7 +10,7 @@ import type { StorageProvider } from "../../src/api/backup/storage-provider.ts";
 import { logCloneProgress } from "../../src/backup/create/clone-progress.ts";
 import { createBackup } from "../../src/backup/create/create.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
-import { keepEvents } from "../../src/mysql/scheduled-events.ts";
+import { syncScheduledEvents } from "../../src/mysql/scheduled-events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -67,7 +67,7 @@ t.test("a member's copy is stored and restored", async (t) => {
   for (const sql of EVERY_KIND) await primary.query(sql);
   // CLONE throttles only after its first 100 ms, in which a small copy can finish.
   await primary.query("CREATE TABLE shop.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
-  await withSession(primary, keepEvents);
+  await withSession(primary, syncScheduledEvents);
   await stage.eventuallySome(4102, "information_schema.VIEWS WHERE TABLE_NAME = 'totals'");
 
   const storage: StorageProvider = {
@@ -126,8 +126,7 @@ t.test("a member's copy is stored and restored", async (t) => {
   execFileSync("mount", ["-t", "tmpfs", "-o", "size=16m", "tmpfs", small]);
   t.teardown(() => execFileSync("umount", [small]));
   await t.rejects(restoreBackup({ ...restore, volumeDirectory: small }, signal), {
-    message:
-      /^the volume has room for 0\.0\d GiB, and the backup has \d\.\d+ GiB: ask for a larger/,
+    message: /^the volume has 0\.0\d GiB free, but the backup needs \d\.\d+ GiB: request a larger/,
   });
   const server = await createMysqld({ port: 14_461, serverId: 5 });
   t.teardown(() => server.destroy());

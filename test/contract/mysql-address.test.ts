@@ -2,7 +2,7 @@
 // on as before, also when the majority is lost and the AdminAPI forces another one, which names members by that address.
 
 import t from "tap";
-import { respell, startUnderNewAddress } from "../../src/mysql/statements.ts";
+import { randomizeCase, startUnderNewAddress } from "../../src/mysql/statements.ts";
 import { withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -32,8 +32,8 @@ await t.test("a member comes back under an address that is spelt in another way"
 t.test("only upper and lower case differ", (t) => {
   let count = 0;
   const everySecond = () => count++ % 2 === 0;
-  t.equal(respell("main-0.db.svc:3306", everySecond), "MaIn-0.Db.SvC:3306");
-  t.equal(respell("MaIn-0:3306", everySecond), "mAiN-0:3306", "never the same as before");
-  t.equal(respell("10.0.0.1:3306", everySecond), "10.0.0.1:3306");
+  t.equal(randomizeCase("main-0.db.svc:3306", everySecond), "MaIn-0.Db.SvC:3306");
+  t.equal(randomizeCase("MaIn-0:3306", everySecond), "mAiN-0:3306", "never the same as before");
+  t.equal(randomizeCase("10.0.0.1:3306", everySecond), "10.0.0.1:3306");
   t.end();
 });

@@ -4,7 +4,7 @@
 import t from "tap";
 import { applyReceived } from "../../src/agent/act/apply-received.ts";
 import { CONFLICT_SQL, readJoinProgress } from "../../src/mysql/replication/applier.ts";
-import { forgetReceived } from "../../src/mysql/statements.ts";
+import { discardRelayLog } from "../../src/mysql/statements.ts";
 import { dataOf, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
@@ -141,13 +141,13 @@ await t.test("a member that is to start the group again, and cannot apply what i
   const [rest] = await member.query(`SELECT GTID_SUBTRACT('${received}', '${executed}') gtids`);
   t.match(rest?.gtids, /:\d+$/, "one transaction");
 
-  const permit = { stillMine: () => true, signal: new AbortController().signal };
+  const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   await t.rejects(withSession(member, (session) => applyReceived(session, permit)), /error 1062: /);
   t.match(await conflict(stage), /^error 1062: /, "the next decision sees it");
   await member.query("SET GLOBAL group_replication_bootstrap_group = ON");
   await t.rejects(member.query("START GROUP_REPLICATION"), "it is tried in every group");
   t.match(await conflict(stage), /^error 1062: /);
-  await withSession(member, forgetReceived);
+  await withSession(member, discardRelayLog);
   t.match(await dataOf(member), { conflict: "", received: "", hasApplier: false });
   await member.query("START GROUP_REPLICATION");
   await stage.eventuallySome(4102, isIn("ONLINE"));

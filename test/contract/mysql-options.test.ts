@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { type InstancePlace, renderMyCnf } from "../../src/mysql/config/my-cnf.ts";
-import { parseOptionFile, plainValue } from "../../src/mysql/config/option-file.ts";
+import { type InstanceConfig, renderMyCnf } from "../../src/mysql/config/my-cnf.ts";
+import { parseOptionFile, unquoteOptionValue } from "../../src/mysql/config/option-file.ts";
 import { Chance } from "../model/chance.ts";
 
 const FILES = 80;
@@ -70,7 +70,7 @@ t.test("it takes the same settings from any file", (t) => {
     const rest = whole.filter((_, index) => !refused.has(index + 1));
     const text = `${rest.join(chance.of(["\n", "\r\n"]))}\n`;
     const ours = parseOptionFile(text, "9.7").options.map(({ name, value }) =>
-      `--${name}${value === undefined ? "" : `=${plainValue(value)}`} `
+      `--${name}${value === undefined ? "" : `=${unquoteOptionValue(value)}`} `
     );
     const [, ...theirs] = mysqld(text, "--print-defaults").split("\n");
     t.equal(theirs.join("\n"), `${ours.join("")}\n`, `seed ${seed}: ${text}`);
@@ -78,7 +78,7 @@ t.test("it takes the same settings from any file", (t) => {
   t.end();
 });
 
-const PLACE: InstancePlace = {
+const PLACE: InstanceConfig = {
   serverId: 1002,
   reportHost: "main-2.main.db.svc.cluster.local",
   port: 3306,

@@ -38,7 +38,7 @@ t.test("incremental recovery", async (t) => {
   await joiner.query("START GROUP_REPLICATION");
   await waitFor("its progress", 30_000, async () => {
     const progress = await readJoinProgress(reader);
-    return progress === "recovery: applies what is 3 h old" || String(progress);
+    return progress === "recovery: 3 h behind" || String(progress);
   });
   release();
   await stage.eventually(4102, "MEMBER_STATE = 'ONLINE'", 2);

@@ -4,7 +4,7 @@ import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { readData } from "../../src/mysql/queries.ts";
 import { readRestartObstacles } from "../../src/mysql/shell/reboot-check.ts";
-import { expireNever } from "../../src/mysql/statements.ts";
+import { disablePasswordExpiry } from "../../src/mysql/statements.ts";
 import { readUpgradeObstacles } from "../../src/mysql/upgrade-check.ts";
 import { openTestSession } from "./mysql-session.ts";
 
@@ -55,7 +55,7 @@ t.test("readUpgradeObstacles()", async (t) => {
   // As it is in data of 8.0; this server makes no such account any more.
   await run("UPDATE mysql.user SET plugin = 'mysql_native_password' WHERE User = 'shop keeper'");
   const [accounts = "", ...more] = await readUpgradeObstacles(session);
-  t.match(accounts, /does not have: 'shop keeper'@'10\.%'\. .*ALTER USER 'shop keeper'@'10\.%' /);
+  t.match(accounts, /9\.x removes: 'shop keeper'@'10\.%'\. .*ALTER USER 'shop keeper'@'10\.%' /);
   t.strictSame(more, []);
   await run("FLUSH PRIVILEGES", accounts.slice(accounts.indexOf("ALTER USER")));
   t.strictSame(await readUpgradeObstacles(session), [], "what it says to do ends it");
@@ -66,6 +66,6 @@ t.test("a password that would expire, and does not any more", async (t) => {
   t.equal((await readData(session)).expires, false);
   await run("SET GLOBAL default_password_lifetime = 90");
   t.equal((await readData(session)).expires, true);
-  await expireNever(session);
+  await disablePasswordExpiry(session);
   t.equal((await readData(session)).expires, false);
 });

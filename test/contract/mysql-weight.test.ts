@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
-import { weighAgain, weighLeast } from "../../src/mysql/statements.ts";
+import { lowerElectionWeight, restoreElectionWeight } from "../../src/mysql/statements.ts";
 import { withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -29,9 +29,9 @@ t.test("a member without weight is not elected", async (t) => {
       await next.server.query(`SET PERSIST group_replication_member_weight = ${persisted}`);
     }
     const before = await weightOf();
-    await withSession(next.server, weighLeast);
+    await withSession(next.server, lowerElectionWeight);
     t.not(await weightOf(), before);
-    await withSession(next.server, weighAgain);
+    await withSession(next.server, restoreElectionWeight);
     t.equal(await weightOf(), before, persisted ? "as persisted" : "the default");
   }
 
@@ -40,7 +40,7 @@ t.test("a member without weight is not elected", async (t) => {
   t.strictSame(await set(), Object.keys(settings), "other settings of spec.groupReplication");
   t.strictSame(await set(), [], "which it then has");
 
-  await withSession(next.server, weighLeast);
+  await withSession(next.server, lowerElectionWeight);
   await stage.server(4101).kill();
   let elected: unknown;
   await stage.until("another primary", async () => {

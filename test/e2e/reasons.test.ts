@@ -37,10 +37,10 @@ const CASES: readonly Case[] = [
   ["plugin", { mysqld: { plugin_load_add: "nothing.so", nothing_at_all: 1 } }, /nothing/],
   ["memory", {
     resources: { server: { limits: { memory: "128Mi" }, requests: { memory: "128Mi" } } },
-  }, /used more memory than its limit/],
+  }, /exceeded its memory limit/],
   // the my.cnf
   ["no-group", { config: { name: "no-group" } }, /ConfigMap reasons\/no-group, line 1: .*no group/],
-  ["colon", { config: { name: "colon" } }, /line 2: port : 3306 is no setting/],
+  ["colon", { config: { name: "colon" } }, /line 2: port : 3306 is not a valid setting/],
   // what the spec names
   ["no-config", { config: { name: "missing" } }, /ConfigMap reasons\/missing.* does not exist/],
   ["no-key", { config: { name: "empty" } }, /ConfigMap reasons\/empty.* has no key my\.cnf/],

@@ -1,4 +1,4 @@
-// Logs how far a running CLONE is, as the copying server reports it.
+// Logs the progress of a running CLONE, as the recipient server reports it.
 
 import type { Logger } from "../../base/log.ts";
 import { startProgress } from "../../base/progress.ts";
@@ -30,7 +30,7 @@ export async function logCloneProgress(
         report = startProgress({
           clock,
           log,
-          activity: "copying the member",
+          activity: "cloning the member",
           unit: "bytes",
           total,
         });
@@ -38,7 +38,8 @@ export async function logCloneProgress(
       // The estimate grows by the pages and the redo log that change during the copy.
       report?.(Math.min(Number(row?.done), total));
     } catch (error) {
-      log.debug("progress of the copy not read", { err: error }); // the server restarts at the end
+      // Expected at the end of the clone, when the server restarts.
+      log.debug("cannot read the clone's progress", { err: error });
     }
   }
 }

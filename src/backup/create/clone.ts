@@ -1,6 +1,6 @@
-// The data of a member, copied by the servers themselves into a throw-away server: CLONE takes no lock that applications
-// notice. Then that server is made one that belongs to no group, and has shown that it runs with the copy before anything
-// is stored.
+// Copies a member's data into the scratch server with CLONE, which takes no lock that applications
+// notice. The scratch server then restarts on the copy, which proves that the copy is usable, and
+// its group state is removed before anything is stored.
 
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -13,23 +13,28 @@ import { logCloneProgress } from "./clone-progress.ts";
 import { decideRunningEvents, type EventVersion, readEventVersions } from "./copied-events.ts";
 import { chooseDonor, choosePrimary, type GroupRow } from "./donor.ts";
 import { findMember, type Group, withMember } from "../group.ts";
-import { leaveGroup, type ScratchServer, stop, whenUp } from "../scratch-server.ts";
+import {
+  removeGroupState,
+  type ScratchServer,
+  stopScratchServer,
+  waitForScratchServer,
+} from "../scratch-server.ts";
 import { assertClonableTables, pathsInDataDirectory, readServerFiles } from "../server-files.ts";
 
-/** Its login is root's, at all of them. */
+/** `login` is root's, on the members and on the scratch server. */
 export type CloneOptions = ScratchServer & Pick<Group, "members"> & {
-  /** Whether every table is checked. */
+  /** Whether to run CHECK TABLE on every table of the copy. */
   readonly checkTables: boolean;
   readonly log: Logger;
 };
 
-export type Copy = {
+export type CloneResult = {
   readonly donor: string;
   readonly serverVersion: string;
   readonly lowerCaseTableNames: number;
   readonly innodbPageSize: number;
   readonly gtidExecuted: string;
-  /** When the copy had everything that is in it; RFC 3339. */
+  /** When the clone ended, in RFC 3339. The copy has no later write. */
   readonly at: string;
   /** The copy has every write that was acknowledged up to this time. */
   readonly completeUntil: string;
@@ -37,27 +42,33 @@ export type Copy = {
   readonly files: readonly string[];
 };
 
-const CLONE_MS = 86_400_000;
-/** The copying server itself tries for five minutes to reach a donor that is gone, and begins anew then. */
-const GONE_MS = 30_000;
-const LOOK_MS = 5_000;
-const ELECTION_MS = 120_000;
-const CATCH_UP_S = 50; // less than a query may take
+const CLONE_TIMEOUT_MS = 86_400_000;
+/**
+ * How long the donor may be unreachable. The recipient alone would retry for five minutes, and then
+ * restart the clone.
+ */
+const DONOR_TIMEOUT_MS = 30_000;
+const POLL_MS = 5_000;
+const ELECTION_TIMEOUT_MS = 120_000;
+const CATCH_UP_SECONDS = 50; // below the query timeout
 const RESULT_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
 const IDENTITY_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
   @@GLOBAL.lower_case_table_names lowerCase, @@GLOBAL.innodb_page_size pageSize`;
 
-/** Leaves the throw-away server stopped on the copy. @throws with what stood in the way */
-export async function cloneMember(options: CloneOptions, signal: AbortSignal): Promise<Copy> {
+/** Clones a member, checks the copy and shuts the scratch server down. */
+export async function cloneMember(
+  options: CloneOptions,
+  signal: AbortSignal,
+): Promise<CloneResult> {
   const { clock, log, login } = options;
-  let session = await whenUp(options, signal);
+  let session = await waitForScratchServer(options, signal);
   const [{ version = "" } = {}] = await session.query(IDENTITY_SQL);
   const { member: donor, primary } = await findMember(
     options,
     (rows) => chooseDonor(rows, String(version)),
   );
-  const completeUntil = formatTime(await caughtUp(options, donor, primary));
+  const completeUntil = formatTime(await waitForDonorCatchUp(options, donor, primary));
   await assertCopyable(options, session, { donor, primary });
   const before = await withMember(options, primary, readEventVersions);
   log.info("copying", { from: donor.host, role: donor.role });
@@ -65,38 +76,38 @@ export async function cloneMember(options: CloneOptions, signal: AbortSignal): P
   await session.query("SET GLOBAL clone_valid_donor_list = ?", [address]);
   const statement = "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? REQUIRE SSL";
   const values = [login.user, donor.host, donor.port, login.password.reveal()];
-  // It ends with the server's restart, and so without an answer.
-  const cloned = session.query(statement, values, CLONE_MS).catch((error: unknown) => {
-    if (sqlErrno(error) === undefined || sqlErrno(error) === RESTART_REFUSED) return;
-    throw new Error(`${address} was being copied, and that broke off`, { cause: error });
+  // A successful CLONE restarts the server, so the statement gets no answer.
+  const cloned = session.query(statement, values, CLONE_TIMEOUT_MS).catch((error: unknown) => {
+    if (sqlErrno(error) === undefined || sqlErrno(error) === RESTART_FAILED) return;
+    throw new Error(`the clone of ${address} was interrupted`, { cause: error });
   });
-  const over = new AbortController();
-  const copying = AbortSignal.any([signal, over.signal]);
-  const gone = untilGone(options, donor, copying);
+  const finished = new AbortController();
+  const copying = AbortSignal.any([signal, finished.signal]);
+  const donorLost = watchDonor(options, donor, copying);
   void logCloneProgress(options, copying);
   try {
-    await Promise.race([cloned, gone]);
+    await Promise.race([cloned, donorLost]);
   } finally {
-    over.abort();
+    finished.abort();
     session.close();
   }
-  const at = formatTime(clock.now() + 1000); // in whole seconds, and not before the last of it
+  const at = formatTime(clock.now() + 1000); // rounded up to a second
   const after = await readPrimaryEvents(options, primary, signal);
-  session = await whenUp(options, signal);
+  session = await waitForScratchServer(options, signal);
   const [result] = await session.query(RESULT_SQL);
   if (result?.state !== "Completed") {
-    const why = result === undefined ? "it never began" : `${result.errno} ${result.message}`;
-    throw new Error(`the copy of ${address} is not whole: ${why}`);
+    const why = result === undefined ? "it never started" : `${result.errno} ${result.message}`;
+    throw new Error(`the clone of ${address} is incomplete: ${why}`);
   }
-  await leaveGroup(session);
+  await removeGroupState(session);
   const copy = await readEventVersions(session);
   await enableEvents(session, decideRunningEvents({ before, after, copy }));
-  // Again, because tables may have been created during the copy.
+  // Check again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
   const files = pathsInDataDirectory(await readServerFiles(session));
   if (options.checkTables) await checkTables(session, options);
   const [identity] = await session.query(IDENTITY_SQL);
-  await stop(session, options, signal);
+  await stopScratchServer(session, options, signal);
   return {
     at,
     completeUntil,
@@ -118,13 +129,16 @@ async function assertCopyable(
   pathsInDataDirectory(await readServerFiles(scratch));
   const { dataDirectory, files } = await withMember(options, donor, readServerFiles);
   pathsInDataDirectory({ dataDirectory, files: files.filter(({ kind }) => kind === "tablespace") });
-  // The group does not replicate rows of other engines, so the primary may have some that the donor lacks.
+  // The group replicates only InnoDB rows, so the primary may have rows that the donor lacks.
   for (const member of new Set([primary, donor])) {
     await withMember(options, member, (session) => assertClonableTables(session, member.host));
   }
 }
 
-/** From `earlier` if it is still a primary. Waits for an election, which costs less than another copy. */
+/**
+ * Reads the scheduled events from `earlier` if it is still a primary, otherwise from the new one.
+ * It waits for an election, which is cheaper than repeating the clone.
+ */
 async function readPrimaryEvents(
   options: CloneOptions,
   earlier: GroupRow,
@@ -133,7 +147,7 @@ async function readPrimaryEvents(
   const { clock, log } = options;
   const isEarlier = ({ host, port, role, state }: GroupRow): boolean =>
     host === earlier.host && port === earlier.port && role === "PRIMARY" && state === "ONLINE";
-  const end = clock.monotonic() + ELECTION_MS;
+  const end = clock.monotonic() + ELECTION_TIMEOUT_MS;
   for (;;) {
     try {
       const { member } = await findMember(
@@ -143,11 +157,11 @@ async function readPrimaryEvents(
       return await withMember(options, member, readEventVersions);
     } catch (cause) {
       if (clock.monotonic() > end) {
-        throw new Error("cannot read from the primary which events run", { cause });
+        throw new Error("cannot read the status of scheduled events from the primary", { cause });
       }
-      log.warn("waiting for a primary to read its events", { err: cause });
+      log.warn("waiting for a primary, to read the status of scheduled events", { err: cause });
     }
-    await clock.sleep(LOOK_MS, signal);
+    await clock.sleep(POLL_MS, signal);
   }
 }
 
@@ -155,13 +169,16 @@ const APPLIED_UNTIL_SQL = `
   SELECT IFNULL(MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP)), 0) seconds
     FROM performance_schema.replication_applier_status_by_worker`;
 
-/** Waits until the donor has applied the primary's writes. Returns the time up to which it has, in milliseconds since 1970. */
-async function caughtUp(
+/**
+ * Waits until the donor has applied the primary's writes. Returns the time up to which the donor's
+ * data is complete, in milliseconds since 1970.
+ */
+async function waitForDonorCatchUp(
   options: CloneOptions,
   donor: GroupRow,
   primary: GroupRow,
 ): Promise<number> {
-  const askedAt = options.clock.now();
+  const startedAt = options.clock.now();
   const [{ gtids } = {}] = await withMember(
     options,
     primary,
@@ -171,17 +188,20 @@ async function caughtUp(
     options,
     donor,
     (session) =>
-      session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [String(gtids), CATCH_UP_S]),
+      session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [
+        String(gtids),
+        CATCH_UP_SECONDS,
+      ]),
   );
-  if (Number(late) === 0) return askedAt;
+  if (Number(late) === 0) return startedAt;
   // An older backup is better than none.
-  options.log.warn("copying a member that lags", { from: donor.host });
+  options.log.warn("cloning a member that lags behind the primary", { from: donor.host });
   const [row] = await withMember(options, donor, (session) => session.query(APPLIED_UNTIL_SQL));
   return Number(row?.seconds) * 1000;
 }
 
-/** Resolves when aborted. @throws when the member has not answered for a while */
-async function untilGone(
+/** Resolves when aborted. @throws if the donor stays unreachable for DONOR_TIMEOUT_MS */
+async function watchDonor(
   options: CloneOptions,
   donor: GroupRow,
   signal: AbortSignal,
@@ -191,17 +211,19 @@ async function untilGone(
   while (!signal.aborted) {
     await withMember(options, donor, (session) => session.query("DO 0")).then(
       () => seenAt = clock.monotonic(),
-      () => {}, // maybe it does at the next look
+      () => {}, // it may answer the next poll
     );
-    if (clock.monotonic() - seenAt > GONE_MS) {
-      throw new Error(`${donor.host}:${donor.port} was being copied, and does not answer any more`);
+    if (clock.monotonic() - seenAt > DONOR_TIMEOUT_MS) {
+      throw new Error(
+        `the clone of ${donor.host}:${donor.port} was interrupted: the donor stopped responding`,
+      );
     }
-    await clock.sleep(LOOK_MS, signal).catch(() => {}); // the copy has ended
+    await clock.sleep(POLL_MS, signal).catch(() => {}); // aborted: the clone has ended
   }
 }
 
-/** The server asked for a restart and nobody would give it one. */
-const RESTART_REFUSED = 3707;
+/** CLONE has finished, but the server has no supervisor to restart it. */
+const RESTART_FAILED = 3707;
 
 const TABLES_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, DATA_LENGTH + INDEX_LENGTH bytes
@@ -210,19 +232,19 @@ const TABLES_SQL =
     AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`;
 
 async function checkTables(session: Session, { clock, log }: CloneOptions): Promise<void> {
-  const tables = await session.query(TABLES_SQL, [], CLONE_MS);
+  const tables = await session.query(TABLES_SQL, [], CLONE_TIMEOUT_MS);
   const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
   const report = startProgress({ clock, log, activity: "checking tables", unit: "bytes", total });
   let done = 0;
   for (const { schema, name, bytes } of tables) {
     const table = quoteName(schema, name);
-    const rows = await session.query(`CHECK TABLE ${table}`, [], CLONE_MS);
-    const wrong = rows.find(({ Msg_type: type, Msg_text: text }) =>
+    const rows = await session.query(`CHECK TABLE ${table}`, [], CLONE_TIMEOUT_MS);
+    const failure = rows.find(({ Msg_type: type, Msg_text: text }) =>
       type === "error" || type === "status" && text !== "OK"
     );
-    if (wrong !== undefined) {
+    if (failure !== undefined) {
       throw new Error(
-        `the copy is damaged, and so may be the member that it was made of: CHECK TABLE ${table} says ${wrong.Msg_text}`,
+        `the copy is damaged, and the donor may be too: CHECK TABLE ${table} reports ${failure.Msg_text}`,
       );
     }
     done += Number(bytes);

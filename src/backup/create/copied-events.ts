@@ -1,6 +1,7 @@
-// Which events must run in a copy. A secondary has every event as REPLICA_SIDE_DISABLED, so only the primary knows, and its
-// events may change while the copy is made. The primary is therefore read before and after the copy, and LAST_ALTERED, which
-// is replicated, tells which of the two readings describes the version of an event that the copy has.
+// Decides which scheduled events must be enabled in a cloned copy. A secondary has every event as
+// REPLICA_SIDE_DISABLED, so only the primary knows their status, and that may change during the
+// clone. The primary is therefore read before and after the clone. LAST_ALTERED, which is
+// replicated, shows which of the two readings matches the copy's version of an event.
 
 import type { Session } from "../../mysql/session.ts";
 
@@ -30,14 +31,14 @@ export async function readEventVersions(session: Session): Promise<EventVersion[
   }));
 }
 
-/** Pure: the ids of the copy's events that ran on the primary at the copy's point in time. */
+/** Pure: the ids of the copy's events that were enabled on the primary when it was cloned. */
 export function decideRunningEvents({ after, before, copy }: EventReadings): string[] {
-  // A new primary has not enabled its events yet, so a replica's status says nothing.
+  // Ignore the replica-side status: a new primary shows it until it has enabled its events.
   const known = [...after, ...before].filter(({ status }) => !status.endsWith("SIDE_DISABLED"));
   const byId = Map.groupBy(known, ({ id }) => id);
   const runs = ({ alteredAt, id }: EventVersion): boolean => {
     const readings = byId.get(id) ?? [];
-    // If it changed both before and after the copy's point in time, the latest reading counts.
+    // If neither reading matches the copy's version of the event, use the latest one.
     const reading = readings.find((one) => one.alteredAt === alteredAt) ?? readings[0];
     return reading?.status === "ENABLED";
   };

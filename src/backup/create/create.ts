@@ -1,6 +1,9 @@
-// `backup check` and `backup create`: one try of one Backup, in a Pod with a throw-away server. Look at the storage → copy a
-// member → store the copy → its manifest. Whoever dies before the manifest leaves nothing that anybody would take for a backup, and the
-// next try has a folder of its own; whoever dies after it leaves a whole one, which the next try finds and reports.
+// `backup check` and `backup create`: one attempt of a physical Backup, in a Pod with a scratch
+// server. The steps are: check the storage, clone a member, upload the copy, write the manifest.
+//
+// Each attempt has its own folder. An attempt that dies before writing the manifest leaves nothing
+// that looks like a backup. One that dies afterwards leaves a complete backup, which the next
+// attempt finds and reports.
 
 import { type BackupResult } from "../../api/backup/backup.ts";
 import { formatTime } from "../../base/clock.ts";
@@ -15,42 +18,45 @@ import { registerBackup } from "../catalog.ts";
 import { cloneMember, type CloneOptions } from "./clone.ts";
 import { type Manifest, manifestKey, readManifest, writeManifest } from "../manifest.ts";
 import { pack } from "../pack.ts";
-import { chunksProblem, putAndReadBack, sizeProblem } from "./read-back.ts";
+import { findChunksProblem, findSizeProblem, putAndReadBack } from "./read-back.ts";
 import { assertAllStored } from "../server-files.ts";
 import type { SealKey } from "../../objectstore/seal.ts";
 import { openStore, readSealKey, type StorageOptions } from "../storage.ts";
 
 export type CreateOptions = StorageOptions & CloneOptions & {
-  /** Every try's folder begins so: the path of the Backup. */
+  /** The Backup's path in the storage. Each attempt's folder has it as its prefix. */
   readonly path: string;
-  /** Tells this try from the others. */
+  /** The unique suffix of this attempt's folder. */
   readonly attempt: string;
   readonly namespace: string;
   readonly clusterName: string;
   readonly backupName: string;
-  /** Of the throw-away server. */
+  /** The scratch server's data directory. */
   readonly dataDirectory: string;
   readonly madeBy: string;
-  /** "" if there is none. */
+  /** The current epoch of the binary log archive, or "" if there is none. */
   readonly epoch: string;
 };
 
-/** So soon it is said that a storage cannot be used; later it may be away for as long as PATIENCE_MS. */
-const CHECK_MS = 20_000;
-const PATIENCE_MS = 600_000;
+/** The storage check fails quickly. Later requests are retried for STORAGE_RETRY_MS. */
+const CHECK_RETRY_MS = 20_000;
+const STORAGE_RETRY_MS = 600_000;
 
 type Attempt = StorageOptions & Pick<CreateOptions, "attempt" | "path">;
 const folderOf = ({ attempt, path }: Attempt): string => `${path}-${attempt}`;
 
-/** `backup check`: before any server is made for it, whether an object can be written, read and listed. @throws why not */
+/**
+ * `backup check`: verifies that an object can be written, read and listed. It runs before the
+ * scratch server is initialised.
+ */
 export async function checkStorage(options: Attempt, signal: AbortSignal): Promise<void> {
   await readSealKey(options);
-  const store = openStore(options, CHECK_MS);
+  const store = openStore(options, CHECK_RETRY_MS);
   try {
-    // First, so that nothing is written to an endpoint that has the bucket in its path.
+    // List first, so that nothing is written to an endpoint that has the bucket in its path.
     for await (const _ of store.list(`${options.path}-`, signal)) break;
-    const begun = await begin(store, options, signal);
-    const problem = await sizeProblem(store, begun, signal);
+    const marker = await writeStartMarker(store, options, signal);
+    const problem = await findSizeProblem(store, marker, signal);
     if (problem !== undefined) {
       throw new StoreError(
         `the storage does not list what it has stored: ${problem}; check that the endpoint contains neither the bucket nor a folder`,
@@ -61,31 +67,31 @@ export async function checkStorage(options: Attempt, signal: AbortSignal): Promi
   }
 }
 
-const begunKey = (folder: string): string => `${folder}/begun`;
+const startMarkerKey = (folder: string): string => `${folder}/begun`;
 
-async function begin(
+async function writeStartMarker(
   store: ObjectStore,
   options: Attempt,
   signal: AbortSignal,
 ): Promise<StoredObject> {
-  const key = begunKey(folderOf(options));
+  const key = startMarkerKey(folderOf(options));
   const data = Buffer.from(JSON.stringify({ at: formatTime(options.clock.now()) }));
   await putAndReadBack(store, { key, data }, signal);
   return { key, bytes: data.length };
 }
 
-/** @throws with what stood in the way */
+/** `backup create`. Reuses the complete backup of an earlier attempt if there is one. */
 export async function createBackup(
   options: CreateOptions,
   signal: AbortSignal,
 ): Promise<BackupResult> {
   const { path } = options;
   const key = await readSealKey(options);
-  const store = openStore(options, PATIENCE_MS);
+  const store = openStore(options, STORAGE_RETRY_MS);
   try {
-    const { folder, manifest } = await findWhole(store, options, { key, signal }) ??
+    const { folder, manifest } = await findCompleteBackup(store, options, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
-    await removeOthers(store, { path, folder }, signal);
+    await removeOtherAttempts(store, { path, folder }, signal);
     await registerBackup({ store, key }, { folder, manifest }, signal);
     return resultOf(folder, manifest);
   } finally {
@@ -93,15 +99,15 @@ export async function createBackup(
   }
 }
 
-type Whole = { readonly folder: string; readonly manifest: Manifest };
+type StoredBackup = { readonly folder: string; readonly manifest: Manifest };
 
 async function copyAndStore(
   options: CreateOptions,
   { key, store }: { readonly store: ObjectStore; readonly key: SealKey | undefined },
   signal: AbortSignal,
-): Promise<Whole> {
+): Promise<StoredBackup> {
   const folder = folderOf(options);
-  await begin(store, options, signal);
+  await writeStartMarker(store, options, signal);
   const copy = await cloneMember(options, signal);
   options.log.info("storing", { folder });
   const { clock, log } = options;
@@ -123,13 +129,13 @@ async function copyAndStore(
     completedAt: formatTime(options.clock.now()),
     ...packed,
   };
-  if (await store.get(begunKey(folder), signal) === undefined) {
-    throw new Error("another try has made this backup, and removed what this one had stored");
+  if (await store.get(startMarkerKey(folder), signal) === undefined) {
+    throw new Error("another attempt has completed this backup and deleted this attempt's objects");
   }
-  const problem = await chunksProblem(store, { folder, manifest }, signal);
+  const problem = await findChunksProblem(store, { folder, manifest }, signal);
   if (problem !== undefined) {
     throw new StoreError(
-      `the storage does not have what it accepted: ${problem}; check the bucket's expiry rules and any proxy in front of it`,
+      `the storage has lost uploaded data: ${problem}; check the bucket's expiry rules and any proxy in front of it`,
     );
   }
   const data = await writeManifest(manifest, key);
@@ -137,8 +143,11 @@ async function copyAndStore(
   return { folder, manifest };
 }
 
-/** What tries have left that did not come to their end. One that still runs, on a node that was given up, sees it. */
-async function removeOthers(
+/**
+ * Deletes what other attempts have stored. An attempt that is still running, on a lost node, fails
+ * when it finds its `begun` marker gone.
+ */
+async function removeOtherAttempts(
   store: ObjectStore,
   { folder, path }: { readonly path: string; readonly folder: string },
   signal: AbortSignal,
@@ -148,19 +157,19 @@ async function removeOthers(
   await deleteKeys(store, { keys, first: "/begun" }, signal);
 }
 
-async function findWhole(
+async function findCompleteBackup(
   store: ObjectStore,
   { log, path }: CreateOptions,
   { key, signal }: { readonly key: SealKey | undefined; readonly signal: AbortSignal },
-): Promise<Whole | undefined> {
+): Promise<StoredBackup | undefined> {
   for await (const found of store.list(`${path}-`, signal)) {
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
     const data = found.key === manifestKey(folder) ? await store.get(found.key, signal) : undefined;
     if (data === undefined) continue;
-    const whole = { folder, manifest: await readManifest(data, key) };
-    const problem = await chunksProblem(store, whole, signal);
-    if (problem === undefined) return whole;
-    log.warn("the backup of an earlier try is incomplete and will be replaced", { problem });
+    const backup = { folder, manifest: await readManifest(data, key) };
+    const problem = await findChunksProblem(store, backup, signal);
+    if (problem === undefined) return backup;
+    log.warn("the backup of an earlier attempt is incomplete and will be replaced", { problem });
   }
   return undefined;
 }
@@ -170,7 +179,11 @@ function resultOf(location: string, manifest: Manifest): BackupResult {
     parts.reduce((total, { bytes }) => total + bytes, 0);
   const { completedAt, gtidExecuted, instance, serverVersion: version } = manifest;
   return {
-    ...{ location, instance, version, gtidExecuted, completedAt },
+    location,
+    instance,
+    version,
+    gtidExecuted,
+    completedAt,
     bytes: sum(manifest.files),
     storedBytes: sum(manifest.chunks),
   };

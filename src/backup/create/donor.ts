@@ -1,4 +1,4 @@
-// Pure: whose data is copied, and who takes a dump.
+// Pure: chooses the member to clone or dump, and the member to load a dump into.
 
 export type GroupRow = {
   readonly host: string;
@@ -9,19 +9,20 @@ export type GroupRow = {
 };
 
 /**
- * A member by the view of one server: a secondary if there is one, so that the primary has no work by it. CLONE wants the
- * same version; a dump takes any. Otherwise why there is none.
+ * Chooses a donor from one server's view of the group, or returns why there is none. It prefers a
+ * secondary, to keep load off the primary. CLONE needs a donor of the same `version`; a dump can
+ * use any.
  */
 export function chooseDonor(rows: readonly GroupRow[], version?: string): GroupRow | string {
   const online = onlineMembers(rows);
   if (typeof online === "string") return online;
-  const same = online.filter((row) => version === undefined || isSame(row.version, version));
+  const same = online.filter((row) => version === undefined || isSameVersion(row.version, version));
   const secondary = same.findLast(({ role }) => role === "SECONDARY");
   return secondary ?? same[0] ??
-    `the members run ${online[0]?.version}, and the server for the copy is ${version}`;
+    `the members run ${online[0]?.version}, but the backup Job's server runs ${version}`;
 }
 
-/** Who takes writes. */
+/** Returns a member that accepts writes, or why there is none. */
 export function choosePrimary(rows: readonly GroupRow[]): GroupRow | string {
   const online = onlineMembers(rows);
   if (typeof online === "string") return online;
@@ -34,7 +35,7 @@ function onlineMembers(rows: readonly GroupRow[]): GroupRow[] | string {
   return online.length <= rows.length / 2 ? "sees no majority of its group" : online;
 }
 
-/** Distributions put their own number behind a version. */
-function isSame(a: string, b: string): boolean {
+/** Compares versions without the suffix that distributions append. */
+function isSameVersion(a: string, b: string): boolean {
   return a.split("-")[0] === b.split("-")[0];
 }

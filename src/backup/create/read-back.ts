@@ -1,4 +1,5 @@
-// A storage's "200 OK" is not proof that it has an object. A Backup is reported as stored only after these checks.
+// Verifies uploads, because a storage's "200 OK" does not prove that it has the object. A Backup is
+// reported as complete only after these checks.
 
 import {
   bodyOf,
@@ -17,23 +18,23 @@ export async function putAndReadBack(
   await store.put(key, bodyOf(data), signal);
   const stored = await store.get(key, signal);
   if (stored?.equals(data)) return;
-  const seen = stored === undefined ? "does not have it" : "returns other bytes";
+  const seen = stored === undefined ? "does not have it" : "returns different content";
   throw new StoreError(
     `the storage accepted ${key} but ${seen}; check the storage and any proxy in front of it`,
   );
 }
 
-/** Why the object is not listed with its size; undefined if it is. @throws StoreError */
-export function sizeProblem(
+/** Returns a problem unless the storage lists the object with the right size. @throws StoreError */
+export function findSizeProblem(
   store: ObjectStore,
   object: StoredObject,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  return listingProblem(store, { prefix: object.key, expected: [object] }, signal);
+  return findListingProblem(store, { prefix: object.key, expected: [object] }, signal);
 }
 
-/** The same for all chunks of a backup. @throws StoreError */
-export function chunksProblem(
+/** Like `findSizeProblem`, for all chunks of a backup. @throws StoreError */
+export function findChunksProblem(
   store: ObjectStore,
   { folder, manifest }: { readonly folder: string; readonly manifest: Pick<Manifest, "chunks"> },
   signal: AbortSignal,
@@ -42,10 +43,10 @@ export function chunksProblem(
     key: `${folder}/${chunkName(number)}`,
     bytes,
   }));
-  return listingProblem(store, { prefix: `${folder}/`, expected }, signal);
+  return findListingProblem(store, { prefix: `${folder}/`, expected }, signal);
 }
 
-async function listingProblem(
+async function findListingProblem(
   store: ObjectStore,
   { expected, prefix }: { readonly prefix: string; readonly expected: readonly StoredObject[] },
   signal: AbortSignal,

@@ -1,5 +1,5 @@
-// Opens a storage with credentials and encryption keys from a user's files. No credential service
-// is asked, and no message quotes the content of a file.
+// Opens the backup storage with credentials and encryption keys from the user's files. It contacts
+// no credential service, and no message quotes the content of a file.
 
 import { readFile, stat } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -14,8 +14,8 @@ import type { S3Keys } from "../../objectstore/s3-signature.ts";
 import { S3Store } from "../../objectstore/s3.ts";
 import { type SealKey, sealKey } from "../../objectstore/seal.ts";
 
-export type AccessOptions = {
-  /** Undefined: the storage is `folder`. */
+export type OfflineStorageOptions = {
+  /** If undefined, the storage is the local directory `folder`. */
   readonly bucket: string | undefined;
   readonly folder: string | undefined;
   readonly endpoint: string | undefined;
@@ -29,41 +29,43 @@ export type AccessOptions = {
   readonly log: Logger;
 };
 
-export type Access = { readonly store: ObjectStore; readonly keys: readonly SealKey[] };
+export type OfflineStorage = { readonly store: ObjectStore; readonly keys: readonly SealKey[] };
 
 /** How long one request is retried. A user is waiting, and sees a warning for each retry. */
 const RETRY_MS = 60_000;
 
 /** The caller closes the store. @throws an error that names the flag whose file is unusable */
-export async function openAccess(options: AccessOptions): Promise<Access> {
+export async function openOfflineStorage(options: OfflineStorageOptions): Promise<OfflineStorage> {
   const keys: SealKey[] = [];
   for (const file of options.keyFiles) {
-    keys.push(...await fromFlag("key-file", file, readEncryptionKeys));
+    keys.push(...await readFlagFile("key-file", file, readEncryptionKeys));
   }
   return { store: await openStorage(options), keys };
 }
 
-async function openStorage(options: AccessOptions): Promise<ObjectStore> {
+async function openStorage(options: OfflineStorageOptions): Promise<ObjectStore> {
   const { bucket, caFile, clock, credentials, folder = "", forcePathStyle, log, region } = options;
-  if (bucket === undefined) return await fromFlag("folder", folder, openFolder);
+  if (bucket === undefined) return await readFlagFile("folder", folder, openFolder);
   const endpoint = options.endpoint?.replace(/^(?!https?:\/\/)/, "https://");
-  const ca = caFile === undefined ? undefined : await fromFlag("ca-file", caFile, readCertificates);
+  const ca = caFile === undefined
+    ? undefined
+    : await readFlagFile("ca-file", caFile, readCertificates);
   const read = (path: string): Promise<S3Keys> => readCredentials(path, options.profile);
-  const keys = await fromFlag("credentials", credentials, read);
+  const keys = await readFlagFile("credentials", credentials, read);
   return new S3Store({
     place: { bucket, ca, endpoint, forcePathStyle, region },
     keys: () => Promise.resolve(keys),
-    patienceMs: RETRY_MS,
+    retryMs: RETRY_MS,
     clock,
     log,
   });
 }
 
-/** An absolute path. A shell leaves `~` as it is after `=` or a comma. */
+/** Returns an absolute path. It expands `~`, because a shell does not after `=` or a comma. */
 export const localPath = (path: string): string =>
   resolve(path.replace(/^~(?=\/|$)/, () => homedir()));
 
-async function fromFlag<T>(
+async function readFlagFile<T>(
   flag: string,
   path: string,
   read: (path: string) => Promise<T>,
@@ -71,7 +73,7 @@ async function fromFlag<T>(
   try {
     return await read(localPath(path));
   } catch (error) {
-    // What names no file may be the secret itself, given by mistake.
+    // Do not print a missing path: it may be the key itself, passed by mistake.
     const isMissing = error instanceof Error && "code" in error &&
       (error.code === "ENOENT" || error.code === "ENAMETOOLONG");
     if (isMissing && flag === "key-file") {
@@ -87,7 +89,7 @@ async function openFolder(path: string): Promise<ObjectStore> {
   return new FolderStore(path);
 }
 
-/** UTF-8, or the UTF-16 that Windows PowerShell writes; without a BOM and outer white space. */
+/** Reads UTF-8, or the UTF-16 that Windows PowerShell writes. Trims the BOM and white space. */
 async function readText(path: string): Promise<string> {
   const bytes = await readFile(path);
   return bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8").trim();
@@ -99,7 +101,9 @@ async function readCertificates(path: string): Promise<string> {
   return text;
 }
 
-/** A key of several lines is tried with its own line breaks too: the Secret may have had CRLF. */
+/**
+ * A multi-line key is tried with both LF and its original line ends: the Secret may have had CRLF.
+ */
 async function readEncryptionKeys(path: string): Promise<SealKey[]> {
   const text = await readText(path);
   return [...new Set([text.replaceAll("\r\n", "\n"), text])].map(sealKey);
@@ -117,7 +121,7 @@ async function readCredentials(path: string, profile: string): Promise<S3Keys> {
   return keys;
 }
 
-/** Pure: one profile of an AWS shared credentials or config file. @throws if it has no keys */
+/** Pure: parses one profile of an AWS credentials or config file. @throws if it has no keys */
 export function parseCredentials(text: string, profile: string): S3Keys {
   const profiles = new Map<string, Map<string, string>>();
   let section: Map<string, string> | undefined;
@@ -133,7 +137,7 @@ export function parseCredentials(text: string, profile: string): S3Keys {
   const values = profiles.get(profile);
   if (values === undefined) {
     const known = [...profiles.keys()].join(", ");
-    const remedy = known ? `set --profile to one of ${known}` : "it is no AWS credentials file";
+    const remedy = known ? `set --profile to one of ${known}` : "it is not an AWS credentials file";
     throw new Error(`it has no section [${profile}]: ${remedy}`);
   }
   const get = (name: string): string => values.get(`aws_${name}`) ?? "";

@@ -1,7 +1,9 @@
-// `backup extract`: turns one backup into a plain data directory and binary logs, or a dump into SQL.
+// `backup extract`: turns a physical backup into a plain data directory and binary logs, or a dump
+// into SQL.
 //
-// Everything is written to OUTPUT/incomplete first. It moves up when all of it is verified, the
-// data last, so a run that fails or is killed leaves nothing that looks like a result.
+// Everything is written to OUTPUT/incomplete first, and moved to OUTPUT once all of it is verified.
+// The data directory moves last, so a run that fails or is killed leaves nothing that looks like a
+// result.
 
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
@@ -20,7 +22,7 @@ import { type FetchedLogs, fetchLogs } from "../point-in-time/download-logs.ts";
 import { type Manifest, manifestKey, timeOfBackup } from "../manifest.ts";
 import { unpack } from "../pack.ts";
 import { formatExactTime, parseUntil } from "../point-in-time/target.ts";
-import { type Access, localPath } from "./access.ts";
+import { localPath, type OfflineStorage } from "./access.ts";
 import {
   DATA,
   DUMP,
@@ -35,9 +37,9 @@ import { DUMP_SUFFIX } from "./inventory.ts";
 import { openManifest } from "./open-manifest.ts";
 import { renderReplayFiles } from "./replay-sql.ts";
 
-export type ExtractOptions = Access & {
+export type ExtractOptions = OfflineStorage & {
   readonly location: string;
-  /** Goes before a location that does not start with it. */
+  /** Prepended to `location` unless that already starts with it. */
   readonly prefix: string;
   readonly output: string;
   /** A time, a GTID, "latest", or "" for the backup alone. */
@@ -48,13 +50,13 @@ export type ExtractOptions = Access & {
   readonly log: Logger;
 };
 
-type Job = ExtractOptions & { readonly staging: string };
+type StagedExtraction = ExtractOptions & { readonly staging: string };
 
 const STAGING = "incomplete";
-/** What a file system or a file manager puts into an empty folder. */
-const IGNORED = ["lost+found", ".DS_Store"];
+/** Entries that a file system or a file manager creates in an otherwise empty folder. */
+const IGNORED_ENTRIES = ["lost+found", ".DS_Store"];
 
-/** @throws with the cause; a refused target names the last restorable time */
+/** @throws on any failure; for an unreachable target the error names the last restorable time */
 export async function extractBackup(
   options: ExtractOptions,
   signal: AbortSignal,
@@ -65,7 +67,7 @@ export async function extractBackup(
   const output = localPath(options.output);
   const staging = join(output, STAGING);
   await mkdir(output, { recursive: true, mode: 0o700 });
-  const [existing] = (await readdir(output)).filter((name) => !IGNORED.includes(name));
+  const [existing] = (await readdir(output)).filter((name) => !IGNORED_ENTRIES.includes(name));
   if (existing !== undefined) {
     throw new Error(
       `${output} is not empty (it holds ${existing}), and nothing is overwritten: choose another --output`,
@@ -97,7 +99,7 @@ async function publish(staging: string, output: string): Promise<void> {
   await syncFolder(output);
 }
 
-async function extractPhysical(job: Job, signal: AbortSignal): Promise<Extraction> {
+async function extractPhysical(job: StagedExtraction, signal: AbortSignal): Promise<Extraction> {
   const { clock, keys, location, log, output, replaySettings, staging, store } = job;
   const data = await store.get(manifestKey(location), signal);
   if (data === undefined) {
@@ -112,7 +114,7 @@ async function extractPhysical(job: Job, signal: AbortSignal): Promise<Extractio
     throw new Error(`cannot use the backup at ${location}: ${opened.problem}`);
   }
   const { key, manifest } = opened;
-  // The logs come first, so that a target is refused before the long download.
+  // Fetch the logs first, so that an unreachable target is rejected before the long download.
   const plan = job.until === "" ? undefined : await extractLogs(job, manifest, signal);
   log.info("downloading the backup", { location, chunks: manifest.chunks.length });
   const place = { store, folder: location, key, clock, log };
@@ -142,7 +144,11 @@ async function extractPhysical(job: Job, signal: AbortSignal): Promise<Extractio
   return extraction;
 }
 
-async function extractLogs(job: Job, backup: Manifest, signal: AbortSignal): Promise<FetchedLogs> {
+async function extractLogs(
+  job: StagedExtraction,
+  backup: Manifest,
+  signal: AbortSignal,
+): Promise<FetchedLogs> {
   const until = parseUntil(job.until);
   const folder = join(job.staging, LOGS);
   await mkdir(folder, { mode: 0o700 });
@@ -167,7 +173,7 @@ async function extractLogs(job: Job, backup: Manifest, signal: AbortSignal): Pro
   return plan;
 }
 
-async function extractDump(job: Job, signal: AbortSignal): Promise<Extraction> {
+async function extractDump(job: StagedExtraction, signal: AbortSignal): Promise<Extraction> {
   const { clock, location, log, output, staging, store, until } = job;
   if (until !== "") throw new Error("binary logs cannot be applied to a dump: leave out --until");
   const report = startProgress({ clock, log, activity: "downloading the dump", unit: "bytes" });

@@ -8,13 +8,13 @@ export type Extraction =
     readonly location: string;
     /** Absolute. */
     readonly output: string;
-    /** For one POSIX shell, in this order. */
+    /** The commands for the user to run, in this order and in one POSIX shell. */
     readonly commands: readonly string[];
   }
   & ({ readonly type: "dump" } | {
     readonly type: "physical";
     readonly serverVersion: string;
-    /** What the server has after the commands. */
+    /** The time and GTID set that the server reaches after the commands. */
     readonly time: string;
     readonly gtidExecuted: string;
     readonly logs: number;
@@ -25,7 +25,7 @@ export const DATA = "data";
 export const LOGS = "binlogs";
 export const DUMP = "dump.sql";
 
-/** The Cluster's passwords may have been lost with Kubernetes, so the server gets one more account. */
+/** An extra account, because the Cluster's passwords may have been lost with Kubernetes. */
 const USER = "mysql_extract";
 const ACCOUNT = `${USER}@localhost`;
 const CLIENT = "mysql --defaults-file=client.cnf";
@@ -53,7 +53,10 @@ export function serverCommands(output: string, { hasLogs }: { hasLogs: boolean }
   ];
 }
 
-/** By file name. The paths are relative, so the folder can move and the socket's path stays short. */
+/**
+ * Returns the contents by file name. The paths in them are relative, so that the folder can move
+ * and the socket's path stays short.
+ */
 export function renderServerFiles(
   { innodbPageSize, lowerCaseTableNames }: Pick<Manifest, "innodbPageSize" | "lowerCaseTableNames">,
   { password, replaySettings }: { password: string; replaySettings: readonly string[] },

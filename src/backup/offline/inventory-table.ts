@@ -5,12 +5,13 @@ import type { BackupWindow } from "./recovery-window.ts";
 
 const NONE = "-";
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
-const LIMITS: Readonly<Record<NonNullable<BackupWindow["limit"]>, string | undefined>> = {
-  noArchive: undefined,
-  gap: "the archive has a gap or lacks an object after the time shown",
-  superseded:
-    "a Restore, a recovery plan or a re-creation ended this history; later writes need a later backup",
-};
+const WINDOW_LIMIT_NOTES: Readonly<Record<NonNullable<BackupWindow["limit"]>, string | undefined>> =
+  {
+    noArchive: undefined,
+    gap: "the archive has a gap or lacks an object after the time shown",
+    superseded:
+      "a Restore, a recovery plan or a re-creation ended this history; later writes need a later backup",
+  };
 
 export function renderInventory({ clusters, dumps }: Inventory): string {
   const sections = clusters.map(renderCluster);
@@ -51,7 +52,7 @@ function renderCluster({ backups, name, namespace, uid }: ListedCluster): string
 function notesOf({ problem, window }: ListedBackup): string[] {
   const unconfirmed = window?.unconfirmedLatest &&
     `logs of release 696730c may reach ${window.unconfirmedLatest}; backup extract --until checks it`;
-  return [problem, unconfirmed, window?.limit && LIMITS[window.limit]]
+  return [problem, unconfirmed, window?.limit && WINDOW_LIMIT_NOTES[window.limit]]
     .filter((note) => note !== undefined);
 }
 

@@ -1,5 +1,5 @@
-// `backup list`: what a storage holds. It reads listings, manifests and the archive's records, but
-// no chunk of a backup, a log or a dump.
+// `backup list`: lists the backups in a storage. It reads object listings, manifests and the
+// archive's records, but downloads no backup data, logs or dumps.
 
 import { catalogKey, parseCatalogEntry, rootOf } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -9,15 +9,15 @@ import { startProgress } from "../../base/progress.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 import { type ArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
-import { chunkName, layOut, type Manifest, manifestKey } from "../manifest.ts";
+import { chunkName, computeChunkLayout, type Manifest, manifestKey } from "../manifest.ts";
 import {
   namePrefixOf,
-  type Namesake,
-  readNamesakes,
+  readSameNameEpochs,
+  type SameNameEpoch,
   withSuccessors,
 } from "../point-in-time/recreated-clusters.ts";
 import type { ChainStart } from "../point-in-time/recovery-chain.ts";
-import type { Access } from "./access.ts";
+import type { OfflineStorage } from "./access.ts";
 import { openManifest } from "./open-manifest.ts";
 import { type BackupWindow, deriveWindow } from "./recovery-window.ts";
 
@@ -27,7 +27,7 @@ export type ListedBackup = {
   /** `locked`: encrypted with a key that was not given, so its chunks cannot be counted. */
   readonly state: "complete" | "locked" | "incomplete" | "unusable";
   readonly problem?: string;
-  /** Of the data; without a manifest or a catalog entry, when the Backup was created. */
+  /** The time of the data. Without a manifest or catalog entry, the Backup's creation time. */
   readonly time?: string | undefined;
   readonly storedBytes: number;
   readonly encrypted?: boolean;
@@ -41,7 +41,7 @@ export type ListedBackup = {
 export type ListedCluster = {
   readonly namespace: string;
   readonly name: string;
-  /** Its first eight characters. */
+  /** The first eight characters of the Cluster's UID. */
   readonly uid: string;
   readonly root: string;
   /** Oldest first. */
@@ -60,7 +60,7 @@ export type Inventory = {
   readonly dumps: readonly ListedDump[];
 };
 
-type InventoryOptions = Access & {
+type InventoryOptions = OfflineStorage & {
   /** "" or a path without a slash at its end. */
   readonly prefix: string;
   readonly clock: Clock;
@@ -69,8 +69,8 @@ type InventoryOptions = Access & {
 
 /** The size of each object of one backup, by its name in the backup's folder. */
 type Sizes = Map<string, number>;
-type Source = ChainStart & { readonly epoch?: string | undefined };
-type FindWindow = (location: string, source: Source) => Promise<Partial<ListedBackup>>;
+type RecoveryBase = ChainStart & { readonly epoch?: string | undefined };
+type FindWindow = (location: string, source: RecoveryBase) => Promise<Partial<ListedBackup>>;
 
 export const DUMP_SUFFIX = ".sql.gz";
 const NAME = "[\\w-][\\w.-]*";
@@ -105,13 +105,14 @@ export async function readInventory(
     cluster.folders.set(location, (cluster.folders.get(location) ?? new Map()).set(object, bytes));
   }
   const clusters: ListedCluster[] = [];
-  const namesakesByName = new Map<string, Namesake[]>();
+  const epochsByClusterName = new Map<string, SameNameEpoch[]>();
   for (const { folders, ...cluster } of roots.values()) {
     log.info("reading manifests and archive records", { cluster: cluster.root });
     const name = namePrefixOf(cluster.root);
-    const namesakes = namesakesByName.get(name) ?? await readNamesakes(store, cluster.root, signal);
-    namesakesByName.set(name, namesakes);
-    const findWindow = windowFinder(options, namesakes, signal);
+    const sameNameEpochs = epochsByClusterName.get(name) ??
+      await readSameNameEpochs(store, cluster.root, signal);
+    epochsByClusterName.set(name, sameNameEpochs);
+    const findWindow = windowFinder(options, sameNameEpochs, signal);
     const backups: ListedBackup[] = [];
     for (const [location, sizes] of folders) {
       backups.push(await readBackup(options, { location, sizes, findWindow }, signal));
@@ -125,7 +126,7 @@ type Dated = Pick<ListedBackup, "location" | "time">;
 const byTime = (a: Dated, b: Dated): number =>
   `${a.time} ${a.location}` < `${b.time} ${b.location}` ? -1 : 1;
 
-/** From a name that starts with 20260102T030405Z or 20260102030405. */
+/** Parses the time from a name that starts with 20260102T030405Z or 20260102030405. */
 function timeOf(name: string | undefined): string | undefined {
   const [, year, month, day, hour, minute, second] =
     /^(\d{4})(\d\d)(\d\d)T?(\d\d)(\d\d)(\d\d)/.exec(name ?? "") ?? [];
@@ -133,7 +134,7 @@ function timeOf(name: string | undefined): string | undefined {
 }
 
 async function readBackup(
-  { keys, store }: Access,
+  { keys, store }: OfflineStorage,
   { findWindow, location, sizes }: { location: string; sizes: Sizes; findWindow: FindWindow },
   signal: AbortSignal,
 ): Promise<ListedBackup> {
@@ -163,7 +164,7 @@ async function readBackup(
     time: manifest.copiedAt,
     encrypted: key !== undefined,
     name: manifest.backup,
-    bytes: layOut(manifest).total,
+    bytes: computeChunkLayout(manifest).total,
     serverVersion: manifest.serverVersion,
     gtidExecuted: manifest.gtidExecuted,
   };
@@ -179,10 +180,12 @@ function findChunkProblem({ chunks }: Manifest, sizes: Sizes): string | undefine
   return `${name} ${sizes.has(name) ? "has the wrong size" : "is missing"}`;
 }
 
-/** For the backups of one Cluster: reads the records of each epoch once. */
+/**
+ * Returns a function that finds recovery windows for one Cluster. It reads each epoch only once.
+ */
 function windowFinder(
-  { store }: Access,
-  namesakes: readonly Namesake[],
+  { store }: OfflineStorage,
+  sameNameEpochs: readonly SameNameEpoch[],
   signal: AbortSignal,
 ): FindWindow {
   const indexes = new Map<string, Promise<ArchiveIndex>>();
@@ -192,7 +195,7 @@ function windowFinder(
     const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal);
     indexes.set(epoch, index);
     try {
-      const history = withSuccessors(await index, namesakes, { ...source, root });
+      const history = withSuccessors(await index, sameNameEpochs, { ...source, root });
       return { window: deriveWindow(history, source) };
     } catch (error) {
       // An archive that cannot be understood must not hide the backups.

@@ -1,6 +1,6 @@
-// Pure: to which times a backup can be restored, judged by the archive's records and the names of
-// its chunks. It follows the rules of recovery-chain.ts without the logs' content, so it may
-// promise less than a restore reaches, but never more.
+// Pure: derives a backup's recovery window from the archive's records and chunk names. It follows
+// the rules of point-in-time/recovery-chain.ts without reading the logs, so the window may be
+// shorter than what a restore can reach, but never longer.
 
 import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
@@ -10,9 +10,9 @@ import type { ChainStart } from "../point-in-time/recovery-chain.ts";
 import { formatExactTime } from "../point-in-time/target.ts";
 
 export type BackupWindow = {
-  /** The backup's own time. */
+  /** The time of the backup. */
   readonly earliest: string;
-  /** Absent if the records prove no time from `earliest` on. */
+  /** Absent if the records prove no restorable time at or after `earliest`. */
   readonly latest?: string;
   /** A later time that only the content of logs of release 696730c can confirm. */
   readonly unconfirmedLatest?: string;
@@ -21,14 +21,14 @@ export type BackupWindow = {
 };
 
 type LogRecord = Pick<Checkpoint, "bytes" | "gtids">;
-type Reach = { readonly time: number; readonly isAtEnd: boolean };
+type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
 
 export function deriveWindow(index: ArchiveIndex, backup: ChainStart): BackupWindow {
   const start = Date.parse(backup.copiedAt);
   const earliest = formatExactTime(start);
   if (index.logs.length === 0) return { earliest, limit: "noArchive" };
-  const proven = follow(index, backup, { trustsUnanchored: false });
-  const possible = follow(index, backup, { trustsUnanchored: true });
+  const proven = followLogs(index, backup, { trustsUnanchored: false });
+  const possible = followLogs(index, backup, { trustsUnanchored: true });
   const limit = !possible.isAtEnd ? "gap" : index.isSuperseded ? "superseded" : undefined;
   const isUnconfirmed = possible.time > proven.time && possible.time >= start;
   return {
@@ -39,13 +39,13 @@ export function deriveWindow(index: ArchiveIndex, backup: ChainStart): BackupWin
   };
 }
 
-function follow(
+function followLogs(
   { checkpoints, head, logs }: ArchiveIndex,
   backup: ChainStart,
   { trustsUnanchored }: { readonly trustsUnanchored: boolean },
-): Reach {
-  const have = new GtidSet(backup.gtidExecuted);
-  const holds = (gtids: string): boolean => have.contains(new GtidSet(gtids));
+): ReachedTime {
+  const recovered = new GtidSet(backup.gtidExecuted);
+  const holds = (gtids: string): boolean => recovered.contains(new GtidSet(gtids));
   const checkpointsOf = Map.groupBy(checkpoints, ({ log }) => log);
   const unread = new Set(logs.filter(({ end }) => !(end && holds(end.after))));
   const next = (): IndexedLog | undefined => {
@@ -59,8 +59,8 @@ function follow(
     if (log.end !== undefined) records.push({ gtids: log.end.after, bytes: log.end.bytes });
     const stored = contiguousBytes(log);
     const covered = records.filter(({ bytes }) => bytes <= stored);
-    const isUsable = trustsUnanchored || isAnchored(log, covered, have);
-    for (const { gtids } of isUsable ? covered : []) have.addAll(new GtidSet(gtids));
+    const isUsable = trustsUnanchored || isAnchored(log, covered, recovered);
+    for (const { gtids } of isUsable ? covered : []) recovered.addAll(new GtidSet(gtids));
     const hasHole = log.chunks.some(({ to }) => to > stored);
     isIntact &&= isUsable && !hasHole && covered.length === records.length;
   }
@@ -82,20 +82,21 @@ function contiguousBytes({ chunks }: IndexedLog): number {
 }
 
 /**
- * Release 696730c wrote an empty `previous` also for a cloned server. A restore takes such a log only
- * if it has the log's first transaction, and that one starts an interval of the log's records.
+ * Release 696730c wrote an empty `previous` set even for a cloned server, which can hide a gap. A
+ * restore uses such a log only if it already has the log's first transaction. That transaction
+ * starts one of the GTID intervals in the log's records.
  */
 function isAnchored(
   { begin, end }: IndexedLog,
   covered: readonly LogRecord[],
-  have: GtidSet,
+  recovered: GtidSet,
 ): boolean {
   if (begin?.log !== undefined || begin?.previous !== "" || end?.after === "") return true;
   return covered.some(({ gtids }) => {
     const intervals = parseGtidSet(gtids) ?? [];
     return intervals.length > 0 &&
       intervals.every(({ first, source, tag }) =>
-        have.has({ source: tag === "" ? source : `${source}:${tag}`, number: first })
+        recovered.has({ source: tag === "" ? source : `${source}:${tag}`, number: first })
       );
   });
 }

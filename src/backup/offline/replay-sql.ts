@@ -1,5 +1,6 @@
-// Pure: a point-in-time recovery as SQL for the mysql client. It takes the steps of apply-logs.ts
-// and of restoreEventStates() in mysql/scheduled-events.ts on a server that this program never sees.
+// Pure: renders a point-in-time recovery as SQL that the user runs with the mysql client. It has
+// the same steps as point-in-time/apply-logs.ts and restoreEventStates() in
+// mysql/scheduled-events.ts.
 
 import { formatGtid } from "../../mysql/replication/gtid-set.ts";
 import type { EventChange, EventName } from "../../mysql/binlog/logged-statements.ts";
@@ -9,22 +10,22 @@ import type { RecoveryPlan } from "../point-in-time/recovery-chain.ts";
 export const REPLAY_FILE = "replay.sql";
 export const EVENTS_FILE = "events.sql";
 
-/** Holds the helpers. The server writes no binary log, so they get no GTIDs. */
-const WORK = "mysql_extract_replay";
+/** The schema for the helper table and procedures. The binary log is off, so they get no GTIDs. */
+const WORK_SCHEMA = "mysql_extract_replay";
 const CHANNEL = "'restore'";
 const NAME_TYPE = "VARCHAR(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
 
-/** Text of users as a literal that no SQL mode and no client command can misread. */
+/** Encodes user text as a literal that no SQL mode and no client command can misread. */
 const literal = (text: string): string => `_utf8mb4 X'${Buffer.from(text).toString("hex")}'`;
 
-/** These fold names as the server does. Their arguments are SQL expressions. */
+/** These fold the case of names as the server does. Their arguments are SQL expressions. */
 const schemaKey = (name: string): string =>
   `IF(@@lower_case_table_names = 0, ${name}, LOWER(${name}))`;
 const eventKey = (name: string): string => `LOWER(${name})`;
 const utf8 = (column: string): string => `CONVERT(${column} USING utf8mb4)`;
 const quoted = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`;
 
-/** By file name. */
+/** Returns the contents by file name. */
 export function renderReplayFiles(plan: RecoveryPlan): Record<string, string> {
   return { [REPLAY_FILE]: renderReplay(plan), [EVENTS_FILE]: renderEvents(plan) };
 }
@@ -32,8 +33,8 @@ export function renderReplayFiles(plan: RecoveryPlan): Record<string, string> {
 function renderReplay({ skipped, target }: RecoveryPlan): string {
   const skips = skipped.map((gtid) => `SET gtid_next = '${formatGtid(gtid)}'; BEGIN; COMMIT;\n`);
   return `-- Applies the binary logs and verifies the GTID set. Run it once, on freshly extracted data.
-CREATE SCHEMA ${WORK};
-USE ${WORK};
+CREATE SCHEMA ${WORK_SCHEMA};
+USE ${WORK_SCHEMA};
 SET @target = '${target}';
 
 -- The replay disables every event that it touches. ${EVENTS_FILE} corrects that from this table.
@@ -85,7 +86,7 @@ function renderEvents({ eventChanges, time }: RecoveryPlan): string {
   const executeAt = "IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, '+00:00'), EXECUTE_AT)";
   const end = new Date(time).toISOString().replace("T", " ").replace("Z", "");
   return `-- Prints the statements that give each event the status that it had on the source.
-USE ${WORK};
+USE ${WORK_SCHEMA};
 ${eventChanges.flatMap(renderChange).map((statement) => `${statement};\n`).join("")}
 -- The source has run a one-time event whose time has passed, and no statement records that.
 SELECT CONCAT('ALTER DEFINER = ', ${quoted(utf8(user))}, '@',
@@ -98,11 +99,11 @@ SELECT CONCAT('ALTER DEFINER = ', ${quoted(utf8(user))}, '@',
       ON db = ${schemaKey(utf8("EVENT_SCHEMA"))} COLLATE utf8mb4_bin
       AND name = ${eventKey(utf8("EVENT_NAME"))} COLLATE utf8mb4_bin) known
   WHERE STATUS <> IF(runs, 'ENABLED', 'DISABLED');
-SELECT 'DROP SCHEMA ${WORK};';
+SELECT 'DROP SCHEMA ${WORK_SCHEMA};';
 `;
 }
 
-/** The rules of applyEventChanges(), on the table. */
+/** Applies the rules of applyEventChanges() to the `states` table. */
 function renderChange(change: EventChange): string[] {
   if (change.type === "dropSchema") {
     return [`DELETE FROM states WHERE db = ${schemaKey(literal(change.schema))}`];

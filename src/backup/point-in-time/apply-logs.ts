@@ -1,4 +1,5 @@
-// Has a server apply downloaded binary logs as relay logs. It applies them in parallel, and skips by GTID what it has.
+// Replays downloaded binary logs as relay logs. The server applies them in parallel, and skips the
+// transactions whose GTIDs it already has.
 
 import { writeFile } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
@@ -13,9 +14,11 @@ import type { FetchedLogs } from "./download-logs.ts";
 
 const CHANNEL = "restore";
 const POLL_MS = 250;
-/** Without progress while a transaction is being applied. */
+/** How long the replay may make no progress while a transaction is being applied. */
 const BUSY_TIMEOUT_MS = 3_600_000;
-/** Without progress otherwise: the server still reads the transactions that it skips. */
+/**
+ * How long it may make no progress otherwise. The server must read the transactions that it skips.
+ */
 const IDLE_TIMEOUT_MS = 600_000;
 
 export const relayLogName = (number: number): string =>
@@ -23,7 +26,7 @@ export const relayLogName = (number: number): string =>
 
 type ApplyOptions = { readonly dataDirectory: string; readonly clock: Clock; readonly log: Logger };
 
-/** Ends when the server has the whole target. @throws with the server's error */
+/** Returns when the server has executed the target GTID set. @throws with the applier's error */
 export async function applyLogs(
   session: Session,
   { count, skipped, target }: FetchedLogs,
@@ -48,7 +51,10 @@ export async function applyLogs(
   await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_TIMEOUT_MS);
 }
 
-/** The first failed worker has the cause. The coordinator's error, and error 3030 of the other workers, only refer to it. */
+/**
+ * The first failed worker has the cause. The coordinator's error and the other workers' error 3030
+ * only refer to it.
+ */
 const STATE_SQL = `
   SELECT MAX(APPLYING_TRANSACTION <> '') isBusy, MAX(NULLIF(LAST_ERROR_NUMBER, 3030)) errno,
     COALESCE(NULLIF(MAX(IF(LAST_ERROR_NUMBER = 3030, '', LAST_ERROR_MESSAGE)), ''),
@@ -85,11 +91,12 @@ async function waitForTarget(
   }
 }
 
-/** An unknown database, table or account: every try would fail in the same way. */
+/** An unknown database, table or account: every retry would fail in the same way. */
 const PERMANENT_ERRORS = [1049, 1146, 1396];
 
 function applierError(errno: number, text: string): Error {
-  // The statement that MySQL quotes may hold a password hash or user data, and this text becomes a condition.
+  // Drop the statement that MySQL quotes. It may hold a password hash or user data, and this
+  // message appears in a condition.
   const message = `the archived logs cannot be applied: ${text.replace(/\.? Query: '[\s\S]*/, "")}`;
   const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
   if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) return new Error(message);

@@ -1,4 +1,5 @@
-// Reads what the archive says about itself: its logs, their records and its checkpoints, but none of the logs' bytes.
+// Reads the archive's metadata: its list of logs, their records and its checkpoints. It downloads
+// no log content.
 
 import {
   type ArchivedLog,
@@ -17,7 +18,7 @@ import { prefetch } from "../../base/prefetch.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 
-/** A record that is missing, damaged or from another folder is undefined. */
+/** `begin` or `end` is undefined if that record is missing, damaged or belongs to another log. */
 export type IndexedLog = ArchivedLog & {
   readonly begin: LogBegin | undefined;
   readonly end: LogEnd | undefined;
@@ -26,15 +27,17 @@ export type IndexedLog = ArchivedLog & {
 export type ArchiveIndex = {
   /** In the order in which their upload began. */
   readonly logs: readonly IndexedLog[];
-  /** The newest checkpoint, and those that the logs' records have kept. */
+  /** The newest checkpoint, and the older ones in the logs' begin records. */
   readonly checkpoints: readonly Checkpoint[];
-  /** What `alive` holds. An agent of release 696730c wrote only a time. */
+  /** The content of the `alive` object. An agent of release 696730c wrote only a time. */
   readonly head: Checkpoint | { readonly until: string } | undefined;
-  /** Whether a Restore or a recovery plan has started a later epoch. See also recreated-clusters.ts. */
+  /**
+   * Whether a Restore or a recovery plan has started a later epoch. See also recreated-clusters.ts.
+   */
   readonly isSuperseded: boolean;
 };
 
-export type ArchivePlace = {
+export type EpochLocation = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly epoch: string;
@@ -42,13 +45,13 @@ export type ArchivePlace = {
 
 const PARALLEL_READS = 8;
 
-/** @throws StoreError, or if a newer operator wrote the archive */
+/** @throws StoreError, or Error if a newer operator wrote the archive */
 export async function readArchiveIndex(
-  { epoch, root, store }: ArchivePlace,
+  { epoch, root, store }: EpochLocation,
   signal: AbortSignal,
 ): Promise<ArchiveIndex> {
   const folder = logsFolder(root, epoch);
-  // Before the listing, which then has every chunk that this checkpoint needs.
+  // Read the checkpoint before the listing, so that the listing has every chunk that it needs.
   const alive = await getText(store, `${folder}/alive`, signal);
   const epochs = await listEpochs(store, root, signal);
   const position = epochs.findIndex((one) => one.epoch === epoch);
@@ -93,7 +96,7 @@ export async function listEpochs(
     .sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
 }
 
-/** @throws StoreError, or if a newer operator wrote them */
+/** @throws StoreError, or Error if a newer operator wrote the records */
 export async function readLogRecords(
   store: ObjectStore,
   logs: readonly ArchivedLog[],
@@ -102,8 +105,8 @@ export async function readLogRecords(
   const read = async (log: ArchivedLog): Promise<IndexedLog> => {
     const begin = parseBegin(await getText(store, `${log.folder}/begin.json`, signal));
     const end = log.isClosed ? await getText(store, `${log.folder}/end.json`, signal) : undefined;
-    const isOwn = begin?.log === undefined || begin.log === logId(log.folder);
-    return { ...log, begin: isOwn ? begin : undefined, end: parseEnd(end) };
+    const belongsToLog = begin?.log === undefined || begin.log === logId(log.folder);
+    return { ...log, begin: belongsToLog ? begin : undefined, end: parseEnd(end) };
   };
   const indexed: IndexedLog[] = [];
   for await (const log of prefetch(logs, read, { limit: PARALLEL_READS })) indexed.push(log);

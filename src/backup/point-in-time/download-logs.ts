@@ -1,4 +1,4 @@
-// Downloads the archived logs that a recovery needs, in the order that recovery-chain.ts asks for them.
+// Downloads the archived logs that a recovery needs, in the order that recovery-chain.ts chooses.
 
 import { open, rm } from "node:fs/promises";
 import type { ArchivedLog } from "../../api/backup/log-archive.ts";
@@ -10,7 +10,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { isEncrypted, type SealKey, unsealWithAny } from "../../objectstore/seal.ts";
 import { readArchiveIndex } from "./archive-index.ts";
 import type { LogContent } from "./log-content.ts";
-import { readNamesakes, withSuccessors } from "./recreated-clusters.ts";
+import { readSameNameEpochs, withSuccessors } from "./recreated-clusters.ts";
 import { type ChainStart, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
 import type { Until } from "./target.ts";
 
@@ -31,17 +31,20 @@ export type FetchedLogs = RecoveryPlan & {
   readonly bytes: number;
 };
 
-/** Most chunks are small, and the storage's latency would dominate. */
+/** Chunks are prefetched, because most are small and the storage's latency would dominate. */
 const PREFETCH_BYTES = 24 << 20;
 const MIN_CHUNK_WEIGHT = 1 << 20;
 
-/** Each file ends with its last needed transaction. @throws StoreError, or a refusal of the target */
+/**
+ * Downloads the logs, and truncates each file after its last needed transaction.
+ * @throws StoreError, or TerminalError if the target cannot be reached
+ */
 export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Promise<FetchedLogs> {
   const { backup, clock, fileOf, log: logger, root, store, until } = options;
   const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
   const isLatest = "time" in until && until.time === Infinity;
-  const namesakes = isLatest ? await readNamesakes(store, root, signal) : [];
-  const history = withSuccessors(index, namesakes, { ...backup, root });
+  const sameNameEpochs = isLatest ? await readSameNameEpochs(store, root, signal) : [];
+  const history = withSuccessors(index, sameNameEpochs, { ...backup, root });
   const chain = new RecoveryChain(history, backup, until);
   const report = startProgress({
     clock,
@@ -59,7 +62,7 @@ export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Pro
     const file = path === undefined ? undefined : await open(path, "w", 0o640);
     let needed: number;
     try {
-      // Also past the cut: only the whole log can be compared with its records.
+      // Read past the target too: only the entire log can be compared with its records.
       for await (const { data, key } of readChunks(log, content, options, signal)) {
         if (!content.isCut) await file?.writeFile(data);
         content.push(data, key);
@@ -79,7 +82,10 @@ export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Pro
 
 type Chunk = ArchivedLog["chunks"][number];
 
-/** Yields a log's bytes without overlaps. Stops at the first unusable chunk, and records it as the content's damage. */
+/**
+ * Yields a log's bytes without overlaps. Stops at the first unusable chunk, and describes it in
+ * `content.damage`.
+ */
 async function* readChunks(
   log: ArchivedLog,
   content: LogContent,

@@ -1,23 +1,24 @@
-// Pure: what one archived log adds to a recovery, and where the target cuts it.
+// Pure: collects the transactions that one archived log adds to a recovery. The "cut" is the first
+// transaction after the recovery target.
 
 import { describeError } from "../../base/errors.ts";
 import { BinlogScanner, type Transaction } from "../../mysql/binlog/file.ts";
 import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import { classifyStatement, type EventChange } from "../../mysql/binlog/logged-statements.ts";
-import { isBeyond, type Until } from "./target.ts";
+import { isPastTarget, type Until } from "./target.ts";
 
 export class LogContent {
-  /** Every complete transaction that was read, also after the cut. */
+  /** Every complete transaction that was read, including those after the cut. */
   readonly all = new GtidSet();
-  /** Those before the cut that the recovery does not have yet. */
+  /** The transactions before the cut that the recovery does not have yet. */
   readonly added = new GtidSet();
-  /** Of the added ones: statements about recovery accounts, and changes of events. */
+  /** The added transactions that concern recovery accounts, and are not applied. */
   readonly skipped: Gtid[] = [];
   readonly eventChanges: EventChange[] = [];
   first: Gtid | undefined;
   /** Whether the first transaction after the target was found. */
   isCut = false;
-  /** Where the last added transaction ends. */
+  /** The offset at which the last added transaction ends. */
   neededBytes = 0;
   /** The newest commit before the cut, in milliseconds since 1970. */
   lastCommit = -Infinity;
@@ -26,15 +27,15 @@ export class LogContent {
   damage: string | undefined;
 
   readonly #scanner = new BinlogScanner((transaction) => this.#take(transaction));
-  readonly #have: GtidSet;
+  readonly #recovered: GtidSet;
   readonly #until: Until;
 
-  constructor(have: GtidSet, until: Until) {
-    this.#have = have;
+  constructor(recovered: GtidSet, until: Until) {
+    this.#recovered = recovered;
     this.#until = until;
   }
 
-  /** Takes the next bytes of the object with this key. */
+  /** Consumes the next bytes of the log. `key` names their object in error messages. */
   push(bytes: Buffer, key: string): void {
     try {
       this.#scanner.push(bytes);
@@ -49,8 +50,8 @@ export class LogContent {
     this.first ??= gtid;
     this.all.add(gtid);
     if (this.isCut) return;
-    const isNew = !this.#have.has(gtid);
-    this.isCut = isNew && isBeyond(this.#until, transaction);
+    const isNew = !this.#recovered.has(gtid);
+    this.isCut = isNew && isPastTarget(this.#until, transaction);
     if (this.isCut) return;
     this.lastCommit = Math.max(this.lastCommit, committedAt);
     if (!isNew) return;

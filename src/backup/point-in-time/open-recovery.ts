@@ -24,9 +24,12 @@ export type TargetOptions = StorageOptions & {
   readonly log: Logger;
 };
 
-const TIMEOUT_MS = 600_000;
+const STORAGE_RETRY_MS = 600_000;
 
-/** Reads every log that the target needs, and writes nothing. @throws StoreError, or a refusal of the target */
+/**
+ * Reads every log that the target needs, and writes nothing.
+ * @throws StoreError, or TerminalError if the target cannot be reached
+ */
 export async function checkRecoveryTarget(
   options: TargetOptions,
   signal: AbortSignal,
@@ -34,14 +37,17 @@ export async function checkRecoveryTarget(
   return { logBytes: (await prepareRecovery(options, signal)).bytes };
 }
 
-/** Writes the needed logs to `fileOf`, if that is given. @throws StoreError, or a refusal of the target */
+/**
+ * Plans the recovery, and writes the needed logs to the paths from `fileOf`, if that is given.
+ * @throws StoreError, or TerminalError if the target cannot be reached
+ */
 export async function prepareRecovery(
   options: TargetOptions & Pick<FetchOptions, "fileOf">,
   signal: AbortSignal,
 ): Promise<FetchedLogs & { readonly backup: Manifest }> {
   const { archiveKeyDirectory, encryptionDirectory, path } = options;
   const until = options.until === "" ? undefined : parseUntil(options.until);
-  const store = openStore(options, TIMEOUT_MS);
+  const store = openStore(options, STORAGE_RETRY_MS);
   try {
     const data = await store.get(manifestKey(path), signal);
     if (data === undefined) throw new Error(`there is no backup at ${path}`);

@@ -1,8 +1,9 @@
-// Pure: works out the GTID set that a point-in-time recovery must reach, or refuses it.
+// Pure: computes the GTID set that a point-in-time recovery must reach, or rejects the target.
 //
-// The chain starts with the backup's set. A log extends it only if the chain holds everything that the log's server had before
-// that log, and only if the log's content agrees with its records. A time is proven by a transaction in the chain that was
-// committed at or after it, or by a checkpoint at or after it whose set the chain holds.
+// The chain starts with the backup's GTID set. A log extends it only if the chain holds everything
+// that the log's server had executed before that log, and only if the log's content agrees with its
+// records. A time counts as reached if the chain holds a transaction committed at or after it, or
+// the GTID set of a checkpoint taken at or after it.
 
 import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
@@ -17,7 +18,7 @@ import { formatExactTime, type Until } from "./target.ts";
 export type ChainStart = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
 
 export type RecoveryPlan = {
-  /** Exactly what the server must have afterwards. */
+  /** The exact GTID set that the server must have afterwards. */
   readonly target: GtidSet;
   /** Milliseconds since 1970. */
   readonly time: number;
@@ -30,7 +31,7 @@ export class RecoveryChain {
   readonly #index: ArchiveIndex;
   readonly #until: Until;
   readonly #backup: ChainStart;
-  readonly #have: GtidSet;
+  readonly #recovered: GtidSet;
   readonly #unread: Set<IndexedLog>;
   readonly #damage = new Map<IndexedLog, string>();
   readonly #contents: LogContent[] = [];
@@ -40,16 +41,16 @@ export class RecoveryChain {
     this.#index = index;
     this.#until = until;
     this.#backup = backup;
-    this.#have = new GtidSet(backup.gtidExecuted);
+    this.#recovered = new GtidSet(backup.gtidExecuted);
     this.#unread = new Set(index.logs.filter(({ end }) => !(end && this.#holds(end.after))));
     if ("time" in until && until.time < Date.parse(backup.copiedAt)) {
       throw new TerminalError(
-        `the backup is of ${backup.copiedAt}, which is later: take an earlier one`,
+        `the backup was taken at ${backup.copiedAt}, after the recovery target: use an earlier backup`,
       );
     }
     if ("gtid" in until && this.#holds(until.gtid)) {
       throw new TerminalError(
-        `the backup has transaction ${until.gtid} already: take an earlier one`,
+        `the backup already contains transaction ${until.gtid}: use an earlier backup`,
       );
     }
   }
@@ -59,14 +60,15 @@ export class RecoveryChain {
     return [...this.#unread];
   }
 
-  /** The next log to read, with the object that takes its bytes. Undefined at the end. */
+  /** Returns the next log to read, and the collector for its bytes. Undefined at the end. */
   next(): { log: IndexedLog; content: LogContent } | undefined {
     if (this.#isCut) return undefined;
-    // Names give the usual order. The sets decide, because two primaries may start uploads in the same second.
+    // The GTID sets decide the order, not only the names: two primaries may start uploads in the
+    // same second.
     for (const log of this.#unread) {
       if (log.begin === undefined || !this.#holds(log.begin.previous)) continue;
       this.#unread.delete(log);
-      return { log, content: new LogContent(this.#have, this.#until) };
+      return { log, content: new LogContent(this.#recovered, this.#until) };
     }
     return undefined;
   }
@@ -80,12 +82,12 @@ export class RecoveryChain {
     const damage = contradiction ?? content.damage ?? (isShort ? shortage : undefined);
     if (damage !== undefined) this.#damage.set(log, damage);
     if (contradiction !== undefined) return 0;
-    this.#have.addAll(content.added);
+    this.#recovered.addAll(content.added);
     this.#contents.push(content);
     return content.neededBytes;
   }
 
-  /** @throws a refusal that names the last restorable time */
+  /** @throws TerminalError if the target was not reached, naming the last restorable time */
   finish(): RecoveryPlan {
     const until = this.#until;
     const obstacle = this.#isCut ? undefined : this.#findObstacle();
@@ -97,7 +99,7 @@ export class RecoveryChain {
     const backupTime = Date.parse(timeOfBackup(this.#backup));
     const isTime = "time" in until && until.time !== Infinity;
     return {
-      target: this.#have,
+      target: this.#recovered,
       time: isTime ? until.time : reached === -Infinity ? backupTime : reached,
       skipped: this.#contents.flatMap(({ skipped }) => skipped),
       eventChanges: this.#contents.flatMap(({ eventChanges }) => eventChanges),
@@ -109,28 +111,29 @@ export class RecoveryChain {
   }
 
   #holds(gtids: string): boolean {
-    return this.#have.contains(new GtidSet(gtids));
+    return this.#recovered.contains(new GtidSet(gtids));
   }
 
-  /** What the source had executed when this log had a given size. */
+  /** The GTID sets that the source had executed at known sizes of this log. */
   #recordsOf({ end, folder }: IndexedLog): Pick<Checkpoint, "bytes" | "gtids">[] {
     const own = this.#index.checkpoints.filter(({ log }) => log === logId(folder));
     return end === undefined ? own : [...own, { gtids: end.after, bytes: end.bytes }];
   }
 
-  /** Why no part of a log can be trusted. */
+  /** Returns why the entire log must be rejected, or undefined. */
   #findContradiction(
     { begin, folder }: IndexedLog,
     { all, first, readBytes }: LogContent,
     records: readonly Pick<Checkpoint, "bytes" | "gtids">[],
   ): string | undefined {
-    // Release 696730c did not record what a server had received by clone. Only an overlap proves that nothing lies between.
+    // Release 696730c did not record the transactions that a server had received by clone. Only an
+    // overlap with the chain proves that there is no gap.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
-    if (isUnanchored && first !== undefined && !this.#have.has(first)) {
+    if (isUnanchored && first !== undefined && !this.#recovered.has(first)) {
       return `the archive may have a gap before ${folder}, which is from a cloned server`;
     }
     for (const { gtids } of records.filter(({ bytes }) => bytes <= readBytes)) {
-      const missing = new GtidSet(gtids).minus(this.#have).minus(all);
+      const missing = new GtidSet(gtids).minus(this.#recovered).minus(all);
       if (missing.size > 0) return `${folder} lacks the transactions ${describe(missing)}`;
     }
     return undefined;
@@ -140,20 +143,22 @@ export class RecoveryChain {
   #findObstacle(): string | undefined {
     const { checkpoints, head, logs } = this.#index;
     const last = logs.at(-1);
-    if (last === undefined) return "no binary logs were archived beside this backup";
+    if (last === undefined) return "no binary logs were archived for this backup";
     const known = new GtidSet();
     for (const { gtids } of checkpoints) known.addAll(new GtidSet(gtids));
     for (const { begin, end } of logs) known.addAll(new GtidSet(end?.after ?? begin?.previous));
-    const missing = known.minus(this.#have);
-    const headless = [...this.#unread].filter(({ begin }) => begin === undefined);
+    const missing = known.minus(this.#recovered);
+    const withoutBeginRecord = [...this.#unread].filter(({ begin }) => begin === undefined);
     const damage = new Map(this.#damage);
-    for (const log of headless) damage.set(log, `${log.folder}/begin.json is missing or damaged`);
+    for (const log of withoutBeginRecord) {
+      damage.set(log, `${log.folder}/begin.json is missing or damaged`);
+    }
     if (missing.size > 0) {
       const gap = `the archive has a gap: it lacks the transactions ${describe(missing)}`;
       return [...this.#damage.values()].at(-1) ?? [...damage.values()].at(-1) ?? gap;
     }
-    // Damage in an earlier log is harmless here: the records of later logs prove that the chain lacks nothing. That does not
-    // hold for logs of release 696730c.
+    // Damage in an earlier log is harmless here, because the records of later logs prove that the
+    // chain is complete. That is not true for logs of release 696730c.
     const harmful = [...this.#damage].find(([log]) => log.begin?.log === undefined)?.[1];
     const hasHead = head !== undefined && ("gtids" in head || last.begin?.log === undefined);
     return damage.get(last) ?? harmful ??
@@ -195,7 +200,7 @@ export class RecoveryChain {
 
   #describeLimit(reached: number): string {
     return reached < Date.parse(this.#backup.copiedAt)
-      ? "This backup has no restorable time after its own: leave out until, or use another backup"
+      ? "This backup cannot be restored to any later time: leave out until, or use another backup"
       : `The last restorable time with this backup is ${formatExactTime(reached)}`;
   }
 }

@@ -1,5 +1,5 @@
-// Finds out whether a re-created Cluster has continued a backup's history. It has a new UID, so it
-// archives to another root, where a replay of the older backup does not look.
+// Detects whether a re-created Cluster has continued a backup's history. Such a Cluster has a new
+// UID, so it archives under another root folder, which a replay of the older backup does not read.
 
 import { logsFolder, parseCheckpoint } from "../../api/backup/log-archive.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
@@ -8,24 +8,27 @@ import { getText } from "../../objectstore/records.ts";
 import type { ArchiveIndex } from "./archive-index.ts";
 
 /** One epoch in the archive of a Cluster with the same namespace and name. */
-export type Namesake = {
+export type SameNameEpoch = {
   readonly root: string;
   /** When the upload of its oldest log began, as YYYYMMDDhhmmss. */
   readonly startedAt: string;
-  /** Of its newest checkpoint. */
+  /** The GTID set of its newest checkpoint. */
   readonly gtids: GtidSet;
 };
 
-/** PREFIX/NAMESPACE.CLUSTER. of a root. */
+/** A root folder without its UID: `PREFIX/NAMESPACE.CLUSTER.` */
 export const namePrefixOf = (root: string): string => root.slice(0, root.lastIndexOf(".") + 1);
 
-/** Includes the epochs of `root` itself. @throws StoreError */
-export async function readNamesakes(
+/**
+ * Reads the epochs of all Clusters of this name, including those under `root`.
+ * @throws StoreError
+ */
+export async function readSameNameEpochs(
   store: ObjectStore,
   root: string,
   signal: AbortSignal,
-): Promise<Namesake[]> {
-  const found: Namesake[] = [];
+): Promise<SameNameEpoch[]> {
+  const found: SameNameEpoch[] = [];
   for (const other of await store.folders(namePrefixOf(root), signal)) {
     for (const epoch of await store.folders(logsFolder(other, ""), signal)) {
       const checkpoint = parseCheckpoint(await getText(store, `${epoch}/alive`, signal));
@@ -39,19 +42,20 @@ export async function readNamesakes(
 }
 
 /**
- * Pure: marks the archive as superseded if a namesake has transactions of the backup and started
- * after this archive ended. A Cluster that was re-created empty has none of them, and a copy in
- * another Kubernetes cluster starts while its source is still archiving.
+ * Pure: marks the archive as superseded if a Cluster of the same name has transactions of the
+ * backup and started archiving after this archive ended. A Cluster that was re-created empty has
+ * none of those transactions, and a copy in another Kubernetes cluster starts while its source is
+ * still archiving.
  */
 export function withSuccessors(
   index: ArchiveIndex,
-  namesakes: readonly Namesake[],
+  sameNameEpochs: readonly SameNameEpoch[],
   { gtidExecuted, root }: { readonly root: string; readonly gtidExecuted: string },
 ): ArchiveIndex {
   if (index.head === undefined) return index;
   const endedAt = index.head.until.replace(/\D/g, "").slice(0, "YYYYMMDDhhmmss".length);
   const backup = new GtidSet(gtidExecuted);
-  const isContinued = namesakes.some(({ gtids, root: other, startedAt }) =>
+  const isContinued = sameNameEpochs.some(({ gtids, root: other, startedAt }) =>
     other !== root && startedAt >= endedAt && backup.minus(gtids).size < backup.size
   );
   return isContinued ? { ...index, isSuperseded: true } : index;

@@ -1,7 +1,8 @@
-// `backup replay`: brings a restored backup to its recovery target, on a server that runs on the data, and verifies the result.
+// `backup replay`: replays binary logs on a restored backup up to the recovery target, and verifies
+// the resulting GTID set. A scratch server runs on the restored data for this.
 
 import { readFile, rename, writeFile } from "node:fs/promises";
-import { dataDirectoryOn, RESTORED, restoredDirectory } from "../../api/agent/pod-paths.ts";
+import { dataDirectoryOn, RESTORED_FILE, restoredDirectory } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
@@ -12,44 +13,52 @@ import type { Session } from "../../mysql/session.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
 import { applyLogs, relayLogName } from "./apply-logs.ts";
 import { prepareRecovery, type TargetOptions } from "./open-recovery.ts";
-import { leaveGroup, type ScratchServer, stop, whenUp } from "../scratch-server.ts";
+import {
+  removeGroupState,
+  type ScratchServer,
+  stopScratchServer,
+  waitForScratchServer,
+} from "../scratch-server.ts";
 import { formatExactTime } from "./target.ts";
 
 export type ReplayOptions = TargetOptions & ScratchServer & {
-  /** "", or the Restore for which the volume may hold other data. */
+  /** Identifies the Restore if this is an in-place restore beside existing data; otherwise "". */
   readonly beside?: string;
   readonly volumeDirectory: string;
-  /** Of the server, on that volume. */
+  /** The scratch server's data directory, on that volume. */
   readonly dataDirectory: string;
 };
 
-/** With an empty `until` it only verifies the backup. @throws with the cause; a refusal names the last restorable time */
+/**
+ * With an empty `until` it only verifies the backup.
+ * @throws on any failure; for an unreachable target the error names the last restorable time
+ */
 export async function replayLogs(
   options: ReplayOptions,
   signal: AbortSignal,
 ): Promise<RecoveryPoint> {
   const { beside = "", dataDirectory, log, path, volumeDirectory: volume } = options;
-  const isTakenUp = beside === "" && await exists(dataDirectoryOn(volume));
-  if (isTakenUp || await exists(restoredDirectory(volume))) {
-    log.info("replayed already");
+  const isInUse = beside === "" && await exists(dataDirectoryOn(volume));
+  if (isInUse || await exists(restoredDirectory(volume))) {
+    log.info("the logs are already replayed");
     return await readRecordedPoint(volume);
   }
-  const session = await whenUp(options, signal);
+  const session = await waitForScratchServer(options, signal);
   try {
     const fileOf = (number: number): string => `${dataDirectory}/${relayLogName(number)}`;
     const plan = await prepareRecovery({ ...options, fileOf }, signal);
     await verifyGtids(session, new GtidSet(plan.backup.gtidExecuted), "the backup's manifest");
     const before = await readEventStates(session);
     await applyLogs(session, plan, options, signal);
-    await leaveGroup(session);
+    await removeGroupState(session);
     const unknown = await restoreEventStates(session, { ...plan, before });
     if (unknown.length > 0) log.warn("events of unknown status stay disabled", { events: unknown });
     const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
     const point = { time: formatExactTime(plan.time), gtidExecuted };
     log.info("replayed", { logs: plan.count, ...point });
-    await stop(session, options, signal);
+    await stopScratchServer(session, options, signal);
     const record = JSON.stringify({ folder: path, ...point, beside });
-    await writeFile(`${volume}/${RESTORED}`, `${record}\n`, { flush: true });
+    await writeFile(`${volume}/${RESTORED_FILE}`, `${record}\n`, { flush: true });
     await rename(dataDirectory, restoredDirectory(volume));
     await syncFolder(volume);
     return point;
@@ -73,7 +82,7 @@ async function verifyGtids(session: Session, expected: GtidSet, source: string):
 }
 
 async function readRecordedPoint(volume: string): Promise<RecoveryPoint> {
-  const point = parseRecoveryPoint(await readFile(`${volume}/${RESTORED}`, "utf8"));
+  const point = parseRecoveryPoint(await readFile(`${volume}/${RESTORED_FILE}`, "utf8"));
   if (point !== undefined) return point;
   throw new TerminalError(
     "an earlier release restored the data on this volume and did not verify it. To start with that data, remove spec.initFrom",

@@ -6,7 +6,9 @@ import { TerminalError } from "../../base/errors.ts";
 import type { GtidEvent } from "../../mysql/binlog/events.ts";
 import { formatGtid } from "../../mysql/replication/gtid-set.ts";
 
-/** The last time that is included (Infinity: all of the archive), or the first transaction that is not. */
+/**
+ * The last time to include (Infinity for the entire archive), or the first transaction to exclude.
+ */
 export type Until = { readonly time: number } | { readonly gtid: string };
 
 const GTID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:[1-9]\d*$/i;
@@ -22,8 +24,8 @@ export function parseUntil(text: string): Until {
   );
 }
 
-/** Whether a transaction, and so everything after it, is left out. */
-export function isBeyond(until: Until, { committedAt, gtid }: GtidEvent): boolean {
+/** Whether the recovery stops before this transaction. */
+export function isPastTarget(until: Until, { committedAt, gtid }: GtidEvent): boolean {
   return "time" in until ? committedAt > until.time : formatGtid(gtid) === until.gtid;
 }
 

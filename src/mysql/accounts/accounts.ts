@@ -21,36 +21,39 @@ export type AccountDefinition = AccountName & {
 
 const NEVER_EXPIRES = "PASSWORD EXPIRE NEVER";
 
-const list = (text: string): string[] => text.split(", ");
+const splitList = (text: string): string[] => text.split(", ");
 
-/** What MySQL Shell demands of the account that manages a cluster. */
-const SHELL_PRIVILEGES = list(
+/** The privileges that MySQL Shell requires of the account that manages a cluster. */
+const SHELL_PRIVILEGES = splitList(
   "RELOAD, SHUTDOWN, PROCESS, FILE, SELECT, REPLICATION SLAVE, REPLICATION CLIENT, CREATE USER, " +
     "EXECUTE, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, REPLICATION_APPLIER, " +
     "CLONE_ADMIN, REPLICATION_SLAVE_ADMIN, GROUP_REPLICATION_ADMIN, ROLE_ADMIN, CONNECTION_ADMIN",
 );
 
-/** For the agent itself: to purge binary logs, kill root's connections and use the admin port. */
-const OWN_PRIVILEGES = ["BINLOG_ADMIN", "SYSTEM_USER", "SERVICE_CONNECTION_ADMIN"];
+/** The agent needs these to purge binary logs, kill root's connections and use the admin port. */
+const AGENT_PRIVILEGES = ["BINLOG_ADMIN", "SYSTEM_USER", "SERVICE_CONNECTION_ADMIN"];
 
-/** MySQL Shell demands it from 8.3 on. An older server refuses a GRANT that names it. */
+/** MySQL Shell requires this privilege from 8.3 on. Older servers reject a GRANT that names it. */
 const GTID_TAG = "TRANSACTION_GTID_TAG";
 
-/** Data from an earlier operator or from MySQL 8.0 lacks these, which is no damage. */
-export const ADDED_PRIVILEGES: readonly string[] = [...OWN_PRIVILEGES, GTID_TAG];
+/**
+ * Data from an earlier operator release or from MySQL 8.0 lacks these privileges. That does not
+ * mean that the account is damaged.
+ */
+export const ADDED_PRIVILEGES: readonly string[] = [...AGENT_PRIVILEGES, GTID_TAG];
 
-const METADATA_PRIVILEGES = list(
+const METADATA_PRIVILEGES = splitList(
   "ALTER, ALTER ROUTINE, CREATE, CREATE ROUTINE, CREATE TEMPORARY TABLES, CREATE VIEW, DELETE, " +
     "DROP, EVENT, EXECUTE, INDEX, INSERT, LOCK TABLES, REFERENCES, SHOW VIEW, TRIGGER, UPDATE",
 );
 
-const METADATA_SCHEMAS = ["", "_bkp", "_previous"].map((end) =>
-  `mysql_innodb_cluster_metadata${end}`
+const METADATA_SCHEMAS = ["", "_bkp", "_previous"].map((suffix) =>
+  `mysql_innodb_cluster_metadata${suffix}`
 );
 
-/** `gtidTags`: whether every server that will run the statements is 8.3 or later. */
+/** `gtidTags` is true if every server that will run the statements is 8.3 or later. */
 export function agentAccount(user: string, gtidTags: boolean): AccountDefinition {
-  const global = [...SHELL_PRIVILEGES, ...OWN_PRIVILEGES, ...gtidTags ? [GTID_TAG] : []];
+  const global = [...SHELL_PRIVILEGES, ...AGENT_PRIVILEGES, ...gtidTags ? [GTID_TAG] : []];
   return {
     user,
     host: "%",
@@ -72,9 +75,9 @@ export const ROOT_ACCOUNT: AccountDefinition = {
   grantOption: true,
 };
 
-/** The account by which a member logs in at its peers, as MySQL Shell creates it. */
+/** The account that a member uses for distributed recovery, as MySQL Shell creates it. */
 export function recoveryAccount(serverId: number): AccountDefinition {
-  const privileges = list(
+  const privileges = splitList(
     "REPLICATION SLAVE, BACKUP_ADMIN, CONNECTION_ADMIN, GROUP_REPLICATION_STREAM",
   );
   return {
@@ -96,7 +99,7 @@ export function identifiedAs(hash: string): string {
   return `IDENTIFIED WITH ${SHA2_PLUGIN} AS ${quoteSql(hash)}`;
 }
 
-/** Statements after which the account exists, is unlocked and has this password. */
+/** Statements that create the account if needed, unlock it and set its password. */
 export function loginStatements(account: AccountDefinition, hash: string): string[] {
   const clauses = `${quoteAccount(account)} ${identifiedAs(hash)} ${account.options}`;
   return [`CREATE USER IF NOT EXISTS ${clauses}`, `ALTER USER ${clauses} ACCOUNT UNLOCK`];
@@ -132,15 +135,16 @@ export function renderInitSql(options: AccountsOptions): string {
   ]);
 }
 
-/** The same for a server that has data: it sets the passwords of this Cluster, then ends. */
-export function renderTakeOverSql(options: AccountsOptions): string {
+/** Like `renderInitSql`, for restored data: sets this Cluster's passwords, then shuts down. */
+export function renderRestoredAccountsSql(options: AccountsOptions): string {
   return `${renderInitSql(options)}SHUTDOWN;\n`;
 }
 
 /**
- * For every start of mysqld: restores the agent's account with its password and all privileges that
- * this server version needs. The first start in a Pod has the Secret's current password. A `later`
- * start may have an outdated one, so it leaves the password alone while a rotation is under way.
+ * The init file for every start of mysqld. It restores the agent's account with its password and
+ * all privileges that this server version needs. The first start in a Pod has the Secret's current
+ * password. A `later` start may have an outdated one, so it leaves the password alone while a
+ * rotation is under way.
  */
 export function renderAgentSql(
   options: AgentAccountOptions,
@@ -158,7 +162,7 @@ export function renderAgentSql(
     "EXECUTE statement",
   ];
   return renderFile([
-    // The AdminAPI has persisted super_read_only, which holds for these statements too.
+    // The AdminAPI has persisted super_read_only, which would block these statements too.
     "SET GLOBAL super_read_only = OFF",
     create,
     ...start === "first" ? [alter] : alterUnlessRotating,
@@ -171,7 +175,7 @@ function agentHash({ agentPassword, agentUser, clusterUid }: AgentAccountOptions
   return hashPassword(agentPassword, `${agentUser} ${clusterUid}`);
 }
 
-/** The server decides by a versioned comment: during an upgrade it is older than the spec says. */
+/** Uses a versioned comment, because during an upgrade the server is older than spec.version. */
 function grantsForAnyVersion(agent: AccountDefinition): string[] {
   return grantStatements(agent).map((statement) =>
     statement.replace(`, ${GTID_TAG}`, " /*!80300 $& */")
@@ -182,14 +186,15 @@ function renderFile(statements: readonly string[]): string {
   return ["SET SESSION sql_log_bin = 0", ...statements].map((one) => `${one};\n`).join("");
 }
 
-/** The password in a Secret's text. A final line break, as editors and echo leave it, is not part of it. */
-export function passwordIn(text: string): string {
+/** Removes the final line break that editors and echo leave after a password. */
+export function passwordFromSecret(text: string): string {
   return text.replace(/\r?\n$/, "");
 }
 
 /**
- * Content of the option file for the agent's account, for mysqladmin, mysql and MySQL Shell: one option that
- * the Shell does not know, such as `protocol`, ends each of its runs. @throws if the file cannot hold the password.
+ * The option file with which mysqladmin, mysql and MySQL Shell log in as the agent. It must hold
+ * only options that all three know: an unknown one, such as `protocol`, makes MySQL Shell fail.
+ * @throws if the password cannot be written to an option file
  */
 export function renderOptionFile(login: {
   user: string;

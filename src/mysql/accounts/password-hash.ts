@@ -8,13 +8,14 @@ export const SHA2_PLUGIN = "caching_sha2_password";
 const ALPHABET = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const SALT_BYTES = 20;
 /** `$A$`, the rounds in thousands as three hexadecimal digits, `$`, the salt, the digest. */
-const STORED = /^\$A\$([0-9A-F]{3})\$(.{20})(.{43})$/s;
-/** The server refuses a longer one at every login. */
+const STORED_HASH = /^\$A\$([0-9A-F]{3})\$(.{20})(.{43})$/s;
+/** The server rejects every login with a longer password. */
 const MAX_PASSWORD_BYTES = 256;
 
 /**
  * The hash for `IDENTIFIED WITH caching_sha2_password AS`; it needs no escaping in SQL. The salt is
- * derived from `saltSeed`, so equal input gives an equal hash. @throws for a password that is too long
+ * derived from `saltSeed`, so equal input gives an equal hash.
+ * @throws for a password that is too long
  */
 export function hashPassword(password: string, saltSeed: string): string {
   const key = Buffer.from(password);
@@ -26,14 +27,14 @@ export function hashPassword(password: string, saltSeed: string): string {
   return `$A$005$${salt}${shaCrypt(key, Buffer.from(salt), 5_000)}`;
 }
 
-/** Whether `hash` (in latin1) is of this password. Undefined for a format that is not known here. */
+/** Whether `hash` (in latin1) matches the password. Undefined if the hash format is unknown. */
 export function matchesHash(plugin: string, hash: string, password: string): boolean | undefined {
   if (hash === "") return false;
   if (plugin === "mysql_native_password") {
     const once = createHash("sha1").update(password).digest();
     return hash === `*${createHash("sha1").update(once).digest("hex").toUpperCase()}`;
   }
-  const [, thousands, salt = "", digest] = (plugin === SHA2_PLUGIN && STORED.exec(hash)) || [];
+  const [, thousands, salt = "", digest] = (plugin === SHA2_PLUGIN && STORED_HASH.exec(hash)) || [];
   if (thousands === undefined) return undefined;
   const rounds = parseInt(thousands, 16) * 1000;
   return shaCrypt(Buffer.from(password), Buffer.from(salt, "latin1"), rounds) === digest;
@@ -58,7 +59,10 @@ function shaCrypt(key: Buffer, salt: Buffer, rounds: number): string {
   return encode(digest);
 }
 
-/** crypt's base64: groups of bytes that lie ten apart, least significant digit first. */
+/**
+ * The base64 variant of crypt: it groups bytes that are ten positions apart, and writes the least
+ * significant digit first.
+ */
 function encode(digest: Buffer): string {
   const at = (index: number): number => digest.readUInt8(index % 30);
   const digits = (value: number, count: number): string =>

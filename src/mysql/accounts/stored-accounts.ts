@@ -1,5 +1,6 @@
-// Accounts as the grant tables store them, and their repair. The tables are what a server will load
-// at its next start: after a dump has overwritten them, it keeps the accounts in its memory.
+// Reads accounts from the grant tables, and repairs them. The tables matter because the server
+// loads them at its next start: after a dump has overwritten them, it still uses the accounts in
+// memory.
 //
 // A repair uses only account statements that succeed from any state, because every member runs them
 // and their tables may differ. A replicated row change could stop a member's applier.
@@ -17,11 +18,11 @@ import type { Row, Session } from "../session.ts";
 
 export type StoredAccount = AccountName & {
   readonly plugin: string;
-  /** In latin1. There are two during a password rotation. */
+  /** The password hashes, in latin1. There are two during a password rotation. */
   readonly hashes: readonly string[];
-  /** Locked, or with a password that was marked as expired. */
+  /** True if the account is locked or its password is marked as expired. */
   readonly isLocked: boolean;
-  /** By schema, and under `*` the global ones. GRANT OPTION counts as a privilege. */
+  /** Privileges by schema; global ones are under `*`. GRANT OPTION is listed as a privilege. */
   readonly privileges: ReadonlyMap<string, ReadonlySet<string>>;
 };
 
@@ -33,8 +34,8 @@ const PRIVILEGE_OF_COLUMN: Readonly<Record<string, string>> = {
   Grant_priv: "GRANT OPTION",
 };
 
-/** Each statement waits for the group. */
-const STATEMENT_MS = 30_000;
+/** Generous, because each statement waits for the group to certify it. */
+const STATEMENT_TIMEOUT_MS = 30_000;
 
 /** All accounts with one of these user names. @throws SqlError */
 export async function readAccounts(
@@ -53,10 +54,12 @@ export async function readAccounts(
     users,
   );
   return accounts.map((row) => {
-    const isOwn = ({ Host, User }: Row): boolean => User === row.User && Host === row.Host;
-    const privileges = new Map(schemas.filter(isOwn).map((one) => [String(one.Db), granted(one)]));
-    const names = dynamic.filter(isOwn).map(({ privilege }) => String(privilege));
-    privileges.set("*", new Set([...granted(row), ...names]));
+    const isSameAccount = ({ Host, User }: Row): boolean => User === row.User && Host === row.Host;
+    const privileges = new Map(
+      schemas.filter(isSameAccount).map((one) => [String(one.Db), grantedPrivileges(one)]),
+    );
+    const names = dynamic.filter(isSameAccount).map(({ privilege }) => String(privilege));
+    privileges.set("*", new Set([...grantedPrivileges(row), ...names]));
     const hashes = [row.hash, row.retained].filter((hex) => typeof hex === "string");
     return {
       user: String(row.User),
@@ -69,7 +72,7 @@ export async function readAccounts(
   });
 }
 
-function granted(row: Row): Set<string> {
+function grantedPrivileges(row: Row): Set<string> {
   const columns = Object.keys(row).filter((name) => name.endsWith("_priv") && row[name] === "Y");
   return new Set(
     columns.map((name) =>
@@ -78,20 +81,21 @@ function granted(row: Row): Set<string> {
   );
 }
 
-/** Whether the server has matched this session to that account, and not to one of another host. */
+/** Whether the session is logged in as this account, and not as the same user at another host. */
 export async function isLoggedInAs(session: Session, account: AccountName): Promise<boolean> {
   const [row] = await session.query("SELECT CURRENT_USER() account");
   return row?.account === `${account.user}@${account.host}`;
 }
 
-/** Only for a primary, like all that follow. @throws SqlError */
+/** Run this and the following functions on the primary only. @throws SqlError */
 export async function grantPrivileges(session: Session, account: AccountDefinition): Promise<void> {
   await run(session, grantStatements(account));
 }
 
 /**
- * Gives the account its password and privileges. `isMissing`: the tables lack it. If the server still
- * has it in memory, CREATE USER does nothing and ALTER USER fails, so it is dropped first.
+ * Sets the account's password and privileges. `isMissing` means that the grant tables lack the
+ * account. If the server still has it in memory, CREATE USER does nothing and ALTER USER fails, so
+ * it is dropped first.
  * @throws SqlError
  */
 export async function restoreAccount(
@@ -104,9 +108,11 @@ export async function restoreAccount(
 }
 
 /**
- * The same for root, which needs both sessions. Root cannot recreate itself once it is the definer of
- * a view, because DROP USER takes the dynamic privilege for that from its own session. Its static
- * privileges stay with the session, and the agent does not have those to grant. @throws SqlError
+ * Like `restoreAccount`, for root. It needs both sessions. Root cannot recreate itself once it is
+ * the definer of a view, because DROP USER removes the required dynamic privilege from root's
+ * session, so the agent recreates it. Root's session keeps its static privileges and grants them
+ * again, which the agent cannot.
+ * @throws SqlError
  */
 export async function restoreRoot(
   sessions: { root: Session; agent: Session },
@@ -115,21 +121,24 @@ export async function restoreRoot(
   const { agent, root } = sessions;
   const login = loginStatements(ROOT_ACCOUNT, state.hash);
   if (state.isMissing) {
-    const definers = /^8\.[01]\./.test(state.version) ? "SET_USER_ID" : "ALLOW_NONEXISTENT_DEFINER";
-    // Not logged: a member of another series may not know the privilege, and appliers need none.
-    await unlogged(agent, `GRANT ${definers} ON *.* TO CURRENT_USER()`);
+    const definerPrivilege = /^8\.[01]\./.test(state.version)
+      ? "SET_USER_ID"
+      : "ALLOW_NONEXISTENT_DEFINER";
+    // Kept out of the binary log: a member of another release series may not know this privilege,
+    // and appliers do not need it.
+    await runWithoutBinlog(agent, `GRANT ${definerPrivilege} ON *.* TO CURRENT_USER()`);
     await run(agent, [`DROP USER IF EXISTS ${quoteAccount(ROOT_ACCOUNT)}`, ...login]);
     await grantPrivileges(root, ROOT_ACCOUNT);
-    await unlogged(agent, `REVOKE ${definers} ON *.* FROM CURRENT_USER()`);
+    await runWithoutBinlog(agent, `REVOKE ${definerPrivilege} ON *.* FROM CURRENT_USER()`);
   } else await run(root, [...login, ...grantStatements(ROOT_ACCOUNT)]);
   if (!state.hasLocalhost) return;
   await run(agent, [`ALTER USER IF EXISTS 'root'@'localhost' ${identifiedAs(state.hash)}`]);
 }
 
-async function unlogged(session: Session, statement: string): Promise<void> {
+async function runWithoutBinlog(session: Session, statement: string): Promise<void> {
   await run(session, ["SET SESSION sql_log_bin = 0", statement, "SET SESSION sql_log_bin = 1"]);
 }
 
 async function run(session: Session, statements: readonly string[]): Promise<void> {
-  for (const statement of statements) await session.query(statement, [], STATEMENT_MS);
+  for (const statement of statements) await session.query(statement, [], STATEMENT_TIMEOUT_MS);
 }

@@ -1,4 +1,4 @@
-// Pure: decodes the few binary log events that point-in-time recovery needs: GTID events and statements.
+// Pure: decodes the binary log events that point-in-time recovery needs: GTIDs and statements.
 
 import type { Gtid } from "../replication/gtid-set.ts";
 
@@ -31,7 +31,10 @@ export function readGtidEvent(event: Buffer): GtidEvent {
   return readHeader(event).type === EVENT_TYPES.gtid ? readPlainGtid(body) : readTaggedGtid(body);
 }
 
-/** Flags (1 byte), UUID (16), number (8), logical clock (17), one or two commit times (7 each), length. */
+/**
+ * Flags (1 byte), UUID (16), number (8), logical clock (17), one or two commit times (7 each),
+ * length.
+ */
 function readPlainGtid(body: Buffer): GtidEvent {
   const hasOriginalTime = (body.readUInt8(48) & 0x80) !== 0;
   const timeAt = hasOriginalTime ? 49 : 42;
@@ -52,8 +55,9 @@ function readPackedInteger(bytes: Buffer): number {
 const TAGGED_FIELDS = { uuid: 1, number: 2, tag: 3, time: 6, originalTime: 7, length: 8 } as const;
 
 /**
- * MySQL 8.3 and later. After a version, a size and the last mandatory field's id come the fields, each behind its id. Every
- * number, even each byte of the UUID, has a variable length.
+ * Decodes the tagged GTID event of MySQL 8.3 and later. It starts with a version, a size and the id
+ * of the last mandatory field. Then each field follows its id. Every number, even each byte of the
+ * UUID, is a variable-length integer.
  */
 function readTaggedGtid(body: Buffer): GtidEvent {
   let at = 0;
@@ -106,7 +110,7 @@ export type Statement = {
   readonly text: string;
 };
 
-/** `event` comes without its checksum. @throws RangeError if it is too short */
+/** `event` must not include its checksum. @throws RangeError if it is too short */
 export function readStatement(event: Buffer): Statement {
   const schemaAt = HEADER_BYTES + 13 + event.readUInt16LE(HEADER_BYTES + 11);
   const schemaEnd = schemaAt + event.readUInt8(HEADER_BYTES + 8);

@@ -1,6 +1,7 @@
-// Pure: recognises the logged statements that a replay cannot leave to the server alone.
+// Pure: recognises the logged statements that need special handling in a point-in-time recovery.
 //
-// - The applier disables every event that it creates or alters, so the source's status is read from the statements.
+// - The applier disables every scheduled event that it creates or alters, so the status that the
+//   event had on the source is read from the statements.
 // - A backup has no recovery accounts of the old group, so statements about them would fail.
 
 import type { Statement } from "./events.ts";
@@ -26,7 +27,10 @@ type Token = {
   readonly text: string;
 };
 
-/** A versioned comment counts as code: the server blanks the version of one that it did not execute. */
+/**
+ * A versioned comment is read as code, because the server blanks the version of any that it did not
+ * execute.
+ */
 const TOKEN =
   /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
 
@@ -46,7 +50,7 @@ function tokenize(sql: string): Token[] {
   return tokens;
 }
 
-/** Undefined for every other statement. */
+/** Returns undefined for a statement that needs no special handling. */
 export function classifyStatement({ schema, text }: Statement): LoggedStatement | undefined {
   if (text === "BEGIN") return undefined;
   const tokens = tokenize(text);
@@ -105,20 +109,20 @@ function readClauses(
   return { renamedTo, enabled: undefined };
 }
 
-/** MySQL Shell names them by the server ID; older releases used "r" and random digits. */
+/** MySQL Shell names recovery accounts by server ID; older releases used "r" and random digits. */
 export function isRecoveryAccount(user: string): boolean {
   return /^mysql_innodb_cluster_r?\d+$/.test(user);
 }
 
-/** The tokens start with a list of accounts. */
+/** `tokens` must start with a list of accounts. */
 function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
   const users = tokens.filter((_, index) => index === 0 || tokens[index - 1]?.word === ",");
   return users.length > 0 && users.every(({ text }) => isRecoveryAccount(text));
 }
 
 /**
- * Whether each event is enabled after the changes, by `keyOf` its name. `keyOf` must return a text that starts with
- * `keyOf({ schema, name: "" })`.
+ * Returns whether each scheduled event is enabled after the changes, keyed by `keyOf`. Each key
+ * must start with the key of its schema, `keyOf({ schema, name: "" })`.
  */
 export function applyEventChanges(
   before: ReadonlyMap<string, boolean>,
@@ -135,7 +139,7 @@ export function applyEventChanges(
     const key = keyOf(change.event);
     const enabled = events.get(key);
     events.delete(key);
-    // CREATE EVENT IF NOT EXISTS is logged also when it changes nothing.
+    // CREATE EVENT IF NOT EXISTS is logged even when it changes nothing.
     if (change.type === "createEvent") events.set(key, enabled ?? change.enabled ?? true);
     const altered = change.type === "alterEvent" ? change.enabled ?? enabled : undefined;
     if (change.type === "alterEvent" && altered !== undefined) {

@@ -1,8 +1,8 @@
-// Pure: which binary logs a member purges. The logs keep to a share of the volume, and the oldest go
-// first. A log that the archive or another member needs stays until the volume is at risk.
-// deploy/configure.md has the same rules for users.
+// Pure: decides which binary logs a member purges. The logs are limited to a share of the volume,
+// and the oldest are purged first. A log that the archive or another member needs is kept until the
+// volume runs low on space. deploy/docs/configure.md has the same rules for users.
 
-import { between } from "../config/cache-sizes.ts";
+import { clampSize } from "../config/cache-sizes.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
@@ -13,11 +13,11 @@ export type LogFile = { readonly number: number; readonly bytes: number };
 export type LogReader = { readonly name: string; readonly needsFrom: number };
 
 export type RetentionFacts = {
-  /** The oldest first; the server writes to the last one. */
+  /** Oldest first. The last one is the active log. */
   readonly logs: readonly LogFile[];
   /** The smaller of the file system's size and the claim's. */
   readonly capacity: number;
-  /** Of the file system, which can be a node's whole disk. */
+  /** Free bytes of the file system, which may be the node's entire disk. */
   readonly free: number;
   readonly readers: readonly LogReader[];
   /** ONLINE with quorum, or RECOVERING. */
@@ -25,11 +25,11 @@ export type RetentionFacts = {
 };
 
 export type Retention = {
-  /** The logs before this number are purged; undefined if none is. */
+  /** Logs with a lower number are purged. Undefined if nothing is purged. */
   readonly keepFrom: number | undefined;
-  /** The readers that lose logs by this. */
+  /** The readers that still need a log that is purged. */
   readonly givenUp: readonly string[];
-  /** The readers for which the logs stay above their share. */
+  /** The readers whose needs keep the logs above their share of the volume. */
   readonly retainedFor: readonly string[];
 };
 
@@ -37,14 +37,14 @@ export type LogBudget = {
   readonly share: number;
   /** max_binlog_size. */
   readonly file: number;
-  /** With less free space the volume is at risk. */
+  /** The volume is at risk when it has fewer free bytes than this. */
   readonly reserve: number;
 };
 
 export function logBudget(capacity: number): LogBudget {
   return {
     share: capacity / 4,
-    file: between(capacity / 64, MIB, GIB),
+    file: clampSize(capacity / 64, MIB, GIB),
     reserve: Math.min(capacity / 4, Math.max(GIB, capacity / 20)),
   };
 }
@@ -57,23 +57,26 @@ export function decideRetention(facts: RetentionFacts): Retention {
   let total = before;
   let keepFrom: number | undefined;
   for (const { bytes, number } of logs.slice(0, -1)) {
-    // Purging the last few logs would cost a clone or a gap in the archive, and free almost nothing.
+    // Purging the last few logs would free almost nothing, and could force a clone or leave a gap
+    // in the archive.
     if (total <= 2 * file) break;
-    // Nothing enforces the claim's size on a host folder, so the logs must also fit into that.
+    // A hostPath volume does not enforce the claim's size, so that size is checked as well.
     const free = Math.min(facts.free + before - total, capacity - total);
     const isOverShare = total > share;
     const isAtRisk = free < reserve;
     const isAlmostFull = free < reserve / 4;
-    const needing = readers.filter(({ needsFrom }) => needsFrom <= number).map(({ name }) => name);
-    // Outside the group a log can hold the only copy of a transaction, which recovery plans read.
-    const mayPurge = needing.length === 0
+    const waitingReaders = readers.filter(({ needsFrom }) => needsFrom <= number).map(({ name }) =>
+      name
+    );
+    // Outside the group, a log may hold the only copy of a transaction. Recovery plans need it.
+    const mayPurge = waitingReaders.length === 0
       ? isAlmostFull || isInGroup && (isOverShare || isAtRisk)
       : isInGroup && (isAlmostFull || isOverShare && isAtRisk);
     if (!mayPurge) {
-      const retainedFor = isInGroup && isOverShare ? needing : [];
+      const retainedFor = isInGroup && isOverShare ? waitingReaders : [];
       return { keepFrom, givenUp: [...givenUp], retainedFor };
     }
-    for (const name of needing) givenUp.add(name);
+    for (const name of waitingReaders) givenUp.add(name);
     total -= bytes;
     keepFrom = number + 1;
   }

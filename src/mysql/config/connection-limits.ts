@@ -1,9 +1,10 @@
 // A server's connection limits, and a temporary reserve above them.
 //
-// MySQL admits one administrator beyond max_connections, while MySQL Shell needs several connections
-// to every member's ordinary port. Raising max_connections alone does not help, because a leaking pool
-// takes the new connections. So the reserve also sets max_user_connections. MySQL applies that to every
-// account separately, root included, and counts only connections that were opened while it was set.
+// MySQL admits one administrator beyond max_connections, but MySQL Shell needs several connections
+// to every member's ordinary port. Raising max_connections alone does not help, because a leaking
+// pool takes the new connections. So the reserve also sets max_user_connections. MySQL applies that
+// to every account separately, root included, and counts only connections that were opened while it
+// was set.
 
 import type { Session } from "../session.ts";
 
@@ -25,7 +26,7 @@ export const RESERVE_PER_ACCOUNT = 25;
 const RESERVE = 8 * RESERVE_PER_ACCOUNT;
 const HIGHEST_LIMIT = 100_000;
 
-/** The limits while the reserve is open. */
+/** The limits that apply while the reserve is in use. */
 export function withReserve({ perAccount, total }: ConnectionLimits): ConnectionLimits {
   return {
     total: Math.min(total + RESERVE, HIGHEST_LIMIT),
@@ -51,7 +52,10 @@ export async function readConnectionUse(session: Session): Promise<ConnectionUse
   };
 }
 
-/** Changes each limit that still has the value in `from`, until the next restart. @throws SqlError */
+/**
+ * Changes each limit that still has the value in `from`, until the next restart.
+ * @throws SqlError
+ */
 export async function changeConnectionLimits(
   session: Session,
   { from, to }: { from: ConnectionLimits; to: ConnectionLimits },

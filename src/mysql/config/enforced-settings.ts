@@ -1,9 +1,10 @@
-// Data: the server variables that the operator decides, each with its reason, and those that nobody may
-// set (value null). my-cnf.ts writes them last; the API refuses all of these names in `spec.mysqld`.
-// What the AdminAPI keeps in mysqld-auto.cnf (everything else of Group Replication) is refused by prefix.
+// The server variables that the operator enforces, each with its reason, and those that users must
+// not set (value null). my-cnf.ts writes them last, and the API rejects all of these names in
+// `spec.mysqld`. The other Group Replication variables are rejected by their prefix, because the
+// AdminAPI manages them in mysqld-auto.cnf.
 
-/** Where one instance has its files and how the others reach it. */
-export type InstancePlace = {
+/** The identity, address and file locations of one instance. */
+export type InstanceConfig = {
   readonly serverId: number;
   readonly reportHost: string;
   readonly port: number;
@@ -12,17 +13,20 @@ export type InstancePlace = {
   /** Memory volume with socket and pid file. */
   readonly runDirectory: string;
   readonly temporaryDirectory: string;
-  /** Folder with ca.crt, tls.crt and tls.key; unset: mysqld makes its own certificates. */
+  /** Directory with ca.crt, tls.crt and tls.key. If unset, mysqld generates its certificates. */
   readonly tlsDirectory?: string | undefined;
   readonly unreachableMajorityTimeoutSeconds: number;
-  /** Of the server, such as 8.4. */
+  /** The server's release series, such as 8.4. */
   readonly series: string;
 };
 
 export type EnforcedSetting = {
   readonly name: string;
-  /** Null: never written, and refused. A function's undefined: not written for this place. */
-  readonly value: string | null | ((place: InstancePlace) => string | undefined);
+  /**
+   * Null means that the variable is rejected and never written. If the function returns undefined,
+   * it is not written for this instance.
+   */
+  readonly value: string | null | ((instance: InstanceConfig) => string | undefined);
   readonly reason: string;
 };
 
@@ -32,19 +36,22 @@ const setting = (
   reason: string,
 ): EnforcedSetting => ({ name, value, reason });
 
-const tls = (file: string) => (place: InstancePlace): string | undefined =>
-  place.tlsDirectory === undefined ? undefined : `${place.tlsDirectory}/${file}`;
+const tls = (file: string) => (instance: InstanceConfig): string | undefined =>
+  instance.tlsDirectory === undefined ? undefined : `${instance.tlsDirectory}/${file}`;
 
-/** One row per variable, sorted by name; names with underscores, as in SHOW VARIABLES. */
+/**
+ * One row per variable, sorted by name and spelled as in SHOW VARIABLES. The reason of a row that
+ * has a value is written into the option file as a comment.
+ */
 export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("auto_increment_increment", null, "the AdminAPI sets it for the topology"),
   setting("auto_increment_offset", null, "the AdminAPI sets it for the topology"),
   setting("bind_address", "*", "members and probes reach the server by the Pod's address"),
   setting("binlog_do_db", null, "a filtered binary log loses transactions"),
-  setting("binlog_format", null, "Group Replication certifies rows, the default"),
+  setting("binlog_format", null, "Group Replication needs the default, ROW"),
   setting("binlog_ignore_db", null, "a filtered binary log loses transactions"),
-  setting("daemonize", null, "the container's loop watches mysqld as its child"),
-  setting("datadir", (place) => place.dataDirectory, "it is on the data volume"),
+  setting("daemonize", null, "the container's start script supervises mysqld as a child process"),
+  setting("datadir", (instance) => instance.dataDirectory, "it is on the data volume"),
   setting("disable_log_bin", null, "the group recovers members from binary logs"),
   setting("enforce_gtid_consistency", "ON", "the group identifies transactions by GTID"),
   setting("gtid_mode", "ON", "the group identifies transactions by GTID"),
@@ -55,7 +62,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   ),
   setting("init_file", null, "it would run at every start, on members that must stay read-only"),
   setting("log_bin", "binlog", "the group recovers members from binary logs"),
-  setting("log_error", null, "the log belongs to the container"),
+  setting("log_error", null, "the error log goes to the container's log"),
   setting("log_replica_updates", "ON", "every member must be able to bring up another"),
   setting(
     "loose_group_replication_bootstrap_group",
@@ -69,7 +76,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   ),
   setting(
     "loose_group_replication_unreachable_majority_timeout",
-    (place) => String(place.unreachableMajorityTimeoutSeconds),
+    (instance) => String(instance.unreachableMajorityTimeoutSeconds),
     "a member that lost the majority must leave write mode; set spec.groupReplication instead",
   ),
   setting(
@@ -87,7 +94,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("persisted_globals_load", "ON", "the AdminAPI keeps the group's settings there"),
   setting(
     "pid_file",
-    (place) => `${place.runDirectory}/mysqld.pid`,
+    (instance) => `${instance.runDirectory}/mysqld.pid`,
     "the root file system is read-only",
   ),
   setting(
@@ -95,7 +102,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
     null,
     "it would replace the plugins that the group needs; use plugin_load_add",
   ),
-  setting("port", (place) => String(place.port), "Services and members use it"),
+  setting("port", (instance) => String(instance.port), "Services and members use it"),
   setting("read_only", "ON", "a server outside the group must not be written to"),
   setting("relay_log", "relay-bin", "its default name would follow the host's name"),
   setting(
@@ -104,30 +111,32 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
     "ON hides after a crash what the server had received and still has in its relay log",
   ),
   setting("replica_preserve_commit_order", "ON", "members must commit in the group's order"),
-  setting("report_host", (place) => place.reportHost, "members find each other by it"),
-  setting("report_port", (place) => String(place.port), "members find each other by it"),
-  setting("server_id", (place) => String(place.serverId), "set spec.baseServerId instead"),
-  setting("skip_grant_tables", null, "it would admit everybody"),
+  setting("report_host", (instance) => instance.reportHost, "members find each other by it"),
+  setting("report_port", (instance) => String(instance.port), "members find each other by it"),
+  setting("server_id", (instance) => String(instance.serverId), "set spec.baseServerId instead"),
+  setting("skip_grant_tables", null, "it would turn off authentication"),
   setting("skip_log_bin", null, "the group recovers members from binary logs"),
   setting("skip_name_resolve", "ON", "a slow DNS server would stall every new connection"),
   setting("skip_networking", null, "members reach each other over TCP"),
   setting("skip_replica_start", "ON", "the agent and the group decide what replicates"),
   setting(
     "socket",
-    (place) => `${place.runDirectory}/mysqld.sock`,
+    (instance) => `${instance.runDirectory}/mysqld.sock`,
     "the root file system is read-only",
   ),
   setting("ssl_ca", tls("ca.crt"), "set spec.sslSecret instead"),
   setting("ssl_cert", tls("tls.crt"), "set spec.sslSecret instead"),
   setting("ssl_key", tls("tls.key"), "set spec.sslSecret instead"),
   setting("super_read_only", "ON", "the group alone decides who is written to"),
-  setting("tmpdir", (place) => place.temporaryDirectory, "the root file system is read-only"),
+  setting("tmpdir", (instance) => instance.temporaryDirectory, "the root file system is read-only"),
   setting("user", null, "the Pod's securityContext decides it"),
 ];
 
-const NAMES = new Map(enforcedSettings.map((row) => [variableOf(row.name), row.reason]));
+const REASONS = new Map(
+  enforcedSettings.map((row) => [canonicalVariableName(row.name), row.reason]),
+);
 
-/** The variables of Group Replication that have a field in `spec.groupReplication`, besides the enforced one. */
+/** The other Group Replication variables that have a field in `spec.groupReplication`. */
 const GROUP_FIELDS: ReadonlyMap<string, string> = new Map([
   ["group_replication_autorejoin_tries", "autoRejoinTries"],
   ["group_replication_consistency", "consistency"],
@@ -136,14 +145,21 @@ const GROUP_FIELDS: ReadonlyMap<string, string> = new Map([
   ["group_replication_transaction_size_limit", "transactionSizeLimit"],
 ]);
 
-/** Newer than the list above: a stored Cluster may have them in `spec.mysqld`, so that the API does not refuse them. */
-const HARMFUL = new Set(["replica_exec_mode", "replica_skip_errors", "replica_type_conversions"]);
-const LEAST_PACKET = 2 * 1024 * 1024;
+/**
+ * Variables that can make a member diverge. They are ignored instead of being rejected by the API,
+ * because a stored Cluster may have them in `spec.mysqld`.
+ */
+const UNSAFE_VARIABLES = new Set([
+  "replica_exec_mode",
+  "replica_skip_errors",
+  "replica_type_conversions",
+]);
+const MIN_PACKET_BYTES = 2 * 1024 * 1024;
 
-/** Why a user's setting does not count, in any spelling of its name; undefined if it does. */
+/** Why a user's setting is ignored, for any spelling of its name. Undefined if it is allowed. */
 export function refusalReason(name: string, value = ""): string | undefined {
-  const variable = variableOf(name);
-  const known = NAMES.get(variable);
+  const variable = canonicalVariableName(name);
+  const known = REASONS.get(variable);
   if (known !== undefined) return known;
   if (variable.startsWith("group_replication_")) {
     const field = GROUP_FIELDS.get(variable);
@@ -152,9 +168,11 @@ export function refusalReason(name: string, value = ""): string | undefined {
       : `set spec.groupReplication.${field} instead`;
   }
   if (variable.startsWith("replicate_")) return "a filtered member would lose transactions";
-  if (HARMFUL.has(variable)) return "a member would go on with other rows than the group has";
-  if (variable === "max_allowed_packet" && sizeOf(value) < LEAST_PACKET) {
-    return "with less than 2M no member can be cloned";
+  if (UNSAFE_VARIABLES.has(variable)) {
+    return "it would let a member's data diverge from the group's";
+  }
+  if (variable === "max_allowed_packet" && sizeOf(value) < MIN_PACKET_BYTES) {
+    return "cloning a member needs at least 2M";
   }
   return undefined;
 }
@@ -163,20 +181,23 @@ export function isRefusedVariable(name: string): boolean {
   return refusalReason(name) !== undefined;
 }
 
-/** A variable's name without the spelling that `spec.mysqld` may have. */
-export function bareName(name: string): string {
+/** Converts an option name to lower case with underscores, and removes the loose_ prefix. */
+export function normalizeOptionName(name: string): string {
   return name.toLowerCase().replaceAll("-", "_").replace(/^loose_/, "");
 }
 
-/** The same without anything that mysqld takes beside the name: prefixes, also several, and the words of old versions. */
-export function variableOf(name: string): string {
-  return bareName(name).replace(/^((loose|skip|disable|enable|maximum)_)+/, "")
+/**
+ * The variable that an option sets: removes all prefixes that mysqld accepts, and replaces the old
+ * terms "slave" and "master".
+ */
+export function canonicalVariableName(name: string): string {
+  return normalizeOptionName(name).replace(/^((loose|skip|disable|enable|maximum)_)+/, "")
     .replaceAll("slave", "replica").replaceAll("master", "source");
 }
 
 const UNITS = ["", "K", "M", "G", "T", "P", "E"];
 
-/** Bytes; infinite where it is no size. */
+/** Parses a size such as 2M into bytes. Returns Infinity if the value is not a size. */
 function sizeOf(value: string): number {
   const [, digits, unit = ""] = /^(\d+)([KMGTPE]?)$/i.exec(value) ?? [];
   return digits === undefined

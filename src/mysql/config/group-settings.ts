@@ -1,5 +1,6 @@
-// The settings of Group Replication that a running server takes. MySQL Shell would set them at every member at once, and
-// only while all are ONLINE; each agent does so for its own server.
+// The Group Replication settings that can change on a running server. Each agent sets them on its
+// local server, because MySQL Shell sets them on all members at once, and only while all are
+// ONLINE.
 
 import type { Session } from "../session.ts";
 import { IS_SET_BY_SELF } from "./variables.ts";
@@ -8,7 +9,7 @@ export type GroupSettings = {
   readonly expelTimeoutSeconds: number;
   readonly consistency: string;
   readonly autoRejoinTries: number;
-  /** Undefined: mysqld's default, unless a user has set the variable on this server. */
+  /** If undefined, mysqld's default applies, unless a user has set the variable on this server. */
   readonly transactionSizeLimit?: number | undefined;
 };
 
@@ -26,8 +27,8 @@ const SETTINGS_SQL = `SELECT ${
 
 export const DEFAULT_TRANSACTION_SIZE_LIMIT = 150_000_000;
 
-/** Names of those that the server has otherwise. @throws SqlError */
-export async function readOtherSettings(
+/** Returns the settings whose value on the server differs from `wanted`. @throws SqlError */
+export async function readDifferingSettings(
   session: Session,
   wanted: GroupSettings,
 ): Promise<(keyof GroupSettings)[]> {
@@ -42,9 +43,9 @@ function valueOf(wanted: GroupSettings, name: keyof GroupSettings): string | num
   return wanted[name] ?? DEFAULT_TRANSACTION_SIZE_LIMIT;
 }
 
-/** Sets what differs, for the server's next start too. Returns the names of those. @throws SqlError */
+/** Applies the settings that differ with SET PERSIST, and returns their names. @throws SqlError */
 export async function setGroupSettings(session: Session, wanted: GroupSettings): Promise<string[]> {
-  const changed = await readOtherSettings(session, wanted);
+  const changed = await readDifferingSettings(session, wanted);
   for (const name of changed) {
     await session.query(`SET PERSIST ${VARIABLES[name]} = ?`, [valueOf(wanted, name)]);
   }

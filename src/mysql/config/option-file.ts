@@ -1,37 +1,40 @@
-// Pure: a user's option file as mysqld reads it; test/contract/mysql-options.test.ts holds this to the real one.
+// Pure: parses a user's option file as mysqld does. test/contract/mysql-options.test.ts compares
+// the result with a real mysqld.
 //
-// What mysqld refuses or misreads only because of how an editor saved it is taken: a byte order mark, the line ends of
-// an old Mac, spaces from a web page, names in upper case.
+// Unlike mysqld, it tolerates what an editor may introduce: a byte order mark, CR line ends,
+// non-breaking spaces and upper-case names.
 
 /** One setting of a group that mysqld reads. */
 export type Option = {
-  /** Of the file, the first is 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
   readonly name: string;
-  /** As written, with its quotes and without the comment behind it; undefined for a name alone. */
+  /**
+   * The value as written, with quotes but without a trailing comment. Undefined if there is none.
+   */
   readonly value: string | undefined;
 };
 
-/** A line without effect. */
-export type Remark = {
+/** A line that is invalid or has no effect. */
+export type LineProblem = {
   readonly line: number;
   readonly message: string;
-  /** With it mysqld would not start. */
+  /** True if mysqld would not start with this line. */
   readonly fatal: boolean;
 };
 
 export type OptionFile = {
   readonly options: readonly Option[];
-  readonly remarks: readonly Remark[];
+  readonly remarks: readonly LineProblem[];
 };
 
 const NAME = /^[a-z][a-z0-9_.-]*$/i;
 
-/** The settings of the groups that a server of this series reads, in their order. */
+/** Returns, in order, the settings of the option groups that this release series reads. */
 export function parseOptionFile(text: string, series: string): OptionFile {
   const options: Option[] = [];
-  const remarks: Remark[] = [];
-  const read = new Set(["mysqld", "server", "mysql_cluster", `mysqld-${series}`]);
+  const remarks: LineProblem[] = [];
+  const serverGroups = new Set(["mysqld", "server", "mysql_cluster", `mysqld-${series}`]);
   let group: string | undefined;
   for (const [index, raw] of text.replace(/^\uFEFF/, "").split(/\r\n?|\n/).entries()) {
     const line = index + 1;
@@ -42,13 +45,13 @@ export function parseOptionFile(text: string, series: string): OptionFile {
       remark("other files are not read: put their settings here", false);
     } else if (trimmed.startsWith("[")) {
       const end = trimmed.indexOf("]");
-      if (end < 0) remark(`the group ${brief(trimmed)} has no ]`);
+      if (end < 0) remark(`the group header ${truncate(trimmed)} has no ] at its end`);
       group = trimmed.slice(1, end < 0 ? undefined : end).trimEnd();
     } else if (group === undefined) {
-      remark(`${brief(trimmed)} stands in no group: put a line [mysqld] above it`);
-    } else if (read.has(group.toLowerCase())) {
+      remark(`${truncate(trimmed)} is in no group: put a line [mysqld] above it`);
+    } else if (serverGroups.has(group.toLowerCase())) {
       const setting = parseSetting(trimmed);
-      const problem = problemOf(trimmed, setting.name);
+      const problem = findSettingProblem(trimmed, setting.name);
       if (problem === undefined) options.push({ line, ...setting });
       else remark(problem);
     }
@@ -56,8 +59,8 @@ export function parseOptionFile(text: string, series: string): OptionFile {
   return { options, remarks };
 }
 
-/** The value that mysqld makes of what is written. */
-export function plainValue(written: string): string {
+/** Removes the quotes of a value and resolves its escape sequences, as mysqld does. */
+export function unquoteOptionValue(written: string): string {
   const quoted = /^(["'])([\s\S]*)\1$/.exec(written)?.[2] ?? written;
   return quoted.replace(/\\([ntrbs"'\\])/g, (_, letter: string) => ESCAPES[letter] ?? letter);
 }
@@ -72,15 +75,17 @@ function parseSetting(trimmed: string): { name: string; value: string | undefine
     : { name: text.slice(0, at).trimEnd(), value: text.slice(at + 1).trim() };
 }
 
-function problemOf(trimmed: string, name: string): string | undefined {
-  if (!NAME.test(name)) return `${brief(trimmed)} is no setting: write NAME or NAME=VALUE`;
+function findSettingProblem(trimmed: string, name: string): string | undefined {
+  if (!NAME.test(name)) {
+    return `${truncate(trimmed)} is not a valid setting: write NAME or NAME=VALUE`;
+  }
   if (trimmed.includes("\uFFFD")) {
-    return `${name} has a letter that is not UTF-8: save the file as that`;
+    return `${name} has a character that is not UTF-8: save the file as UTF-8`;
   }
   return undefined;
 }
 
-/** A # ends the setting, unless it stands in quotes; there, a backslash keeps the next quote from ending them. */
+/** A # starts a comment unless it is inside quotes. There, a backslash escapes the next quote. */
 function withoutComment(text: string): string {
   let quote = "";
   let escaped = false;
@@ -96,6 +101,6 @@ function withoutComment(text: string): string {
   return text;
 }
 
-function brief(text: string): string {
+function truncate(text: string): string {
   return text.length <= 40 ? text : `${text.slice(0, 39)}…`;
 }

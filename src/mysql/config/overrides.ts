@@ -1,17 +1,19 @@
-// Pure: which variables SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has moved away from the server's option file, and the
-// statements that put them back. A value that still comes from the option file is never compared: the server may
-// have adjusted it in ways that only it knows.
+// Pure: finds the variables that SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has overridden, and
+// builds the statements that restore the option file's values. A value that still comes from the
+// option file is never compared, because the server may have adjusted it in undocumented ways.
 
 import { enforcedSettings } from "./enforced-settings.ts";
-import { withoutRefusal } from "../client-fencing.ts";
+import { withoutFenceMarker } from "../client-fencing.ts";
 import { readUserSettings, type UserSettings } from "./my-cnf.ts";
-import { parseOptionFile, plainValue } from "./option-file.ts";
+import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
 import { isSameValue, parseSize, type ValueType } from "./variable-value.ts";
 import type { Variable } from "./variable-origins.ts";
 
 export type OverrideInput = {
   readonly variables: readonly Variable[];
-  /** The option file that the server started with, and the one that its next Pod gets. */
+  /**
+   * `written` is the option file that the server started with, `wanted` the one for its next Pod.
+   */
   readonly written: string;
   readonly wanted: string;
   readonly user: UserSettings;
@@ -20,23 +22,23 @@ export type OverrideInput = {
 
 type Expected = {
   readonly value: string;
-  /** Of the file that the server started with. Undefined: a restart is pending for it anyway. */
+  /** The value that the server started with. If undefined, the variable needs a restart anyway. */
   readonly started: string | undefined;
   readonly by: "the spec says" | "the operator requires";
 };
 
-/** The agent, MySQL Shell and Group Replication switch these. */
-const SWITCHED = new Set([
+/** The agent, MySQL Shell and Group Replication change these in normal operation. */
+const STATE_VARIABLES = new Set([
   "offline_mode",
   "read_only",
   "super_read_only",
   "clone_valid_donor_list",
 ]);
 /**
- * The agent adjusts these at run time. Its account proves nothing for other variables: the server also records who
- * last set a variable for a session.
+ * The agent adjusts these at run time. For other variables, SET_USER cannot prove that the agent
+ * set the global value, because the server also records who last set the session value.
  */
-const TUNED = new Set([
+const AGENT_TUNED_VARIABLES = new Set([
   "event_scheduler",
   "max_binlog_size",
   "max_connections",
@@ -44,14 +46,14 @@ const TUNED = new Set([
   "replica_pending_jobs_size_max",
   "temptable_max_ram",
 ]);
-/** Refused in the spec because the group needs the server's default. */
+/** The spec cannot set these, because the group needs the server's default. */
 const REQUIRED_DEFAULTS: Readonly<Record<string, string>> = {
   binlog_format: "ROW",
   replica_exec_mode: "STRICT",
   replica_skip_errors: "OFF",
   replica_type_conversions: "",
 };
-const SECRET = /pass(word|phrase)$|passwd|pwd|secret|token$|credential|^init_/;
+const SECRET_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|credential|^init_/;
 const PRINTABLE = /^[\w ,.=+:*/-]{0,300}$/;
 
 /** One sentence for each overridden variable, sorted by name. */
@@ -63,12 +65,13 @@ export function describeOverrides(input: OverrideInput): string[] {
     const key = currentName(variable.name);
     const wanted = expected.get(key);
     if (wanted === undefined) continue;
-    const type: ValueType = { ...variable, step: stepOf(variable, variables) };
+    const type: ValueType = { ...variable, step: roundingStepOf(variable, variables) };
     const differs = (value: string, from: string) =>
-      !isSameValue(type, withoutRefusal(from), withoutRefusal(value));
+      !isSameValue(type, withoutFenceMarker(from), withoutFenceMarker(value));
     const { persisted, setBy, source, value } = variable;
-    const isOurs = source === "DYNAMIC" && setBy === agentUser && TUNED.has(key);
-    const isSet = (source === "PERSISTED" || source === "DYNAMIC") && !isOurs;
+    const isSetByAgent = source === "DYNAMIC" && setBy === agentUser &&
+      AGENT_TUNED_VARIABLES.has(key);
+    const isSet = (source === "PERSISTED" || source === "DYNAMIC") && !isSetByAgent;
     const now = isSet && wanted.started !== undefined && differs(value, wanted.started) &&
       differs(value, wanted.value);
     const later = persisted !== undefined && differs(persisted, wanted.value);
@@ -86,8 +89,9 @@ function expectedValues(
   const known = new Set(variables.map(({ name }) => currentName(name)));
   const version = variables.find(({ name }) => name === "version")?.value ?? "";
   const series = version.split(".", 2).join(".");
-  const fileOf = (text: string) => valuesOf(parseOptionFile(text, series).options, known);
-  const [started, next] = [fileOf(written), fileOf(wanted)];
+  const valuesInFile = (text: string) => valuesOf(parseOptionFile(text, series).options, known);
+  const started = valuesInFile(written);
+  const next = valuesInFile(wanted);
   const expected = new Map<string, Expected>();
   for (const [name, value] of valuesOf(readUserSettings(user, series).used, known)) {
     expected.set(name, { value, started: started.get(name), by: "the spec says" });
@@ -101,7 +105,7 @@ function expectedValues(
   for (const [name, value] of Object.entries(REQUIRED_DEFAULTS)) {
     expected.set(name, { value, started: value, by });
   }
-  for (const name of SWITCHED) expected.delete(name);
+  for (const name of STATE_VARIABLES) expected.delete(name);
   return expected;
 }
 
@@ -113,7 +117,7 @@ function valuesOf(
   const values = new Map<string, string>();
   for (const option of options) {
     const name = currentName(option.name.toLowerCase().replaceAll("-", "_").replace(/^loose_/, ""));
-    const value = option.value === undefined ? "ON" : plainValue(option.value);
+    const value = option.value === undefined ? "ON" : unquoteOptionValue(option.value);
     const [, prefix, rest = ""] = /^(skip|disable|enable)_(.*)$/.exec(name) ?? [];
     if (known.has(name)) values.set(name, value);
     else if (known.has(rest)) {
@@ -129,7 +133,7 @@ function currentName(name: string): string {
   return name.replaceAll("slave", "replica").replaceAll("master", "source");
 }
 
-function stepOf({ name }: Variable, variables: readonly Variable[]): bigint | undefined {
+function roundingStepOf({ name }: Variable, variables: readonly Variable[]): bigint | undefined {
   if (name !== "innodb_buffer_pool_size") return undefined;
   const sizeOf = (part: string) =>
     parseSize(variables.find((one) => one.name === `innodb_buffer_pool_${part}`)?.value ?? "") ??
@@ -137,15 +141,15 @@ function stepOf({ name }: Variable, variables: readonly Variable[]): bigint | un
   return sizeOf("chunk_size") * sizeOf("instances");
 }
 
-/** `now`: the running value differs; otherwise only the persisted one does. */
+/** `now` is true if the running value differs, and false if only the persisted one does. */
 function describe(
   variable: Variable,
   expected: Expected,
   now: boolean,
 ): string {
   const { name, persisted = "", source } = variable;
-  const isPublic = !SECRET.test(name);
-  // Only numbers and switches are shown of what a statement has set: any text may be a secret.
+  const isPublic = !SECRET_NAME.test(name);
+  // Show only numbers and ON or OFF. Any other value that a statement has set may be a secret.
   const actual = now ? variable.value : persisted;
   const shown = isPublic && /^([\d.]+|ON|OFF)$/.test(actual) ? actual : "another value";
   const wanted = isPublic && PRINTABLE.test(expected.value) ? literal(expected.value) : undefined;

@@ -1,4 +1,4 @@
-// Reads global variables with their origin, and the values that mysqld-auto.cnf holds for the next start.
+// Reads global variables with their origin, and the values persisted for the next start.
 
 import type { Session } from "../session.ts";
 
@@ -30,7 +30,7 @@ const PERSISTED_SQL = `
 export async function readVariables(session: Session): Promise<Variable[]> {
   const byName = async (sql: string) =>
     new Map((await session.query(sql)).map((row) => [String(row.name), row]));
-  // Values first: a statement that runs in between then cannot pass for an earlier one's author.
+  // Read the values first, so that a concurrent SET is not attributed to an earlier SET's account.
   const values = await byName(VALUES_SQL);
   const origins = await byName(ORIGINS_SQL);
   const persisted = await byName(PERSISTED_SQL);

@@ -1,9 +1,10 @@
-// Pure: whether two spellings of a server variable's value mean the same. An option file, mysqld-auto.cnf and
-// performance_schema each have their own. Where the meaning is unknown, the values count as equal.
+// Pure: decides whether two spellings of a server variable's value are equivalent. Option files,
+// mysqld-auto.cnf and performance_schema each spell values differently. Values whose meaning is
+// unknown are treated as equal.
 
 import type { Variable } from "./variable-origins.ts";
 
-/** What the comparison needs to know of the variable. */
+/** The properties of a variable that the comparison needs. */
 export type ValueType = Pick<Variable, "name" | "min" | "max"> & {
   /** The server rounds the value up to a multiple of this. */
   readonly step?: bigint | undefined;
@@ -11,13 +12,13 @@ export type ValueType = Pick<Variable, "name" | "min" | "max"> & {
 
 const UNITS = "KMGTPE";
 const BOOLEANS: Readonly<Record<string, string>> = { TRUE: "1", ON: "1", FALSE: "0", OFF: "0" };
-/** The server rounds sizes down to a block, which it does not publish. */
-const SIZE = /size|packet|length|limit|capacity|buffer|stack|mem/;
+/** The server rounds these variables down to a block size that it does not expose. */
+const SIZE_VARIABLE = /size|packet|length|limit|capacity|buffer|stack|mem/;
 const BLOCKS = [8n, 128n, 256n, 512n, 1024n, 4096n, 8192n];
 const MEGABYTE_BLOCKS = new Set(["innodb_redo_log_capacity", "innodb_log_file_size"]);
-/** Values that differ by case or punctuation. */
+/** Variables in whose values case and punctuation matter. */
 const FREE_TEXT = /^init_|_file$|_path$|dir$|password|_pwd$|^ssl_(ca|cert|key)$/;
-/** Modes that stand for several; the server shows both. */
+/** Combination modes. The server shows both the combination and the modes that it expands to. */
 const SQL_MODES: Readonly<Record<string, string>> = {
   ANSI: "REAL_AS_FLOAT,PIPES_AS_CONCAT,ANSI_QUOTES,IGNORE_SPACE,ONLY_FULL_GROUP_BY",
   TRADITIONAL: "STRICT_TRANS_TABLES,STRICT_ALL_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE," +
@@ -28,13 +29,15 @@ const SQL_MODES: Readonly<Record<string, string>> = {
 export function isSameValue(type: ValueType, wanted: string, actual: string): boolean {
   if (wanted === actual) return true;
   if (FREE_TEXT.test(type.name)) return false;
-  const [a, b] = [canonical(wanted), canonical(actual)];
-  const [x, y] = [parseSize(a), parseSize(b)];
+  const a = canonical(wanted);
+  const b = canonical(actual);
+  const x = parseSize(a);
+  const y = parseSize(b);
   if (x !== undefined && y !== undefined) return isSameInteger(type, x, y);
   if (isDecimal(a) && isDecimal(b)) return Math.abs(Number(a) - Number(b)) < 1e-6;
-  // An enumeration may be given by its index, and a set by its bits. The server does not publish either.
+  // An enumeration may be given by its index, and a set by its bits. The server exposes neither.
   if (/^\d+$/.test(wanted) || /^\d+$/.test(actual)) return true;
-  if (type.name === "time_zone") return withHours(a) === withHours(b);
+  if (type.name === "time_zone") return normalizeUtcOffset(a) === normalizeUtcOffset(b);
   if (/^optimizer_(switch|trace|trace_features)$/.test(type.name)) return hasFlags(a, b);
   return isSameSet(a, b) || isAbbreviation(a, b);
 }
@@ -53,27 +56,29 @@ function canonical(value: string): string {
 }
 
 function isSameInteger(type: ValueType, wanted: bigint, actual: bigint): boolean {
-  const [value, shown] = [clamp(type, wanted), clamp(type, actual)];
+  const value = clamp(type, wanted);
+  const shown = clamp(type, actual);
   if (value === shown) return true;
   const { name, step } = type;
   if (step !== undefined && step > 0n) return (value - 1n) / step === (shown - 1n) / step;
-  if (!SIZE.test(name)) return false;
+  if (!SIZE_VARIABLE.test(name)) return false;
   const blocks = MEGABYTE_BLOCKS.has(name) ? [1024n ** 2n] : BLOCKS;
   return shown >= 1024n && blocks.some((block) => value - value % block === shown);
 }
 
 function clamp({ max, min }: ValueType, value: bigint): bigint {
-  const [least = 0n, most = 0n] = [parseSize(min), parseSize(max)];
-  // A negative minimum is published as a large unsigned number.
-  if (most <= least) return value;
-  return value < least ? least : value > most ? most : value;
+  const lowest = parseSize(min) ?? 0n;
+  const highest = parseSize(max) ?? 0n;
+  // The server shows a negative minimum as a large unsigned number.
+  if (highest <= lowest) return value;
+  return value < lowest ? lowest : value > highest ? highest : value;
 }
 
 function isDecimal(value: string): boolean {
   return /^[-+]?(\d+\.?\d*|\.\d+)(E[-+]?\d+)?$/.test(value);
 }
 
-function withHours(zone: string): string {
+function normalizeUtcOffset(zone: string): string {
   return zone.replace(/^([-+])(\d):/, "$10$2:").replace("-00:00", "+00:00");
 }
 

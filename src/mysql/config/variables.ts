@@ -4,14 +4,14 @@ import type { Session } from "../session.ts";
 
 export type Variable = {
   readonly value: string;
-  /** Set in an option file, by SET PERSIST, or by SET GLOBAL of another account. */
+  /** True if the user set it: in an option file, by SET PERSIST, or by SET GLOBAL. */
   readonly isUsers: boolean;
 };
 
-/** SQL for a row of variables_info: whether the session's own account has set the variable last. */
+/** An SQL condition on variables_info: true if this session's account set the variable last. */
 export const IS_SET_BY_SELF = "SET_USER <=> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)";
 
-/** Those of the named variables that the server has. @throws SqlError */
+/** Reads the named variables. Those that the server does not have are left out. @throws SqlError */
 export async function readVariables(
   session: Session,
   names: readonly string[],
@@ -31,7 +31,11 @@ export async function readVariables(
   }));
 }
 
-/** Not persisted: a persisted value would override what the user later writes into an option file. @throws SqlError */
+/**
+ * Uses SET GLOBAL, because a persisted value would override a later change to the user's option
+ * file.
+ * @throws SqlError
+ */
 export async function setUntilRestart(
   session: Session,
   name: string,

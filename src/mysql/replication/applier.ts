@@ -1,28 +1,33 @@
-// What a server applies of others' transactions: how far behind it is, and why it stopped. Reads only.
+// Read-only queries about a server's replication applier: its lag, and why it stopped.
 
 import { normaliseGtidSet } from "./gtid.ts";
 import type { Session } from "../session.ts";
 
 const CHANNELS = "CHANNEL_NAME IN ('group_replication_applier', 'group_replication_recovery')";
 
-/** Errors of an applier that met other rows or objects than the writer of the transaction had. */
-const CONFLICTS = [
-  [1032, 1062, 1451, 1452, 3819], // no such row, or another one; rows that a key or a check needs or forbids
-  [1007, 1008, 1049], // databases that are there, or not
-  [1050, 1051, 1054, 1060, 1061, 1091, 1146, 1347, 1826], // tables, views, columns, indexes, foreign keys
-  [1677, 13146], // another type of a column, up to 8.0 and since
+/** Applier errors that mean that this server's rows or objects differ from those of the source. */
+const CONFLICT_ERRORS = [
+  [1032, 1062, 1451, 1452, 3819], // missing or duplicate row; foreign key or check violation
+  [1007, 1008, 1049], // database exists, or does not exist
+  [1050, 1051, 1054, 1060, 1061, 1091, 1146, 1347, 1826], // tables, views, columns, keys
+  [1677, 13146], // column type mismatch (up to 8.0, and later)
   [1304, 1305, 1359, 1360, 1537, 1539], // routines, triggers, events
-  [1147, 1396, 1410], // accounts and what they may
+  [1147, 1396, 1410], // accounts and privileges
 ].flat();
 
-/** Selects the oldest error that shows that this server's data cannot be the group's; kept until it applies again. */
+/**
+ * Selects the oldest applier error that proves that this server's data differs from the group's.
+ * The server keeps the error until the applier runs again.
+ */
 export const CONFLICT_SQL = `
   SELECT CONCAT('error ', LAST_ERROR_NUMBER, ': ', LAST_ERROR_MESSAGE)
     FROM performance_schema.replication_applier_status_by_worker
-   WHERE ${CHANNELS} AND LAST_ERROR_NUMBER IN (${CONFLICTS})
+   WHERE ${CHANNELS} AND LAST_ERROR_NUMBER IN (${CONFLICT_ERRORS})
    ORDER BY LAST_ERROR_TIMESTAMP LIMIT 1`;
 
-/** The transactions in the group's relay log that are not executed, and whether the applier runs. */
+/**
+ * The transactions in the group's relay log that are not executed, and whether the applier runs.
+ */
 export type Backlog = { readonly gtids: string; readonly isApplying: boolean };
 
 /** @throws SqlError */
@@ -45,12 +50,12 @@ export async function waitForExecuted(
   await session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)", [gtids, seconds]);
 }
 
-/** Seconds that the applier is behind the original commits; undefined when it has nothing to apply. */
+/** The applier's lag behind the original commits, in seconds. Undefined if it is idle. */
 export async function readLagSeconds(session: Session): Promise<number | undefined> {
-  return await readBehind(session, "group_replication_applier");
+  return await readChannelLag(session, "group_replication_applier");
 }
 
-async function readBehind(session: Session, channel: string): Promise<number | undefined> {
+async function readChannelLag(session: Session, channel: string): Promise<number | undefined> {
   const [row] = await session.query(
     `SELECT MAX(TIMESTAMPDIFF(MICROSECOND, APPLYING_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP, NOW(6))) / 1e6 behind
        FROM performance_schema.replication_applier_status_by_worker
@@ -61,9 +66,10 @@ async function readBehind(session: Session, channel: string): Promise<number | u
 }
 
 /**
- * How far this server is in getting what it lacks: the stage of a clone and that stage's percentage, or how old is
- * what it applies of incremental recovery or of its relay log. Coarse, because every change of it is written to the API server;
- * undefined when it gets nothing. @throws SqlError
+ * Describes how far this server has caught up: the stage and percentage of a clone, the lag of
+ * incremental recovery, or that it is applying its relay log. The values are coarse, because every
+ * change is written to the API server. Undefined if the server is not catching up.
+ * @throws SqlError
  */
 export async function readJoinProgress(session: Session): Promise<string | undefined> {
   const [clone] = await session.query(
@@ -73,20 +79,20 @@ export async function readJoinProgress(session: Session): Promise<string | undef
   if (clone !== undefined) {
     return `clone: ${clone.stage} ${Math.min(100, Math.floor(Number(clone.percent) / 10) * 10)} %`;
   }
-  const seconds = await readBehind(session, "group_replication_recovery");
-  if (seconds !== undefined) return `recovery: applies what is ${roughly(seconds)} old`;
+  const seconds = await readChannelLag(session, "group_replication_recovery");
+  if (seconds !== undefined) return `recovery: ${formatRoughDuration(seconds)} behind`;
   // A worker that has failed still lists its transaction.
   const isApplying = await readLagSeconds(session) !== undefined &&
     (await readBacklog(session)).isApplying;
   return isApplying ? "relay log: applying received transactions" : undefined;
 }
 
-function roughly(seconds: number): string {
+function formatRoughDuration(seconds: number): string {
   const [size, unit] = seconds < 7200 ? [60, "min"] : [3600, "h"];
   return seconds < 120 ? "less than 2 min" : `${Math.floor(seconds / size)} ${unit}`;
 }
 
-/** Last error of the group's appliers, for messages; undefined without one. @throws SqlError */
+/** The last error of the group's appliers, for messages; undefined if none. @throws SqlError */
 export async function readApplierError(session: Session): Promise<string | undefined> {
   const [row] = await session.query(
     `SELECT CHANNEL_NAME channel, LAST_ERROR_NUMBER number, LAST_ERROR_MESSAGE message

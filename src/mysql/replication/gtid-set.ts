@@ -1,5 +1,5 @@
-// Pure: a GTID set that can be compared and extended without a server. test/contract/mysql-gtid.test.ts checks its results
-// against MySQL's.
+// Pure: a GTID set that can be compared and extended without a server.
+// test/contract/mysql-gtid.test.ts checks its results against MySQL's.
 
 import { parseGtidSet, unionGtidSets } from "./gtid.ts";
 
@@ -11,7 +11,7 @@ type Range = { first: bigint; last: bigint };
 export const formatGtid = ({ number, source }: Gtid): string => `${source}:${number}`;
 
 export class GtidSet {
-  /** Sorted; no two ranges of a source touch. */
+  /** The ranges of each source, sorted. They neither overlap nor adjoin. */
   readonly #ranges = new Map<string, Range[]>();
 
   /** @throws if the text is not a GTID set */
@@ -69,7 +69,7 @@ export class GtidSet {
     return result;
   }
 
-  /** As MySQL prints it, without line breaks. */
+  /** Formats the set as MySQL does, but without line breaks. */
   toString(): string {
     const parts = [...this.#ranges].map(([source, ranges]) =>
       source + ranges.map(({ first, last }) => `:${first}-${last}`).join("")

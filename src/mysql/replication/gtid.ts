@@ -1,6 +1,6 @@
-// Pure: GTID sets as text. Reads them, with tags (`uuid:1-5:tag:1-3`, servers from 8.3), and joins them.
-// The agent's decisions ask a server which set contains which (GTID_SUBTRACT, GTID_SUBSET). The archive
-// must be readable without a server, and uses gtid-set.ts.
+// Pure: parses and merges GTID sets as text, including tags (`uuid:1-5:tag:1-3`, from MySQL 8.3).
+// The agent's decisions let a server compare sets (GTID_SUBTRACT, GTID_SUBSET). The archive must be
+// readable without a server, and uses gtid-set.ts.
 
 export type GtidInterval = {
   readonly source: string;
@@ -9,12 +9,12 @@ export type GtidInterval = {
   readonly last: bigint;
 };
 
-/** The intervals of a set, in its order; undefined if the text is no GTID set. */
+/** Returns the intervals in the order written, or undefined if the text is not a GTID set. */
 export function parseGtidSet(text: string): readonly GtidInterval[] | undefined {
   return parseNormalised(normaliseGtidSet(text));
 }
 
-const SOURCE = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+const SOURCE_UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 function parseNormalised(text: string): GtidInterval[] | undefined {
   const intervals: GtidInterval[] = [];
@@ -22,7 +22,7 @@ function parseNormalised(text: string): GtidInterval[] | undefined {
     if (part === "") continue;
     const fields = part.split(":");
     const source = fields[0] ?? "";
-    if (!SOURCE.test(source)) return undefined;
+    if (!SOURCE_UUID.test(source)) return undefined;
     let tag = "";
     for (let n = 1; n < fields.length; n++) {
       const field = fields[n] ?? "";
@@ -44,28 +44,28 @@ function parseNormalised(text: string): GtidInterval[] | undefined {
   return intervals;
 }
 
-/** How many transactions a set holds; 0 for a text that is no set. */
+/** Counts the transactions in a set. Returns 0 if the text is not a GTID set. */
 export function countTransactions(text: string): number {
   const intervals = parseGtidSet(text) ?? [];
   return Number(intervals.reduce((sum, { first, last }) => sum + last - first + 1n, 0n));
 }
 
-/** Without the line breaks and spaces that the server puts between sources. */
+/** Removes the line breaks and spaces that the server puts between sources. */
 export function normaliseGtidSet(text: string): string {
   return text.replace(/\s+/g, "");
 }
 
 /**
- * A set holding all of the given ones, as a server would write it: one text for one set, however it was given. Texts
- * that are no sets stay as they are.
+ * Returns the union in the server's canonical form, so equal sets give equal text. If an argument
+ * is not a GTID set, the arguments are only joined.
  */
 export function unionGtidSets(...sets: readonly string[]): string {
-  const distinct = new Set(sets.map(normaliseGtidSet)); // members mostly have the same
+  const distinct = new Set(sets.map(normaliseGtidSet)); // members usually have equal sets
   const text = [...distinct].filter((set) => set !== "").join(",");
   const intervals = parseNormalised(text);
   if (intervals === undefined) return text;
   const merged: GtidInterval[] = [];
-  for (const next of intervals.sort(inOrder)) {
+  for (const next of intervals.sort(compareIntervals)) {
     const before = merged.at(-1);
     const same = before?.source === next.source && before.tag === next.tag;
     if (!same || next.first > before.last + 1n) merged.push(next);
@@ -73,25 +73,27 @@ export function unionGtidSets(...sets: readonly string[]): string {
   }
   return merged.map(({ source, tag, first, last }, n) => {
     const before = merged[n - 1];
-    const begins = before?.source === source ? "" : `${before === undefined ? "" : ","}${source}`;
-    const tagged = tag === "" || (begins === "" && before?.tag === tag) ? "" : `:${tag}`;
-    return `${begins}${tagged}:${first === last ? first : `${first}-${last}`}`;
+    const sourcePrefix = before?.source === source
+      ? ""
+      : `${before === undefined ? "" : ","}${source}`;
+    const tagPrefix = tag === "" || (sourcePrefix === "" && before?.tag === tag) ? "" : `:${tag}`;
+    return `${sourcePrefix}${tagPrefix}:${first === last ? first : `${first}-${last}`}`;
   }).join("");
 }
 
-// As a server orders what it writes: of a source what has no tag comes first.
-function inOrder(a: GtidInterval, b: GtidInterval): number {
+// The server's order: by source, then by tag with untagged intervals first, then by number.
+function compareIntervals(a: GtidInterval, b: GtidInterval): number {
   if (a.source !== b.source) return a.source < b.source ? -1 : 1;
   if (a.tag !== b.tag) return a.tag < b.tag ? -1 : 1;
   return a.first < b.first ? -1 : 1;
 }
 
-/** The part of a set, as a server writes it, that comes from one source. */
-export function ofSource(set: string, source: string): string {
+/** Returns the part of a canonical set that comes from one source UUID. */
+export function filterGtidsBySource(set: string, source: string): string {
   return normaliseGtidSet(set).split(",").filter((part) => part.startsWith(`${source}:`)).join(",");
 }
 
-/** For messages: the set, shortened to its first sources. */
+/** Shortens a set to its first three sources, for messages. */
 export function describeGtidSet(text: string): string {
   const parts = normaliseGtidSet(text).split(",").filter((part) => part !== "");
   if (parts.length === 0) return "(empty)";

@@ -1,18 +1,20 @@
-// Pure: which of two views of a group is older. Agents and operator must agree on that.
+// Pure: orders Group Replication view IDs. The agents and the operator must use the same order.
 
-/** `created:changes` of a group; only the second grows for certain. Undefined outside a group. */
+/** Parses `timestamp:counter`. Only the counter is monotonic. Undefined outside a group. */
 function parseViewId(viewId: string): readonly [bigint, bigint] | undefined {
   const match = /^(\d+):(\d+)$/.exec(viewId);
   return match === null ? undefined : [BigInt(match[1] ?? 0), BigInt(match[2] ?? 0)];
 }
 
 /**
- * Whether view `a` is certainly older than `b`. Views of a group that was started again are not compared: the
- * first number is the wall clock of the server that started it, which may be wrong by hours.
+ * Whether view `a` is certainly older than `b`. Views from before and after a reboot of the group
+ * are not compared: the timestamp comes from the clock of the server that bootstrapped the group,
+ * which may be wrong by hours.
  */
 export function isOlderView(a: string, b: string): boolean {
-  if (a === b) return false; // as nearly always
-  const [left, right] = [parseViewId(a), parseViewId(b)];
+  if (a === b) return false; // the common case
+  const left = parseViewId(a);
+  const right = parseViewId(b);
   if (left === undefined || right === undefined) return false;
   return left[0] === right[0] && left[1] < right[1];
 }

@@ -1,21 +1,22 @@
-// Pure: why a run of MySQL Shell failed, as a closed union of what the caller can do about it.
+// Pure: classifies a failed run of MySQL Shell by what the caller can do about it.
 //
-// The error number decides, never its type or its text (one number comes as "MYSQLSH 51155" and as
-// "MySQL Error 51155"), except for the few AdminAPI errors that have no number. Below 10000 the number is
-// the server's, 2000-2999 the client library's, from 51000 the AdminAPI's. A failure never means "there
-// is no cluster": that is decided by facts read with SQL.
+// The error number decides, not its prefix or text (the same error appears as "MYSQLSH 51155" and
+// as "MySQL Error 51155"), except for the few AdminAPI errors that have no number. Numbers
+// 2000-2999 come from the client library, others below 10000 from the server, and those from 51000
+// from the AdminAPI. A failure never proves that there is no cluster: only facts read with SQL
+// decide that.
 
 import type { ExecResult } from "../exec.ts";
 import { parseShellOutput, type ShellOutput } from "./output.ts";
 
 export type ShellFailureKind =
-  | "alreadyMember" // what was asked for is so already
-  | "diverged" // transactions that the group does not have
-  | "incompatible" // version, configuration or certificates: trying again cannot help
+  | "alreadyMember" // the instance is already in the cluster
+  | "diverged" // the instance has errant transactions
+  | "incompatible" // version, configuration or certificates: a retry cannot help
   | "denied"
-  | "unreachable" // a server does not answer, or takes no more connections: nothing was tried
-  | "usage" // our mistake or another Shell version
-  | "other"; // look again, then try again
+  | "unreachable" // a server is down or at its connection limit: nothing was changed
+  | "usage" // a bug in the agent, or an unsupported MySQL Shell version
+  | "other"; // observe the servers again, then retry
 
 export type ShellFailure = {
   readonly kind: ShellFailureKind;
@@ -23,7 +24,9 @@ export type ShellFailure = {
   readonly message: string;
 };
 
-const BY_CODE: Readonly<Record<Exclude<ShellFailureKind, "usage" | "other">, readonly number[]>> = {
+const ERROR_CODES: Readonly<
+  Record<Exclude<ShellFailureKind, "usage" | "other">, readonly number[]>
+> = {
   alreadyMember: [51301, 51305, 51306],
   diverged: [51152],
   incompatible: [2026, 51107, 51150, 51312, 51604, 51605, 51606],
@@ -32,7 +35,7 @@ const BY_CODE: Readonly<Record<Exclude<ShellFailureKind, "usage" | "other">, rea
 };
 
 // Texts of errors without a number; each is in a recorded transcript or in the Shell's source.
-const BY_TEXT: readonly [RegExp, ShellFailureKind][] = [
+const ERROR_TEXTS: readonly [RegExp, ShellFailureKind][] = [
   [/is already part of this InnoDB Cluster|already belongs to an InnoDB cluster/i, "alreadyMember"],
   [/^Unsupported server version|Instance check failed/, "incompatible"],
   [/has asynchronous replication configured|topology type .* does not match/, "incompatible"],
@@ -41,16 +44,18 @@ const BY_TEXT: readonly [RegExp, ShellFailureKind][] = [
   [/has a lower GTID when compared|^To reboot a Cluster with GTID confli/, "diverged"],
   [/unknown option --|is the last member of the cluster|is in Multi-Primary mode/, "usage"],
 ];
-/** Error 2026 of a server that died during the TLS handshake, which says nothing about certificates. */
-const HANDSHAKE_CUT = /error:00000000:|unexpected eof while reading/;
+/**
+ * Error 2026 of a server that died during the TLS handshake, which says nothing about certificates.
+ */
+const HANDSHAKE_INTERRUPTED = /error:00000000:|unexpected eof while reading/;
 const LABEL_IN_USE = /^Instance '(.+)' is already using label /;
 
 const ERROR_LINE =
   /^(?:(?:MYSQLSH|MySQL Error|[A-Za-z]+Error|Error)(?: (\d+))?(?: \([0-9A-Z]{5}\))?: )?([\s\S]*?)\s*$/;
 
 /**
- * The failure of a run, or undefined if it succeeded: only the exit code decides that. `target` is the `host:port` that
- * the call was about.
+ * Returns the failure of a run, or undefined if it exited with code 0 in time. `target` is the
+ * `host:port` of the instance that the call changes.
  */
 export function parseShellFailure(result: ExecResult, target?: string): ShellFailure | undefined {
   if (result.code === 0 && !result.timedOut) return undefined;
@@ -60,7 +65,8 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
   const output = parseShellOutput(result.stdout);
   const { code, message } = lastError(output, result);
   const known = code === undefined ? {} : { code };
-  // A member that is added again is refused for its own label; the label of another one stays taken.
+  // MySQL Shell reports a label conflict when a member is added twice. If the label belongs to
+  // another instance, a retry cannot help.
   const owner = LABEL_IN_USE.exec(message)?.[1];
   const kind = owner === undefined
     ? kindOf(result, code, message)
@@ -73,13 +79,16 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
 function kindOf(result: ExecResult, code: number | undefined, text: string): ShellFailureKind {
   if (result.signal !== null || result.timedOut) return "other"; // its effect is unknown
   if (result.code === 10) return "usage";
-  if (code === 2026 && HANDSHAKE_CUT.test(text)) return "unreachable";
-  if (code === undefined) return BY_TEXT.find(([pattern]) => pattern.test(text))?.[1] ?? "other";
-  const kinds = Object.keys(BY_CODE) as (keyof typeof BY_CODE)[];
-  return kinds.find((kind) => BY_CODE[kind].includes(code)) ?? "other";
+  if (code === 2026 && HANDSHAKE_INTERRUPTED.test(text)) return "unreachable";
+  if (code === undefined) {
+    return ERROR_TEXTS.find(([pattern]) => pattern.test(text))?.[1] ?? "other";
+  }
+  const kinds = Object.keys(ERROR_CODES) as (keyof typeof ERROR_CODES)[];
+  return kinds.find((kind) => ERROR_CODES[kind].includes(code)) ?? "other";
 }
 
-// Said before a verdict that does not repeat it; a list follows as a message of its own.
+// Causes that MySQL Shell prints before its final error, which does not repeat them. A list of
+// tables may follow as a separate message.
 const REASON =
   /do not have a Primary Key or equivalent column:|^Found unexpected replication channel/;
 

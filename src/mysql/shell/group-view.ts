@@ -1,6 +1,6 @@
-// Pure: the JSON of `cluster status`, as far as it is used: what the AdminAPI itself thinks of each entry
-// in its metadata. Unknown words stay as they are; a reader treats what it does not know as unhealthy.
-// A missing or garbled result means "ask again", never "there is no cluster".
+// Pure: parses the needed parts of `cluster status`, the AdminAPI's view of each instance in its
+// metadata. Unknown states are passed on, and callers treat them as unhealthy. A missing or invalid
+// result means that the call must be repeated, never that there is no cluster.
 
 import { z } from "zod";
 import type { ShellOutput } from "./output.ts";
@@ -31,7 +31,9 @@ export type GroupViewMember = z.infer<typeof memberSchema>;
 
 export type GroupView = {
   readonly clusterName: string;
-  /** OK, OK_PARTIAL, OK_NO_TOLERANCE, OK_NO_TOLERANCE_PARTIAL, NO_QUORUM, ERROR, FENCED_WRITES, … */
+  /**
+   * OK, OK_PARTIAL, OK_NO_TOLERANCE, OK_NO_TOLERANCE_PARTIAL, NO_QUORUM, ERROR, FENCED_WRITES, …
+   */
   readonly status: string;
   readonly statusText: string;
   readonly multiPrimary: boolean;
@@ -43,7 +45,7 @@ export type GroupView = {
   readonly source: string;
 };
 
-/** The view in the output of `cluster status`; undefined if there is none in it. */
+/** Returns undefined if the output holds no valid result of `cluster status`. */
 export function parseGroupView(output: ShellOutput): GroupView | undefined {
   const parsed = statusSchema.safeParse(output.result);
   if (!parsed.success) return undefined;

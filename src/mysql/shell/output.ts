@@ -1,6 +1,7 @@
-// Pure: the lines that MySQL Shell prints with --json=raw. One JSON object per line; messages carry one
-// of five words, anything else is the result. Errors also occur in runs that succeed, and "status" is
-// both a kind of message and a result of dba check-instance-configuration: only the exit code decides.
+// Pure: parses the output of MySQL Shell with --json=raw, one JSON object per line. An object whose
+// key is a message kind is a message; any other object is the result. "status" is both a message
+// kind and a result field of `dba check-instance-configuration`. Error messages also occur in
+// successful runs, so only the exit code shows a failure.
 
 import { parseJson } from "../../base/json.ts";
 
@@ -13,7 +14,7 @@ export type ShellOutput = {
   readonly messages: readonly ShellMessage[];
   /** The last object that is not a message. */
   readonly result?: Readonly<Record<string, unknown>>;
-  /** Lines that are no JSON object, kept for diagnosis. */
+  /** Lines that are not JSON objects, kept for diagnosis. */
   readonly rest: readonly string[];
 };
 
@@ -49,5 +50,5 @@ function messageOf(object: Record<string, unknown>): ShellMessage | undefined {
 function parseObject(line: string): Record<string, unknown> | undefined {
   const value = parseJson(line);
   const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
-  return isObject ? value as Record<string, unknown> : undefined; // kept as a line for diagnosis
+  return isObject ? value as Record<string, unknown> : undefined;
 }

@@ -1,9 +1,9 @@
-// Pure: what the agent may ask MySQL Shell to do, and the command line for it. A closed union, so that
-// nothing else can ever be run, and no text of a user becomes the name of an option.
+// Pure: the MySQL Shell calls that the agent can make, and their command lines. The calls are a
+// closed union, so that nothing else can be run and no user input becomes the name of an option.
 //
-// Invariants: the password is only in the option file, which must be the first argument; prompts are off;
-// every free text is a typed value (`:str`), because the Shell otherwise reads 123 or true as such; no
-// positional argument begins with "-". Why each switch is there: README.md.
+// The password is only in the option file, which must be the first argument. Prompts are off. Every
+// free text is typed as `:str`, because MySQL Shell would otherwise read 123 or true as a number or
+// boolean. No positional argument begins with "-". ../README.md explains the options.
 
 import type { ExecRequest } from "../exec.ts";
 
@@ -17,7 +17,7 @@ export type CreateOptions = {
   readonly consistency?: string | undefined;
 };
 
-/** Everything that MySQL Shell is ever asked. Targets are other than, or the same as, the session's server. */
+/** Every call of MySQL Shell. A `target` may or may not be the server that it connects to. */
 export type ShellCall =
   | { readonly type: "create-cluster"; readonly name: string; readonly options: CreateOptions }
   | {
@@ -25,13 +25,15 @@ export type ShellCall =
     readonly target: Endpoint;
     readonly label: string;
     readonly method: RecoveryMethod;
-    /** As the first member has it from create-cluster. Unset: the Shell's default. */
+    /**
+     * The value that create-cluster gave the first member. If unset, MySQL Shell's default applies.
+     */
     readonly autoRejoinTries?: number | undefined;
   }
   | {
     readonly type: "rejoin-instance";
     readonly target: Endpoint;
-    /** Unset: the Shell chooses, and refuses when transactions would be lost. */
+    /** If unset, MySQL Shell chooses, and refuses to rejoin if transactions would be lost. */
     readonly method?: RecoveryMethod | undefined;
   }
   | { readonly type: "remove-instance"; readonly target: Endpoint; readonly force: boolean }
@@ -40,9 +42,13 @@ export type ShellCall =
     readonly target: Endpoint;
     readonly runningTransactionsTimeoutSeconds: number;
   }
-  /** Names a member as its Pod; the first one is named by its address until then. */
+  /**
+   * Labels a member with its Pod's name. create-cluster labels the first member with its address.
+   */
   | { readonly type: "set-label"; readonly target: Endpoint; readonly label: string }
-  /** `seed` must be a member that holds everything: the Shell refuses one that does not, unless forced. */
+  /**
+   * `seed` must have all transactions. MySQL Shell rejects any other seed unless `force` is set.
+   */
   | {
     readonly type: "reboot-cluster";
     readonly name: string;
@@ -53,20 +59,21 @@ export type ShellCall =
 
 export type ShellCallType = ShellCall["type"];
 
-/** Where the programs and files of one agent are. */
-export type ShellPlaces = {
+/** The paths that a run of MySQL Shell needs. */
+export type ShellPaths = {
   readonly file: string;
   /** Option file with [client] user and password; 0600 on a memory volume. */
   readonly optionFile: string;
   /** Writable folder for the Shell's log and configuration. */
   readonly workDirectory: string;
-  /** PATH of the program, from the agent's own environment. */
+  /** The PATH variable for MySQL Shell, taken from the agent's environment. */
   readonly path: string;
 };
 
 const MINUTE_MS = 60_000;
 
-// Clone copies the whole database: its progress is watched by SQL, the limit only ends what hangs.
+// Adding or rejoining may clone the entire database, so their timeouts only catch a hung run. The
+// agent follows the clone's progress with SQL.
 const TIMEOUT_MS: Record<ShellCallType, number> = {
   "create-cluster": 5 * MINUTE_MS,
   "add-instance": 24 * 60 * MINUTE_MS,
@@ -74,49 +81,54 @@ const TIMEOUT_MS: Record<ShellCallType, number> = {
   "remove-instance": 5 * MINUTE_MS,
   "set-primary-instance": 2 * MINUTE_MS,
   "set-label": MINUTE_MS,
-  // It brings the other members back, too.
+  // A reboot also rejoins the other members.
   "reboot-cluster": 60 * MINUTE_MS,
   status: 90_000,
 };
 
-/** The run of MySQL Shell for a call, in a session on `session`. @throws on a host that is none. */
+/** Builds the command line for a call that connects to `session`. @throws on an invalid name */
 export function shellRequest(
   call: ShellCall,
   session: Endpoint,
-  places: ShellPlaces,
+  paths: ShellPaths,
 ): ExecRequest {
   return {
-    file: places.file,
+    file: paths.file,
     args: [
-      `--defaults-file=${places.optionFile}`,
+      `--defaults-file=${paths.optionFile}`,
       "--mysql",
       "--no-wizard",
       "--json=raw",
       "--quiet-start=2",
       "--disable-plugins",
       "--disable-builtin-plugins",
-      `--log-file=${places.workDirectory}/mysqlsh.log`,
+      `--log-file=${paths.workDirectory}/mysqlsh.log`,
       "--log-level=warning",
       "--connect-timeout=5000",
-      `--host=${checkedHost(session.host)}`,
+      `--host=${validateHost(session.host)}`,
       `--port=${session.port}`,
       "--",
       ...callArguments(call),
     ],
-    env: shellEnvironment(places),
-    cwd: places.workDirectory,
+    env: shellEnvironment(paths),
+    cwd: paths.workDirectory,
     timeoutMs: TIMEOUT_MS[call.type],
     killAfterMs: 2 * MINUTE_MS,
   };
 }
 
-/** A member outside the majority ends its client connections by itself, even without an agent. */
+/** A member that loses the majority disconnects its clients by itself, even without an agent. */
 const EXIT_STATE_ACTION = "--exitStateAction=OFFLINE_MODE";
 
 function callArguments(call: ShellCall): string[] {
   switch (call.type) {
     case "create-cluster":
-      return ["dba", "create-cluster", checkedName(call.name), ...createOptions(call.options)];
+      return [
+        "dba",
+        "create-cluster",
+        validateClusterName(call.name),
+        ...createOptions(call.options),
+      ];
     case "add-instance":
       return [
         "cluster",
@@ -153,13 +165,13 @@ function callArguments(call: ShellCall): string[] {
         "set-instance-option",
         address(call.target),
         "label",
-        checkedLabel(call.label),
+        validateLabel(call.label),
       ];
     case "reboot-cluster":
       return [
         "dba",
         "reboot-cluster-from-complete-outage",
-        checkedName(call.name),
+        validateClusterName(call.name),
         `--primary=${address(call.seed)}`,
         `--force=${call.force}`,
       ];
@@ -173,7 +185,8 @@ function createOptions(options: CreateOptions): string[] {
     "--communicationStack=MYSQL",
     // Every transaction since the beginning is in the binary logs: an empty member needs no clone.
     "--gtidSetIsComplete=true",
-    // The agent starts Group Replication itself: an automatic start that finds no group blocks for 60 s.
+    // The agent starts Group Replication itself: an automatic start that finds no group blocks for
+    // 60 s.
     "--manualStartOnBoot=true",
     EXIT_STATE_ACTION,
     `--expelTimeout=${options.expelTimeoutSeconds}`,
@@ -185,12 +198,12 @@ function createOptions(options: CreateOptions): string[] {
   ];
 }
 
-function shellEnvironment(places: ShellPlaces): Record<string, string> {
+function shellEnvironment(paths: ShellPaths): Record<string, string> {
   return {
-    PATH: places.path,
-    HOME: places.workDirectory,
-    TMPDIR: places.workDirectory,
-    MYSQLSH_USER_CONFIG_HOME: places.workDirectory,
+    PATH: paths.path,
+    HOME: paths.workDirectory,
+    TMPDIR: paths.workDirectory,
+    MYSQLSH_USER_CONFIG_HOME: paths.workDirectory,
     LC_ALL: "C.UTF-8",
     MYSQLSH_TERM_COLOR_MODE: "nocolor",
     MYSQLSH_CREDENTIAL_STORE_SAVE_PASSWORDS: "never",
@@ -198,31 +211,33 @@ function shellEnvironment(places: ShellPlaces): Record<string, string> {
   };
 }
 
-/** `host:port` of an instance. @throws on a host that could be taken for something else. */
+/** Formats an instance as `host:port`. @throws if the host is not a valid DNS name */
 export function address(endpoint: Endpoint): string {
-  return `${checkedHost(endpoint.host)}:${endpoint.port}`;
+  return `${validateHost(endpoint.host)}:${endpoint.port}`;
 }
 
-function checkedHost(host: string): string {
+function validateHost(host: string): string {
   if (/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/i.test(host) && host.length <= 253) return host;
   throw new Error(`Cannot pass host ${JSON.stringify(host)} to MySQL Shell: not a DNS name`);
 }
 
-function checkedName(name: string): string {
+function validateClusterName(name: string): string {
   if (/^[a-z_][-a-z0-9_.]{0,62}$/i.test(name)) return name;
   throw new Error(`Cannot create cluster ${JSON.stringify(name)}: not a name MySQL Shell accepts`);
 }
 
-// An argument has no type: the Shell would take 123, true or null for a value of that type. No Pod of a
-// StatefulSet has such a name.
-function checkedLabel(label: string): string {
+// A positional argument cannot be typed, so MySQL Shell would read 123, true or null as such a
+// value. The name of a StatefulSet's Pod is never ambiguous.
+function validateLabel(label: string): string {
   if (/^[a-z][-a-z0-9.]*-\d+$/.test(label)) return label;
   throw new Error(
-    `Cannot name a member ${JSON.stringify(label)}: not the name of a Pod with a number`,
+    `Cannot name a member ${
+      JSON.stringify(label)
+    }: the label must be the name of a StatefulSet's Pod`,
   );
 }
 
-// The Shell unescapes these in every string value.
+// MySQL Shell unescapes these characters in every string value.
 function escaped(text: string): string {
   return text.replace(/[\\"',=]/g, "\\$&");
 }

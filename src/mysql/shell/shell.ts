@@ -1,6 +1,6 @@
-// Runs MySQL Shell calls, one at a time, and turns their output into values. Knows nothing of when a call
-// is allowed: that is decided above, under the Lease. An outcome that is "ok" still proves nothing about
-// the member's state; the caller looks again with SQL.
+// Runs MySQL Shell calls, one at a time, and parses their output. The caller decides when a call is
+// allowed, and holds the Lease. A successful call does not prove the member's state, so the caller
+// checks that with SQL afterwards.
 
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -13,7 +13,7 @@ import {
   address,
   type Endpoint,
   type ShellCall,
-  type ShellPlaces,
+  type ShellPaths,
   shellRequest,
 } from "./request.ts";
 
@@ -23,16 +23,16 @@ export type ShellOutcome =
 
 export type ShellOptions = {
   readonly exec: Exec;
-  readonly places: ShellPlaces;
+  readonly places: ShellPaths;
   readonly log: Logger;
   readonly clock: Clock;
-  /** Seconds of each run, by operation and outcome. */
+  /** The duration of each run, by operation and outcome. */
   readonly seconds: Histogram;
 };
 
-const KEPT_LINES = 20;
+const LOGGED_OUTPUT_LINES = 20;
 
-/** MySQL Shell, as one agent uses it. */
+/** Runs the MySQL Shell calls of one agent in sequence. */
 export class Shell {
   readonly #options: ShellOptions;
   #last: Promise<unknown> = Promise.resolve();
@@ -41,10 +41,10 @@ export class Shell {
     this.#options = options;
   }
 
-  /** Runs one call to its end after all earlier ones. Never throws for what the Shell reports. */
+  /** Runs a call after all earlier ones. A failure of MySQL Shell is returned, not thrown. */
   run(call: ShellCall, session: Endpoint, signal: AbortSignal): Promise<ShellOutcome> {
     const outcome = this.#last.then(() => this.#run(call, session, signal));
-    this.#last = outcome.catch(() => {}); // reported to whoever asked for that call
+    this.#last = outcome.catch(() => {}); // the caller gets the error through `outcome`
     return outcome;
   }
 
@@ -78,7 +78,7 @@ export class Shell {
       kind: failure.kind,
       code: failure.code,
       err: failure.message,
-      said: run.output.messages.slice(-KEPT_LINES).map((line) => redact(line.text.trim())),
+      said: run.output.messages.slice(-LOGGED_OUTPUT_LINES).map((line) => redact(line.text.trim())),
       stderr: run.result.stderr.slice(-2000),
     });
   }

@@ -29,7 +29,11 @@ t.test("chooseDonor()", async (t) => {
     ],
     ["a server outside of a group", [row("", { state: "OFFLINE" })], /in no group/],
     ["a minority", [primary, row("main-1", { state: "UNREACHABLE" })], /no majority/],
-    ["another version", [row("main-0", { version: "8.4.2" })], /run 8.4.2, and the server/],
+    [
+      "another version",
+      [row("main-0", { version: "8.4.2" })],
+      /run 8.4.2, but the backup Job's server/,
+    ],
   ];
   for (const [name, group, expected] of rows) {
     const choice = chooseDonor(group, "9.7.4-2");

@@ -1,7 +1,7 @@
 // What goes out of a dump before a group gets it, and what says that a dump is whole.
 
 import t from "tap";
-import { assertWhole, DumpTail, GtidFilter } from "../../../src/backup/dump-text.ts";
+import { assertDumpComplete, DumpTail, GtidFilter } from "../../../src/backup/dump-text.ts";
 import { Chance } from "../../model/chance.ts";
 
 const SET = "'11111111-1111-1111-1111-111111111111:1-5,\n22222222-1111-1111-1111-111111111111:1-5'";
@@ -42,9 +42,9 @@ t.test("only mysqldump's own statements about GTIDs go, however the text is cut"
   t.end();
 });
 
-t.test("assertWhole()", (t) => {
+t.test("assertDumpComplete()", (t) => {
   const end = "-- Dump completed on 2026-01-02  3:04:05\n";
-  t.doesNotThrow(() => assertWhole({ code: 0, stderr: "" }, end));
+  t.doesNotThrow(() => assertDumpComplete({ code: 0, stderr: "" }, end));
   const rows: [string, { code: number | null; stderr: string }, string, RegExp][] = [
     [
       "an error",
@@ -53,10 +53,10 @@ t.test("assertWhole()", (t) => {
       /Got error: 1$/,
     ],
     ["killed", { code: null, stderr: "" }, "", /ended with a signal/],
-    ["no end", { code: 0, stderr: "" }, "INSERT", /ended with 0/],
+    ["no end", { code: 0, stderr: "" }, "INSERT", /ended with exit code 0/],
   ];
   for (const [name, given, text, message] of rows) {
-    t.throws(() => assertWhole(given, text), { message }, name);
+    t.throws(() => assertDumpComplete(given, text), { message }, name);
   }
   t.end();
 });

@@ -3,7 +3,7 @@
 import process from "node:process";
 import t from "tap";
 import {
-  layOut,
+  computeChunkLayout,
   type Manifest,
   readManifest,
   writeManifest,
@@ -29,7 +29,7 @@ const manifest: Manifest = {
 const key = sealKey("a text of more than 32 characters");
 const other = sealKey("another text of more than 32 characters");
 
-t.test("layOut() gives each byte of each file to one place in one chunk", async (t) => {
+t.test("computeChunkLayout() gives each byte of each file to one place in one chunk", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
   const chance = new Chance(seed);
   for (let run = 0; run < 300; run++) {
@@ -37,7 +37,7 @@ t.test("layOut() gives each byte of each file to one place in one chunk", async 
       path: `f${index}`,
       bytes: chance.is(0.3) ? 0 : chance.below(40),
     }));
-    const layout = layOut({ files, chunkBytes: 1 + chance.below(16) });
+    const layout = computeChunkLayout({ files, chunkBytes: 1 + chance.below(16) });
     const seen = new Map(files.map(({ path }) => [path, 0]));
     for (let chunk = 0; chunk < layout.count; chunk++) {
       let offset = 0;
@@ -66,7 +66,9 @@ t.test("a manifest comes back as it was, and sealed nobody can read it", async (
 
 t.test("a manifest that is newer or leads out of its folder is refused", async (t) => {
   const text = (changes: object) => Buffer.from(JSON.stringify({ ...manifest, ...changes }));
-  await t.rejects(readManifest(text({ format: 2 })), { message: /newer version.*is 2, this one/ });
+  await t.rejects(readManifest(text({ format: 2 })), {
+    message: /newer version.*is 2, this operator/,
+  });
   for (const path of ["../a", "/a", "a/../../b", "a/..", ".", ""]) {
     await t.rejects(readManifest(text({ files: [{ path, bytes: 1 }] })), path);
     await t.rejects(readManifest(text({ folders: [path] })), path);

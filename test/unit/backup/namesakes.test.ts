@@ -3,7 +3,7 @@
 import t from "tap";
 import type { ArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
 import {
-  readNamesakes,
+  readSameNameEpochs,
   withSuccessors,
 } from "../../../src/backup/point-in-time/recreated-clusters.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
@@ -35,7 +35,7 @@ for (const [name, { gtids, root, start }, expected] of rows) {
     await put(`${log}/begin.json`, { format: 1, previous: "" });
     await put("e-0/20260103000000-0a1b2c3d.000002/begin.json", { format: 1, previous: "" });
     await put("e-0/alive", { until: "2026-01-03T00:00:00Z", gtids, log, bytes: 0 });
-    const namesakes = await readNamesakes(store, ROOT, signal);
+    const namesakes = await readSameNameEpochs(store, ROOT, signal);
     const backup = { root: ROOT, gtidExecuted: `${UUID}:1-10` };
     t.equal(withSuccessors(index, namesakes, backup).isSuperseded, expected);
   });

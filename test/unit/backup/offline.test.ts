@@ -168,7 +168,7 @@ t.test("a profile of a credentials file is read however it is laid out", async (
   t.strictSame([...results], ["ID a/b+c#d== token="]);
   t.throws(() => parseCredentials("[a]\n[b]", "dr"), /set --profile to one of a, b$/);
   t.throws(() => parseCredentials("[dr]\nrole_arn = x", "dr"), /needs aws_access_key_id/);
-  t.throws(() => parseCredentials("ID:secret", "dr"), /it is no AWS credentials file$/);
+  t.throws(() => parseCredentials("ID:secret", "dr"), /it is not an AWS credentials file$/);
 });
 
 t.test("a backup becomes a data directory, and a second run overwrites nothing", async (t) => {

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { checkStorage } from "../../../src/backup/create/create.ts";
-import { chunksProblem } from "../../../src/backup/create/read-back.ts";
+import { findChunksProblem } from "../../../src/backup/create/read-back.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { error, listing, type Scripted, serveScript } from "../objectstore/scripted-s3.ts";
@@ -18,7 +18,7 @@ t.test("every chunk must be listed with its size", async (t) => {
   ];
   for (const [sizes, problem] of rows) {
     const manifest = { chunks: sizes.map((bytes) => ({ bytes, sha256: "" })) };
-    t.equal(await chunksProblem(store, { folder: "b", manifest }, signal), problem);
+    t.equal(await findChunksProblem(store, { folder: "b", manifest }, signal), problem);
   }
 });
 
@@ -26,7 +26,7 @@ t.test("backup check fails unless its object can be read and listed", async (t) 
   const empty = { status: 200, body: listing([]) };
   const rows: [afterPut: Scripted[], RegExp][] = [
     [[{ status: 404, body: error("NoSuchKey") }], /accepted b-a\/begun but does not have it/],
-    [[{ status: 200, body: "other" }], /returns other bytes/],
+    [[{ status: 200, body: "other" }], /returns different content/],
     [
       [{ status: 200, body: '{"at":"1970-01-01T00:00:00Z"}' }, empty],
       /does not list what it has stored: b-a\/begun is missing; check that the endpoint/,

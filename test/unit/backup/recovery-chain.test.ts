@@ -80,7 +80,7 @@ const CASES: [string, Case, string | RegExp][] = [
   ["an idle time up to the checkpoint", { logs: two, alive: 40, until: 40 }, "1-30 at 40"],
   ["latest", { logs: two, alive: 40, until: LATEST }, "1-30 at 40"],
   ["after the checkpoint", { logs: two, alive: 40, until: 41 }, /ends before.* is .*:40Z$/],
-  ["before the backup", { logs: two, alive: 40, until: 9 }, /take an earlier one/],
+  ["before the backup", { logs: two, alive: 40, until: 9 }, /use an earlier backup/],
   ["no archive", { logs: [], until: LATEST }, /no binary logs.*leave out until/],
   ["before a gap", { logs: gap, alive: 40, until: 15 }, "1-15 at 15"],
   ["in a gap", { logs: gap, alive: 40, until: 22 }, /has a gap.*:21-30\. .* is .*:20Z$/],

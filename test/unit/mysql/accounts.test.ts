@@ -2,7 +2,7 @@ import t from "tap";
 import { parseOptionFile } from "../../../fixtures/mysqlsh/shell/option-file.ts";
 import { START_UP_OPTIONS } from "../../../fixtures/mysqlsh/shell/start-up-options.ts";
 import {
-  passwordIn,
+  passwordFromSecret,
   renderAgentSql,
   renderInitSql,
   renderOptionFile,
@@ -40,9 +40,9 @@ t.test("the SQL files are one statement per line, not binlogged, and hold no pas
   t.end();
 });
 
-t.test("passwordIn() leaves out one final line break", (t) => {
+t.test("passwordFromSecret() leaves out one final line break", (t) => {
   const texts = ["pw", "pw\n", "pw\r\n", " pw \n"];
-  t.same(texts.map(passwordIn), ["pw", "pw", "pw", " pw "]);
+  t.same(texts.map(passwordFromSecret), ["pw", "pw", "pw", " pw "]);
   t.end();
 });
 

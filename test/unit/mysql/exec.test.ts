@@ -5,7 +5,7 @@ import process from "node:process";
 import t from "tap";
 import { systemClock } from "../../../src/base/clock.ts";
 import { parsePing, pingRequest } from "../../../src/mysql/admin.ts";
-import { createExec, type ExecRequest, withShortLog } from "../../../src/mysql/exec.ts";
+import { createExec, type ExecRequest, withLogSizeLimit } from "../../../src/mysql/exec.ts";
 
 const exec = createExec(systemClock);
 const NEVER = new AbortController().signal;
@@ -83,11 +83,11 @@ t.test("pingRequest() has no password", (t) => {
   t.end();
 });
 
-t.test("withShortLog() keeps a log from filling the memory volume", async (t) => {
+t.test("withLogSizeLimit() keeps a log from filling the memory volume", async (t) => {
   const folder = t.testdir({ short: "x".repeat(1000), long: "x".repeat(2 << 20) });
   const ended = { code: 0, signal: null, stdout: "", stderr: "", timedOut: false };
   for (const name of ["short", "long", "missing"]) {
-    const exec = withShortLog(() => Promise.resolve(ended), `${folder}/${name}`);
+    const exec = withLogSizeLimit(() => Promise.resolve(ended), `${folder}/${name}`);
     t.equal(await exec({} as ExecRequest, new AbortController().signal), ended, name);
   }
   t.strictSame(readdirSync(folder), ["short"]);

@@ -2,8 +2,8 @@ import t from "tap";
 import {
   countTransactions,
   describeGtidSet,
+  filterGtidsBySource,
   normaliseGtidSet,
-  ofSource,
   parseGtidSet,
   unionGtidSets,
 } from "../../../src/mysql/replication/gtid.ts";
@@ -75,13 +75,13 @@ for (const [sets, union] of UNIONS) {
   });
 }
 
-t.test("ofSource() takes the tags of a source with it, and nothing of others", (t) => {
+t.test("filterGtidsBySource() takes the tags of a source with it, and nothing of others", (t) => {
   const [a, b] = ["0".repeat(8), "1".repeat(8)].map((head) =>
     `${head}-1111-1111-1111-111111111111`
   );
   const set = `${a}:1-92:mysqlsh:1-29,\n${b}:mysqlsh:1-4`;
-  t.equal(ofSource(set, `${b}`), `${b}:mysqlsh:1-4`);
-  t.equal(ofSource(set, `${a}`), `${a}:1-92:mysqlsh:1-29`);
-  t.equal(ofSource("", `${a}`), "");
+  t.equal(filterGtidsBySource(set, `${b}`), `${b}:mysqlsh:1-4`);
+  t.equal(filterGtidsBySource(set, `${a}`), `${a}:1-92:mysqlsh:1-29`);
+  t.equal(filterGtidsBySource("", `${a}`), "");
   t.end();
 });

@@ -4,13 +4,13 @@ import { clusterSpecSchema } from "../../../src/api/cluster/spec.ts";
 import {
   defaultSettings,
   enforcedSettings,
-  type InstancePlace,
+  type InstanceConfig,
   isRefusedVariable,
   refusalReason,
   renderMyCnf,
 } from "../../../src/mysql/config/my-cnf.ts";
 
-const PLACE: InstancePlace = {
+const PLACE: InstanceConfig = {
   serverId: 1002,
   reportHost: "main-2.main.db.svc.cluster.local",
   port: 3306,
@@ -68,9 +68,9 @@ t.test("renderMyCnf() says which settings it left out", (t) => {
   const { ignored, text } = renderMyCnf({ place: PLACE, userText: USER_TEXT, mysqld: { port: 1 } });
   t.match(ignored, [
     { line: 10, message: /other files are not read/ },
-    { line: 7, message: /^gtid_mode does not count: the group identifies/ },
-    { line: 8, message: /^skip-networking does not count: members reach/ },
-    { message: /^port does not count: Services/ },
+    { line: 7, message: /^gtid_mode is ignored: the group identifies/ },
+    { line: 8, message: /^skip-networking is ignored: members reach/ },
+    { message: /^port is ignored: Services/ },
   ]);
   t.equal(ignored.length, 4);
   t.match(text, /^plugin_load_add = audit\.so$/m);
@@ -187,8 +187,8 @@ t.test("enforcedSettings are sorted, explained and no default of ours", (t) => {
   t.end();
 });
 
-t.test("deploy/configure.md lists every default with its value", (t) => {
-  const page = readFileSync(new URL("../../../deploy/configure.md", import.meta.url), "utf8");
+t.test("deploy/docs/configure.md lists every default with its value", (t) => {
+  const page = readFileSync(new URL("../../../deploy/docs/configure.md", import.meta.url), "utf8");
   const section = page.slice(page.indexOf("## Defaults that differ"));
   const rows = [...section.matchAll(/^\| `(\w+)` \| `([^`]*)` \|/gm)];
   t.strictSame(Object.fromEntries(rows.map(([, name, value]) => [name, value])), defaultSettings);

@@ -1,10 +1,10 @@
 import t from "tap";
-import { parseOptionFile, plainValue } from "../../../src/mysql/config/option-file.ts";
+import { parseOptionFile, unquoteOptionValue } from "../../../src/mysql/config/option-file.ts";
 
 /** Which settings a server of 9.7 takes from a file: `name=value`, or the name alone. */
 function taken(text: string): string[] {
   return parseOptionFile(text, "9.7").options.map(({ name, value }) =>
-    value === undefined ? name : `${name}=${plainValue(value)}`
+    value === undefined ? name : `${name}=${unquoteOptionValue(value)}`
   );
 }
 
