@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# A real Kubernetes on this machine, without Docker: control plane and nodes as ordinary processes in network
-# namespaces. Call it without arguments for its commands. Needs root. What it needs is built or fetched once
-# into the cache; fixtures/kubernetes/README.md tells how it works.
+# Runs a real Kubernetes on this machine without Docker: the control plane and the nodes are
+# ordinary processes in network namespaces. Call it without arguments to list its commands. It needs
+# root. Its programs are built or downloaded once, into the cache. fixtures/kubernetes/README.md
+# explains how it works.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
 
-# Asks the record of a node's start for its process; the second field tells a reused id.
+# Prints a node's process id. The recorded start time detects an id that has been reused.
 pid_of() {
   local pid started
   read -r pid started 2>/dev/null <"$RUN/pid/$1" || die "there is no node \"$1\" in the cluster \"$PREFIX\""
@@ -37,7 +38,7 @@ if [ "${1:-}" = up ]; then
 fi
 mkdir -p "$CACHE/run"
 case ${1:-} in
-  # One start or end at a time; the lock is not handed on to what keeps running.
+  # Only one `up` or `down` runs at a time. The processes that keep running do not inherit the lock.
   up | down) exec flock -o -w 600 "$CACHE/run/.$PREFIX.lock" "$NODE_JS" "$HERE/cluster.ts" "$@" ;;
   *) exec "$NODE_JS" "$HERE/cluster.ts" "$@" ;;
 esac

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# demo.sh [down]: from a fresh checkout to a MySQL InnoDB Cluster that runs on a real Kubernetes on this machine,
-# left running until Ctrl-C. `demo.sh down` ends what an earlier call left. Needs root on Debian with Node.js 20
-# or newer and npm; it makes or fetches everything else once, into the cache.
-# REAL_MYSQLSH=PATH: the agents run that MySQL Shell, unpacked or by its program, and not the stand-in.
-# MYSQL_VERSION=VERSION: the members run that release of MySQL (8.4.2, for example).
-# With KUBECONFIG set it uses that cluster instead: deploys deploy/ and the example there, builds nothing.
+# demo.sh [down]: starts a MySQL InnoDB Cluster on a real Kubernetes on this machine, and keeps it
+# running until Ctrl-C. `demo.sh down` removes what an earlier run left. It needs root on Debian,
+# Node.js 20 or newer and npm. Everything else is built or downloaded once, into the cache.
+# REAL_MYSQLSH=PATH: use this MySQL Shell (its directory or program) instead of the stand-in.
+# MYSQL_VERSION=VERSION: run this MySQL release, for example 8.4.2.
+# KUBECONFIG=FILE: deploy deploy/ and the example to that cluster instead, and build nothing.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
@@ -27,19 +27,19 @@ if [ -n "${KUBECONFIG:-}" ]; then
 fi
 
 need_root
-# Each step is a session of its own, so that all of it can be ended; and in the background, because a shell
-# runs its traps only between two foreground commands.
+# Each step runs in its own session, so that its whole process group can be killed. It runs in the
+# background, because a shell runs its traps only between foreground commands.
 STEP=
 step() {
   setsid "$@" &
   STEP=$!
   wait "$STEP"
 }
-# However this script ends, the cluster goes with it.
+# Removes the cluster, however this script exits.
 leave() {
   trap '' INT TERM
   kill -TERM -- "-$STEP" 2>/dev/null || true
-  say "ending the cluster"
+  say "stopping the cluster"
   scripts/cluster.sh down && say "nothing is left running"
   exit "$1"
 }
@@ -49,6 +49,6 @@ trap 'leave 143' TERM
 step fixtures/kubernetes/prepare.sh 3 || leave 1
 source "$HERE/runtime.sh"
 step "$NODE_JS" scripts/demo.ts scripts/cluster.sh kubectl || leave 1
-say "running; Ctrl-C (or ./scripts/demo.sh down from elsewhere) ends it and removes everything"
+say "running; Ctrl-C (or ./scripts/demo.sh down in another terminal) stops it and removes everything"
 while [ -d "$RUN" ]; do sleep 2 & wait $!; done
-say "the cluster was ended from elsewhere"
+say "another process has stopped the cluster"

@@ -1,5 +1,5 @@
-// The second half of demo.sh, when there is a cluster that runs the operator: applies the example, shows how
-// its members come up, and says what one can do with it. Arguments: the command that is kubectl.
+// The second half of demo.sh, once the operator runs: applies the example, shows its members
+// starting, and prints commands to try. The arguments are the kubectl command to use.
 
 import { spawn, spawnSync } from "node:child_process";
 import { performance } from "node:perf_hooks";
@@ -8,14 +8,14 @@ import { createInterface } from "node:readline";
 import type { Cluster } from "../src/api/cluster/cluster.ts";
 
 const KUBECTL = process.argv.slice(2);
-const OURS = KUBECTL[0] !== "kubectl";
-// A cluster of another name has to be named in every command that is shown.
-const NAMED = process.env["PREFIX"] ? `PREFIX=${process.env["PREFIX"]} ` : "";
-const SPOKEN = OURS ? `${NAMED}./${KUBECTL.join(" ")}` : "kubectl";
+const IS_LOCAL_CLUSTER = KUBECTL[0] !== "kubectl";
+// With a non-default PREFIX, every printed command must set it too.
+const PREFIX_ASSIGNMENT = process.env["PREFIX"] ? `PREFIX=${process.env["PREFIX"]} ` : "";
+const PRINTED_KUBECTL = IS_LOCAL_CLUSTER ? `${PREFIX_ASSIGNMENT}./${KUBECTL.join(" ")}` : "kubectl";
 const NAMESPACE = "demo";
 const NAME = "main";
 const EXAMPLE = "deploy/examples/cluster.yaml";
-const LIMIT_MS = 300_000;
+const READY_TIMEOUT_MS = 300_000;
 
 const started = Number(process.env["STARTED"] || 0) * 1000 || Date.now();
 function say(text: string): void {
@@ -23,7 +23,7 @@ function say(text: string): void {
   process.stderr.write(`${String(seconds).padStart(4)} s  ${text}\n`);
 }
 
-/** Runs kubectl to its end. @throws Error with its output when it fails */
+/** Runs kubectl and returns its output. @throws with its error output if it fails */
 function kubectl(args: readonly string[], input = ""): string {
   const [file = "", ...first] = KUBECTL;
   const result = spawnSync(file, [...first, ...args], { input, encoding: "utf8", timeout: 60_000 });
@@ -33,7 +33,7 @@ function kubectl(args: readonly string[], input = ""): string {
   );
 }
 
-/** Every state of the Cluster from now on, as `kubectl get --watch` prints them. */
+/** Yields each version of the Cluster that `kubectl get --watch` prints. */
 async function* states(signal: AbortSignal): AsyncGenerator<Cluster> {
   const [file = "", ...first] = KUBECTL;
   const args = ["-n", NAMESPACE, "get", "mysqlclusters", NAME, "--watch", "-o", "json"];
@@ -42,7 +42,7 @@ async function* states(signal: AbortSignal): AsyncGenerator<Cluster> {
     signal,
     killSignal: "SIGKILL",
   });
-  child.on("error", () => {}); // the abort at the end; anything else shows as an end of the output
+  child.on("error", () => {}); // the final abort; any other failure ends the output
   let text = "";
   for await (const line of createInterface({ input: child.stdout })) {
     text += line;
@@ -56,12 +56,12 @@ function describe(cluster: Cluster): string {
   const instances = (cluster.status?.instances ?? []).map((instance) =>
     `${instance.name} ${instance.state}${instance.role ? ` (${instance.role})` : ""}`
   );
-  return instances.join("   ") || "the operator makes the objects";
+  return instances.join("   ") || "the operator is creating the objects";
 }
 
-/** Shows each change until the Cluster is Ready; resolves to the milliseconds that took. */
+/** Prints each change until the Cluster is Ready. Returns how long that took, in milliseconds. */
 async function untilReady(applied: number): Promise<number> {
-  const limit = AbortSignal.timeout(LIMIT_MS);
+  const limit = AbortSignal.timeout(READY_TIMEOUT_MS);
   const done = new AbortController();
   let shown = "";
   for await (const cluster of states(AbortSignal.any([limit, done.signal]))) {
@@ -75,8 +75,10 @@ async function untilReady(applied: number): Promise<number> {
       return since;
     }
   }
-  throw new Error(`the Cluster was not Ready within ${LIMIT_MS / 1000} s; last seen: ${shown}.
-Look at: ${SPOKEN} -n ${NAMESPACE} describe mysqlcluster ${NAME}`);
+  throw new Error(
+    `the Cluster was not Ready within ${READY_TIMEOUT_MS / 1000} s; last seen: ${shown}.
+Look at: ${PRINTED_KUBECTL} -n ${NAMESPACE} describe mysqlcluster ${NAME}`,
+  );
 }
 
 const namespace = {
@@ -90,8 +92,8 @@ const QUERY = "SELECT member_host, member_state, member_role " +
 const CLIENT = ["-c", "mysql", "--", "mysql"];
 const PRIMARY = ["-h", `${NAME}-primary`, "-u", "root"];
 
-/** The query through the primary Service; the password goes in on standard input, never as an argument. */
-function askPrimary(): string {
+/** Runs the query through the primary Service. The password is passed on standard input. */
+function queryPrimary(): string {
   const secret = ["-n", NAMESPACE, "get", "secret", `${NAME}-root-password`];
   const encoded = kubectl([...secret, "-o", "jsonpath={.data.password}"]);
   const password = Buffer.from(encoded, "base64").toString("utf8");
@@ -100,36 +102,46 @@ function askPrimary(): string {
   return kubectl(args, `[client]\npassword="${password}"\n`);
 }
 
-/** What to type, and what comes of it. */
-function tell(readyMs: number): string {
-  const password = `${SPOKEN} -n ${NAMESPACE} get secret ${NAME}-root-password ` +
+/** The closing text: the Cluster's status, and commands to try. */
+function renderSummary(readyMs: number): string {
+  const password = `${PRINTED_KUBECTL} -n ${NAMESPACE} get secret ${NAME}-root-password ` +
     `-o go-template='{{.data.password | base64decode}}{{"\\n"}}'`;
-  const client = [SPOKEN, "-n", NAMESPACE, "exec", "-it", `${NAME}-0`, ...CLIENT, ...PRIMARY, "-p"];
-  const victim = OURS
-    ? `${NAMED}./scripts/cluster.sh stop-node node1    # pulls the plug; start-node brings it back`
-    : `${SPOKEN} -n ${NAMESPACE} delete pod ${NAME}-0`;
+  const client = [
+    PRINTED_KUBECTL,
+    "-n",
+    NAMESPACE,
+    "exec",
+    "-it",
+    `${NAME}-0`,
+    ...CLIENT,
+    ...PRIMARY,
+    "-p",
+  ];
+  const stopMember = IS_LOCAL_CLUSTER
+    ? `${PREFIX_ASSIGNMENT}./scripts/cluster.sh stop-node node1    # powers the node off; start-node brings it back`
+    : `${PRINTED_KUBECTL} -n ${NAMESPACE} delete pod ${NAME}-0`;
   return `
 apply -> Ready=True: ${(readyMs / 1000).toFixed(1)} s
 
-$ ${SPOKEN} -n ${NAMESPACE} get mysqlclusters
+$ ${PRINTED_KUBECTL} -n ${NAMESPACE} get mysqlclusters
 ${kubectl(["-n", NAMESPACE, "get", "mysqlclusters"])}
 $ mysql> ${QUERY};
-${askPrimary()}
-Connect to the primary, wherever it is; the first line prints the password that the second one asks for
+${queryPrimary()}
+Connect to the primary. The first command prints the password that the second one asks for
   ${password}
   ${client.join(" ")}
 
-See a failover: watch in one terminal, and in another one end a member
-  ${SPOKEN} -n ${NAMESPACE} get mysqlclusters --watch
-  ${victim}
+See a failover: watch in one terminal, and stop a member in another
+  ${PRINTED_KUBECTL} -n ${NAMESPACE} get mysqlclusters --watch
+  ${stopMember}
 ${
-    OURS
+    IS_LOCAL_CLUSTER
       ? ""
       : `\nRemove it all: kubectl delete namespace ${NAMESPACE} && kubectl delete -k deploy\n`
   }`;
 }
 
-/** The example, of the release that MYSQL_VERSION names, if any. */
+/** The example manifest, with the version from MYSQL_VERSION if that is set. */
 function example(): string {
   const patch = JSON.stringify({ spec: { version: process.env["MYSQL_VERSION"] || undefined } });
   return kubectl(["patch", "--local", "-f", EXAMPLE, "--type=merge", "-p", patch, "-o", "json"]);
@@ -139,4 +151,4 @@ kubectl(["apply", "-f", "-"], JSON.stringify(namespace));
 say(`kubectl -n ${NAMESPACE} apply -f ${EXAMPLE}`);
 kubectl(["-n", NAMESPACE, "apply", "-f", "-"], example());
 const readyMs = await untilReady(performance.now());
-process.stdout.write(tell(readyMs));
+process.stdout.write(renderSummary(readyMs));

@@ -1,6 +1,6 @@
-// Lets tap's assertions run on Deno. tap's stack reader asks every call site for its constructor's
-// name and accepts only "CallSite"; Deno's call sites are plain objects. This gives them that name
-// and changes nothing else.
+// Lets tap's assertions run on Deno. tap's stack parser accepts only call sites whose constructor
+// is named "CallSite", and Deno's are plain objects. This gives them that name and changes nothing
+// else.
 
 class CallSite {}
 
@@ -18,7 +18,7 @@ Object.defineProperty(Error, "prepareStackTrace", {
   configurable: true,
   get: () => naming,
   set(prepare: PrepareStackTrace | undefined) {
-    // tap saves and restores the hook: what it restores is already the naming one.
+    // tap saves and restores this hook. The hook that it restores is already wrapped.
     if (prepare === naming) return;
     original = prepare;
     naming = prepare && ((error, sites) => original?.(error, sites.map(named)));

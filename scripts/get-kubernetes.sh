@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Builds the programs of a Kubernetes cluster from their Go modules, once: the versions are pinned by
-# fixtures/kubernetes/go.mod and verified by go.sum. Prints the folder that holds them (the last line of
-# standard output); progress goes to standard error. `--print` prints the folder without building.
+# Builds the programs of a Kubernetes cluster from their Go modules, once.
+# fixtures/kubernetes/go.mod pins the versions, and go.sum verifies them. The last line of standard
+# output is the directory that holds the programs; progress goes to standard error. `--print` prints
+# the directory without building.
 #
-# Needs Go 1.26 or newer, from the PATH or else unpacked from Debian unstable into the cache (root only).
-# About 8 minutes on two cores, near 2 on eight, 4 GB of Go's build cache and 500 MB of programs.
+# It needs Go 1.26 or newer. If none is on the PATH, Debian unstable's is unpacked into the cache,
+# which needs root. The build takes about 8 minutes on two cores and 2 on eight. It uses 4 GB for
+# Go's build cache and 500 MB for the programs.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
 source "$HERE/say.sh"
@@ -12,7 +14,7 @@ source "$HERE/go.sh"
 
 PROGRAMS=(kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy coredns)
 
-# Says every 15 seconds how many packages Go has got through, as long as process $1 lives.
+# Prints the number of compiled packages every 15 seconds, while process $1 runs.
 progress() {
   while kill -0 "$1" 2>/dev/null; do
     sleep 15 >/dev/null 2>&1 9>&- & wait $! || return 0
@@ -30,7 +32,7 @@ build() {
     k8s.io/kubernetes/cmd/{kube-apiserver,kube-controller-manager,kube-scheduler,kubelet,kube-proxy} ./coredns \
     >"$LOG" 2>&1 & builder=$!
   trap 'kill "$builder" 2>/dev/null; exit 130' INT TERM
-  progress "$builder" & local teller=$!
+  progress "$builder" & local reporter=$!
   wait "$builder" || { kill "$teller" 2>/dev/null || true; die "go build failed, see the end of $LOG"; }
   kill "$teller" 2>/dev/null || true
 }
@@ -46,7 +48,7 @@ if ! complete "$BIN"; then
     rm -rf "$CACHE"/making-kubernetes*
     out=$(mktemp -d "$CACHE/making-kubernetes-XXXX")
     build "$go" "$out"
-    complete "$out" || die "go build left a program out, see $LOG"
+    complete "$out" || die "go build did not produce every program, see $LOG"
     chmod 755 "$out" && rm -rf "$BIN" && mv "$out" "$BIN"
     say "Kubernetes programs ready: $(du -sh "$BIN" | cut -f 1)"
   fi

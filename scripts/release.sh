@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# release.sh REGISTRY [FOLDER]: writes the files of a release, which name the image REGISTRY/mysql-operator:VERSION, and
-# prints their folder (default: a new temporary one). It neither builds nor pushes the image. Needs kubectl, helm and npm.
-# RELEASE_URL: where the files will be published, for the krew manifest. deploy/README.md describes the files.
+# release.sh REGISTRY [FOLDER]: writes the release files for the image
+# REGISTRY/mysql-operator:VERSION, and prints their folder (default: a new temporary one). It
+# neither builds nor pushes the image. It needs kubectl, helm and npm.
+# RELEASE_URL: where the files will be published, for the krew manifest.
 set -euo pipefail
 die() { echo "error: $*" >&2; exit 1; }
 
-[ $# -ge 1 ] && [ $# -le 2 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
+[ $# -ge 1 ] && [ $# -le 2 ] || { sed -n '2,5s/^# //p' "$0" >&2; exit 2; }
 registry=${1%/}
 [[ $registry =~ ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]+)?(/[a-z0-9]([a-z0-9._-]*[a-z0-9])?)*$ ]] ||
   die "REGISTRY is \"$1\": it must be HOST[:PORT][/PATH] in lower case, without a scheme or tag, such as registry.example/team"
@@ -40,7 +41,8 @@ manifests() {
   mv "$work/mysql-operator-$version.tgz" "$files/mysql-operator-chart-$version.tgz"
 }
 
-# krew installs no dependencies and unpacks no links, so the archive holds the production packages as plain files.
+# krew installs no dependencies and unpacks no links, so the archive holds the production packages
+# as plain files.
 plugin() {
   local archive=kubectl-mysql-$version.tar.gz
   mkdir -p "$work/plugin/scripts/node-runtime"

@@ -1,5 +1,5 @@
-// A day and more of a client's life in minutes: 100,000 watch restarts and 1,000 reloads of credentials,
-// with what the process holds in between. Exits 1 if that is not flat.
+// A soak test of the Kubernetes client: 100,000 watch restarts and 1,000 credential reloads in a
+// few minutes. It samples memory, handles and listeners, and exits with 1 if any of them grows.
 //
 //   node scripts/soak.ts [RESTARTS [RELOADS]]
 
@@ -33,5 +33,5 @@ const samples = await soak({
   onSample: (sample) => row(COLUMNS.map(([, of]) => of(sample))),
 });
 const found = growth(samples);
-process.stdout.write(`${found.length === 0 ? "flat" : found.join("\n")}\n`);
+process.stdout.write(`${found.length === 0 ? "no growth" : found.join("\n")}\n`);
 process.exitCode = found.length === 0 ? 0 : 1;

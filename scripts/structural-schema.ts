@@ -1,7 +1,7 @@
-// zod → the OpenAPI schema that Kubernetes calls structural.
+// Converts a zod schema to the structural OpenAPI schema that a CustomResourceDefinition needs.
 //
-// zod's own OpenAPI output is nearly that; what Kubernetes wants otherwise is mended here and nowhere else.
-// The output depends on nothing but the schema: same input, same bytes.
+// zod's OpenAPI output is nearly structural; this file makes all remaining corrections. The output
+// is deterministic.
 
 import { z } from "zod";
 
@@ -30,7 +30,7 @@ export function withNullableObjects(node: Schema): Schema {
   return { ...node, properties: Object.fromEntries(properties) };
 }
 
-// Key order of the generated schemas, for readers: what it is, then its limits, then its parts.
+// The key order in the generated schemas, chosen for readability.
 const ORDER = [
   "type",
   "description",
@@ -40,7 +40,7 @@ const ORDER = [
   "properties",
 ];
 
-/** Mends one node and everything below it. */
+/** Corrects one node and everything below it. */
 function mend(node: Schema): Schema {
   if (node["x-kubernetes-int-or-string"] === true) return mendIntOrString(node);
   const mended: Schema = {};
@@ -59,7 +59,10 @@ function mendValue(key: string, value: unknown): unknown {
   );
 }
 
-/** Structural schemas have either properties or additionalProperties; a loose object keeps what it gets. */
+/**
+ * A structural schema has either properties or additionalProperties. A loose object preserves
+ * unknown fields instead.
+ */
 function mendAdditional(node: Schema): Schema {
   const { additionalProperties: additional, ...rest } = node;
   if (additional === undefined || additional === false) return rest;
@@ -76,7 +79,7 @@ function mendAdditional(node: Schema): Schema {
   return { ...rest, additionalProperties: mend(additional as Schema) };
 }
 
-/** JavaScript's safe range says nothing; Kubernetes wants to know the width instead. */
+/** Replaces the bounds of JavaScript's safe integer range with the format int64. */
 function mendInteger(node: Schema): Schema {
   if (node["type"] !== "integer") return node;
   const { minimum, maximum, ...rest } = node as { minimum?: number; maximum?: number };
@@ -90,7 +93,7 @@ function mendInteger(node: Schema): Schema {
   };
 }
 
-/** The one form of anyOf that Kubernetes accepts with types in it. */
+/** The only form of anyOf with types that Kubernetes accepts. */
 function mendIntOrString({ anyOf: _, ...node }: Schema): Schema {
   return { ...node, anyOf: [{ type: "integer" }, { type: "string" }] };
 }

@@ -1,14 +1,14 @@
-// Pure: what failed in a TAP text, short enough to be repeated at the end of a long log. Of nested tests
-// only the innermost that failed is named, by its path; of its details only what says what was wrong.
+// Pure: extracts the failures from TAP output, short enough to repeat at the end of a long log. For
+// nested tests it reports only the innermost failure, with its path and the relevant diagnostics.
 
-const MOST_LINES = 24;
-/** Details that say where and how, not what: they stand in the log above. */
+const MAX_LINES = 24;
+/** Diagnostic keys that are left out of the summary. The full log has them. */
 const NOISE =
   /^(at|source|handles|events|compare|args|stdio|cwd|externalID|command|jobId|tapCaught|stack)\b/;
 
 type Failure = { path: string[]; where: string; details: string[] };
 
-/** One text of several lines for each failed assertion; also for a test that failed without one. */
+/** Returns one multi-line text per failed assertion, and per test that failed without one. */
 export function failuresOf(tap: string, label?: string): string[] {
   const failures = collect(tap.split("\n"));
   const isInside = (inner: string[], outer: string[]): boolean =>
@@ -17,8 +17,8 @@ export function failuresOf(tap: string, label?: string): string[] {
     .filter(({ path }) => !failures.some((other) => isInside(other.path, path)))
     .map(({ path, where, details }) => {
       const title = [...(label === undefined ? [] : [label]), ...path].join(" > ") + where;
-      const rest = details.length - MOST_LINES;
-      const shown = details.slice(0, MOST_LINES);
+      const rest = details.length - MAX_LINES;
+      const shown = details.slice(0, MAX_LINES);
       if (rest > 0) shown.push(`... ${rest} more lines`);
       return [title, ...shown.map((line) => `    ${line}`)].join("\n");
     });

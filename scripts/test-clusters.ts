@@ -1,10 +1,10 @@
-// The end-to-end tests, on a local three-node cluster that is made for them.
+// Runs the end-to-end tests on a local three-node cluster that is created for them.
 
 import process from "node:process";
 import { add, command, type Count, failed, run, runFiles } from "./test-files.ts";
 
-/** They make their own Clusters. */
-const OWN = [
+/** These files create their own Clusters, so they can run in parallel. */
+const INDEPENDENT = [
   "certificates",
   "shapes",
   "corrected",
@@ -13,17 +13,20 @@ const OWN = [
   "volumes",
   "reasons",
 ];
-/** Also; and they wait for much of their time. */
+/** These also create their own Clusters, and spend most of their time waiting. */
 const MOSTLY_WAIT = ["backup", "history", "disk", "creation"];
-/** The rights, once everything was done for which they are, and before an older version has them. */
+/**
+ * The RBAC test runs after every permission has been used, and before the upgrade test installs an
+ * older release.
+ */
 const LAST = ["rights", "upgrade"];
 /**
- * The others, one at a time: with two of them at once, even on clusters of their own, members come back several times slower,
- * for want of processors.
+ * The remaining files run one at a time. With two at once, even on separate clusters, members
+ * recover several times more slowly for lack of CPU.
  */
-const ALONE = [`!(${[...OWN, ...MOSTLY_WAIT, ...LAST].join("|")})`, ...LAST];
+const SERIAL = [`!(${[...INDEPENDENT, ...MOSTLY_WAIT, ...LAST].join("|")})`, ...LAST];
 
-/** One of its own: a demo that runs beside the tests is another cluster. */
+/** A separate cluster name, so that a demo can run at the same time. */
 const CLUSTER = { PREFIX: process.env["PREFIX"] ?? "e2e" };
 const FILES = { runtime: { name: "node", argv: ["node"] }, jobs: 1, env: CLUSTER };
 
@@ -32,15 +35,18 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
   const files = { ...FILES, limitSeconds: Math.max(1800, 600 * Number(HISTORY_SEEDS)) };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
-    const total = await runFiles({ ...files, patterns: OWN.map(file), jobs: 3 });
+    const total = await runFiles({ ...files, patterns: INDEPENDENT.map(file), jobs: 3 });
     add(total, await runFiles({ ...files, patterns: MOSTLY_WAIT.map(file), jobs: 3 }));
     whenLast();
-    add(total, await runFiles({ ...files, patterns: ALONE.map(file) }));
+    add(total, await runFiles({ ...files, patterns: SERIAL.map(file) }));
     return total;
   });
 }
 
-/** The same faults for longer, unless the environment says otherwise, then all kinds of them. */
+/**
+ * Runs the fault tests with more seeds and longer faults, unless the environment overrides that,
+ * and then the long tests and a chaos run.
+ */
 export async function longFaults(): Promise<Count> {
   const longer = {
     CHANGES_SEEDS: "2",
@@ -67,12 +73,15 @@ export async function longFaults(): Promise<Count> {
     ];
     add(total, await runFiles({ ...files, patterns: others.map(file) }));
     add(total, await command("20 minutes of chaos", ["scripts/chaos.sh", "1", "20m"], CLUSTER));
-    // Last: it removes the operator.
+    // This runs last, because it removes the operator.
     add(total, await runFiles({ ...files, patterns: [file("long/manual")] }));
     return total;
   });
-  // It starts a cluster of its own.
-  add(onThreeNodes, await runFiles({ ...files, patterns: [file("long/kind")] }));
+  // This test starts a separate cluster.
+  add(
+    onThreeNodes,
+    await runFiles({ ...files, patterns: ["long/kind", "long/manual-tasks"].map(file) }),
+  );
   return onThreeNodes;
 }
 
@@ -80,7 +89,7 @@ function file(name: string): string {
   return `test/e2e/${name}.test.ts`;
 }
 
-/** The cluster is there before the work, and gone after it. */
+/** Starts the cluster, runs `work`, and removes the cluster. */
 async function inCluster(work: () => Promise<Count>): Promise<Count> {
   const options = { env: CLUSTER };
   const images = ["operator-deno", "exporter"];

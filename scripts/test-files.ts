@@ -1,4 +1,4 @@
-// Runs test files, a few at a time, each as a process of its own, and counts what they say.
+// Runs test files, a few at a time and each in its own process, and counts their results.
 
 import { spawn } from "node:child_process";
 import { globSync } from "node:fs";
@@ -13,22 +13,22 @@ export type Count = { passed: number; failed: number };
 export type Runtime = { readonly name: string; readonly argv: readonly string[] };
 export type Environment = Readonly<Record<string, string>>;
 export type Files = {
-  /** A file that several of them match runs once, at the first. */
+  /** A file that matches several patterns runs once, at the position of the first. */
   readonly patterns: readonly string[];
   readonly runtime: Runtime;
-  /** How many at a time. */
+  /** How many files run at a time. */
   readonly jobs: number;
   readonly limitSeconds: number;
-  /** Called once the last of them has begun. */
+  /** Called when the last file has started. */
   readonly whenLast?: () => void;
   readonly env?: Environment;
 };
 
-/** Files that passed only at their second try: the first failure, and why they got another try. */
+/** Files that passed only on a retry, each with its first failure and the reason for the retry. */
 export const flaky: string[] = [];
-/** Texts to be repeated at the end of the run. */
+/** The failures to repeat at the end of the run. */
 export const failures: string[] = [];
-/** Of every file that ran. */
+/** The duration of every file that ran. */
 export const times: Time[] = [];
 
 /** How much of the output of a failed shared process is printed. */
@@ -41,7 +41,7 @@ type RunOptions = {
 };
 type Ended = { code: number; signal?: string | null; output: string };
 
-/** Runs a program to its end; resolves to its exit code and everything it printed. */
+/** Runs a program until it exits, and returns its exit code and output. */
 export function run(argv: readonly string[], options: RunOptions = {}): Promise<Ended> {
   const { quiet = false, limitMs, env } = options;
   const [file = "", ...args] = argv;
@@ -68,7 +68,7 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
   });
 }
 
-/** A program that says by its exit code whether it passed. */
+/** Runs a program as one test, which passes if the exit code is 0. */
 export async function command(
   name: string,
   argv: readonly string[],
@@ -110,7 +110,7 @@ async function runFile(file: string, files: Files): Promise<Count> {
   const reason = retryReason({ ...first, file, runtime: files.runtime.name });
   if (reason === undefined) return countOf(first);
   const second = await attempt([file], file, files);
-  const firstFailures = first.said.length > 0 ? first.said : [first.end];
+  const firstFailures = first.reported.length > 0 ? first.reported : [first.end];
   if (second.isGood) flaky.push(`${firstFailures.join("\n")}\n    retried because ${reason}`);
   else {
     process.stdout.write(second.output);
@@ -122,21 +122,21 @@ async function runFile(file: string, files: Files): Promise<Count> {
 /** Counts a file's last try, and records its failures for the closing lines. */
 function countOf(last: Attempt): Count {
   if (last.isGood) return { passed: last.passed, failed: 0 };
-  failed(last.said, last.end);
+  failed(last.reported, last.end);
   return { passed: last.passed, failed: Math.max(1, last.failed) };
 }
 
 type Attempt = Count & {
   readonly isGood: boolean;
-  /** What failed; nothing if the process ended before it could tell. */
-  readonly said: readonly string[];
+  /** The failed assertions. Empty if the process died before it reported any. */
+  readonly reported: readonly string[];
   /** How the process ended. */
   readonly end: string;
   readonly output: string;
   readonly signal?: string | null | undefined;
 };
 
-/** Runs one process, and says how it went. */
+/** Runs one test process, and prints and returns its result. */
 async function attempt(
   argv: readonly string[],
   name: string,
@@ -149,8 +149,8 @@ async function attempt(
     limitMs: limitSeconds * 1000,
     env: {
       ...env,
-      TAP_TIMEOUT: String(limitSeconds - 20), // a test that is late still says where it hung
-      // Node.js keeps what it made of the sources: half of the time of a small file.
+      TAP_TIMEOUT: String(limitSeconds - 20), // tap times out first, and reports where it hung
+      // The compile cache halves the run time of a small file.
       NODE_COMPILE_CACHE: resolvePath("node_modules/.cache/compiled"),
     },
   });
@@ -165,17 +165,19 @@ async function attempt(
     passed: Number(pass ?? 0),
     failed: Number(fail ?? 1),
     isGood,
-    said: isGood ? [] : failuresOf(output, label),
+    reported: isGood ? [] : failuresOf(output, label),
     end: `${label}: ${signal ?? `exit code ${code}`}`,
     output,
     signal,
   };
 }
 
-/** One failure, to be repeated at the end: these texts, or the other one if there are none. */
-export function failed(said: readonly string[], otherwise: string): Count {
-  if (said.length === 0) process.stdout.write(`not ok - ${otherwise}\n`);
-  failures.push(...said.length > 0 ? said : [otherwise]);
+/**
+ * Records one failure for the closing lines: the `reported` texts, or `fallback` if there are none.
+ */
+export function failed(reported: readonly string[], fallback: string): Count {
+  if (reported.length === 0) process.stdout.write(`not ok - ${fallback}\n`);
+  failures.push(...reported.length > 0 ? reported : [fallback]);
   return { passed: 0, failed: 1 };
 }
 

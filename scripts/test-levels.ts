@@ -1,4 +1,4 @@
-// The levels of the test suite: which files each runs, on what, how many at a time.
+// The levels of the test suite: the files of each, their runtime and their parallelism.
 
 import { existsSync, globSync } from "node:fs";
 import process from "node:process";
@@ -18,16 +18,16 @@ import {
 
 export type Level = {
   readonly name: string;
-  /** Calls this once it leaves the processors some time; at its end at the latest it does. */
+  /** A level calls `whenLast` once it leaves enough CPU for the next level to start. */
   readonly run: (whenLast: () => void) => Promise<Count>;
 };
 
 const UNIT = "test/unit/**/*.test.ts";
-/** What the client and the runtime must do on every runtime that the product may run on. */
+/** Tests of the client and the controller runtime, which run on every supported runtime. */
 const ON_ALL_RUNTIMES = "test/contract/{kube,runtime}-*.test.ts";
-/** Those of them that mostly keep the servers busy: only the newest runs them for every commit. */
+/** The slowest of those. Outside the level `long`, they run only on the newest Node.js. */
 const LONGEST = ["test/contract/kube-history-real.test.ts", "test/contract/kube-soak.test.ts"];
-/** It has 2 s to reconnect, so it does not run while other files start their API servers. */
+/** This test allows 2 s to reconnect, so it must not run while other files start API servers. */
 const SILENCE = "test/contract/kube-silence-real.test.ts";
 const NODE: Runtime = { name: "node", argv: ["node"] };
 const DENO: Runtime = {
@@ -38,27 +38,30 @@ const packaged = (name: string): Runtime => ({
   name,
   argv: [`node_modules/${name}-linux-x64/bin/node`],
 });
-/** The oldest Node.js that is supported. */
+/** The oldest supported Node.js. */
 const NODE22 = packaged("node22");
-/** The one with long-term support. */
+/** The Node.js release with long-term support. */
 const NODE24 = packaged("node24");
-/** With what the others leave of the processors: Linux shares them out by sessions, and by priority only within one. */
+/**
+ * Runs a command at the lowest CPU priority. With autogroups, Linux shares CPU between sessions and
+ * applies `nice` only within one, so the command gets its own low-priority session.
+ */
 const NICE = existsSync("/proc/self/autogroup")
   ? [
     ...["setsid", "setpriv", "--pdeathsig", "KILL"],
     ...["sh", "-c", 'echo 19 >/proc/self/autogroup; exec "$@"', "sh"],
   ]
   : ["nice", "-n", "19"];
-const beside = ({ name, argv }: Runtime): Runtime => ({ name, argv: [...NICE, ...argv] });
+const atLowPriority = ({ name, argv }: Runtime): Runtime => ({ name, argv: [...NICE, ...argv] });
 
-const UNIT_BESIDE = { patterns: [UNIT], limitSeconds: 900 };
+const UNIT_FILES = { patterns: [UNIT], limitSeconds: 900 };
 const SERVERS = { jobs: 4, limitSeconds: 900 };
-/** They wait for most of their time: for a START that fails after a minute, for a silent server. */
+/** These files mostly wait, for example for a START that fails after a minute. */
 const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
 
 /**
- * What needs the processors runs one level after the other: files beside each other only slow each other down. The last
- * end-to-end tests leave half of them idle, and the levels after them take that.
+ * CPU-bound levels run in sequence, because in parallel they would only slow each other down. The
+ * last end-to-end tests leave half of the CPU idle, so the levels after them start early.
  */
 export const LEVELS: readonly Level[] = [
   { name: "check", run: () => command("npm run check", ["node", "scripts/check.ts"]) },
@@ -67,10 +70,10 @@ export const LEVELS: readonly Level[] = [
   { name: "e2e", run: endToEnd },
   { name: "operator", run: operator },
   { name: "crds", run: onOlderKubernetes },
-  { name: "unit", run: () => runTogether({ ...UNIT_BESIDE, runtime: beside(NODE) }) },
+  { name: "unit", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE) }) },
   { name: "simulation", run: () => seeded("simulation", 1000) },
   { name: "deno", run: onDeno },
-  { name: "oldest", run: () => runTogether({ ...UNIT_BESIDE, runtime: beside(NODE22) }) },
+  { name: "oldest", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE22) }) },
   { name: "model", run: () => seeded("model", 2000) },
   {
     name: "runtimes",
@@ -84,27 +87,27 @@ export const LEVELS: readonly Level[] = [
   },
 ];
 
-/** Not run unless it is named: more seeds, longer faults. */
+/** Runs only when named. It has more seeds and longer faults. */
 export const LONG: readonly Level[] = [{ name: "long", run: long }];
 
-/** The first `seeds` of them, unless the environment says otherwise. */
+/** Runs the first `seeds` seeds, unless the environment sets another number. */
 function seeded(level: "model" | "simulation", seeds: number): Promise<Count> {
   const env = {
     [`${level.toUpperCase()}_SEEDS`]: String(seeds),
     ...process.env as Record<string, string>,
   };
   const patterns = [`test/${level}/*.test.ts`];
-  return runFiles({ patterns, runtime: beside(NODE), jobs: 2, limitSeconds: 3600, env });
+  return runFiles({ patterns, runtime: atLowPriority(NODE), jobs: 2, limitSeconds: 3600, env });
 }
 
-/** The unit tests once more on Deno: every file under src that they reach runs there. */
+/** Runs the unit tests on Deno, to show that the source files that they load work there. */
 async function onDeno(): Promise<Count> {
   const total = await command("deno check src", [...NICE, "deno", "check", "--quiet", "src"]);
-  add(total, await runTogether({ ...UNIT_BESIDE, runtime: beside(DENO) }));
+  add(total, await runTogether({ ...UNIT_FILES, runtime: atLowPriority(DENO) }));
   return total;
 }
 
-/** The schema as each older release validates it; contract/crd asks the newest. */
+/** Validates the CRDs as each older Kubernetes release does. contract/crd covers the newest. */
 function onOlderKubernetes(): Promise<Count> {
   const files = globSync("deploy/crds/mysql*.yaml").sort();
   const argv = [...NICE, "fixtures/crd-versions/check.sh", ...files];
@@ -113,7 +116,10 @@ function onOlderKubernetes(): Promise<Count> {
 
 let programs: Promise<Count> | undefined;
 
-/** mysqld, etcd and Kubernetes, made once where they are missing: up to ten minutes, beside whatever needs none of them. */
+/**
+ * Provides mysqld, etcd and Kubernetes if they are missing. That takes up to ten minutes, during
+ * which levels that do not need them can run.
+ */
 export function buildPrograms(): Promise<Count> {
   const scripts = ["fixtures/kubernetes/root.sh", "scripts/get-kubernetes.sh"];
   return programs ??= Promise.all(scripts.map(async (script) => {
@@ -124,13 +130,16 @@ export function buildPrograms(): Promise<Count> {
   })).then((counts) => counts.find((count) => count.failed > 0) ?? { passed: 0, failed: 0 });
 }
 
-/** Files that start real servers. */
+/** Runs files that start real servers, once the programs are built. */
 async function onServers(files: Files): Promise<Count> {
   const built = await buildPrograms();
   return built.failed > 0 ? built : await runFiles(files);
 }
 
-/** The longest first. A real MySQL Shell answers every recording, the stand-in only when it may answer otherwise than before. */
+/**
+ * Starts the slowest files first. The recordings are always replayed against a real MySQL Shell,
+ * and against the stand-in only if their inputs have changed.
+ */
 async function contract(whenLast: () => void): Promise<Count> {
   const isReal = Boolean(process.env["REAL_MYSQLSH"]);
   const notePassed = isReal ? undefined : replaysDue();
@@ -145,7 +154,7 @@ async function contract(whenLast: () => void): Promise<Count> {
   return count;
 }
 
-/** The longest first. */
+/** Starts the slowest files first. */
 function integration(whenLast: () => void): Promise<Count> {
   const patterns = [
     "test/integration/agent-{diverged,outage}.test.ts",
@@ -160,7 +169,7 @@ function operator(whenLast: () => void): Promise<Count> {
   return onServers({ ...SERVERS, jobs: 2, patterns, runtime: NODE, whenLast });
 }
 
-/** The newest Node.js has run them in `contract`. */
+/** Runs the files on further runtimes. The level `contract` runs them on the newest Node.js. */
 async function onRuntimes(
   patterns: readonly string[],
   ...runtimes: readonly Runtime[]
@@ -172,7 +181,7 @@ async function onRuntimes(
   return total;
 }
 
-/** Faults take their time, seeds the processors: beside each other. */
+/** The fault tests mostly wait and the seeded tests are CPU-bound, so they run in parallel. */
 async function long(): Promise<Count> {
   const [total, faults] = await Promise.all([longSeeds(), longFaults()]);
   add(total, faults);

@@ -2,7 +2,7 @@
 
 import type { Count } from "./test-files.ts";
 
-const MOST_REPEATED = 30;
+const MAX_REPEATED = 30;
 
 export type Result = {
   readonly total: Count;
@@ -18,10 +18,10 @@ export function closingLines(result: Result): { isPassed: boolean; text: string 
   const failed = total.failed + (isLong ? flaky.length : 0);
   const lines = [
     ...flaky.map((text) => `${isLong ? "failed, because long allows no flake" : "flaky"}: ${text}`),
-    ...failures.slice(0, MOST_REPEATED).map((text) => `failed: ${text}`),
+    ...failures.slice(0, MAX_REPEATED).map((text) => `failed: ${text}`),
   ];
-  if (failures.length > MOST_REPEATED) {
-    lines.push(`... and ${failures.length - MOST_REPEATED} further failures, see above`);
+  if (failures.length > MAX_REPEATED) {
+    lines.push(`... and ${failures.length - MAX_REPEATED} further failures, see above`);
   }
   lines.push(`${total.passed} passed, ${failed} failed, ${flaky.length} flaky`);
   return {

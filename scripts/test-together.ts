@@ -1,4 +1,5 @@
-// Runs the test files that match its arguments in one process: a small file takes most of its time to start one.
+// Runs the test files that match its arguments in one process, because starting a process takes
+// most of a small file's time.
 
 import { globSync } from "node:fs";
 import { resolve } from "node:path";

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# test.sh [LEVEL...]: sets up what the named levels need (all of them but `long` when none is named) and runs them; a wrong name
-# prints them all. Ends with the slowest files and "N passed, N failed, N flaky", and fails when one failed.
+# test.sh [LEVEL...]: sets up what the named levels need, and runs them. The default is every level
+# except `long`; an unknown name prints the list. The output ends with the slowest files and "N
+# passed, N failed, N flaky". The script fails if a test failed.
 #
-# contract, runtimes, integration, operator, e2e and long need root on Debian: they run real servers, and a real cluster.
+# The levels contract, runtimes, integration, operator, e2e and long need root on Debian, because
+# they run real servers and a real cluster.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source fixtures/kubernetes/paths.sh

@@ -1,5 +1,6 @@
-// Runs the levels of the test suite that are named as arguments (all but `long` when none is), and adds up what they
-// report. What a level needs and cannot make fails it, with what is missing; nothing is left out silently.
+// Runs the test levels named as arguments (by default all except `long`), and adds up their
+// results. A level whose prerequisites are missing fails and names them; nothing is skipped
+// silently.
 
 import { performance } from "node:perf_hooks";
 import process from "node:process";
@@ -13,11 +14,12 @@ const known = [...LEVELS, ...LONG].map(({ name }) => name);
 const unknown = named.filter((name) => !known.includes(name));
 if (unknown.length > 0) {
   const all = known.join(", ");
-  process.stderr.write(`no such level: ${unknown.join(", ")}; there are ${all}\n`);
+  process.stderr.write(`no such level: ${unknown.join(", ")}; the levels are ${all}\n`);
   process.exit(2);
 }
 
-// The servers of Kubernetes are Go programs: with more memory they spend less time on collecting garbage.
+// The Kubernetes servers are Go programs. With a larger heap they spend less time collecting
+// garbage.
 process.env["GOGC"] ??= "400";
 
 const total: Count = { passed: 0, failed: 0 };
@@ -29,12 +31,12 @@ async function runLevel({ name, run }: Level, whenLast: () => unknown): Promise<
   const count = await run(whenLast);
   const seconds = (performance.now() - start) / 1000;
   const took = `${seconds.toFixed(0)} s`;
-  process.stdout.write(`== ${name}: ${count.passed} + ${count.failed} in ${took}\n`);
+  process.stdout.write(`== ${name}: ${count.passed} ok, ${count.failed} not ok, in ${took}\n`);
   levels.push({ name, seconds });
   add(total, count);
 }
 
-/** One after the other, each as soon as the one before leaves the processors some time. */
+/** Starts the levels in order, each as soon as the previous one leaves enough CPU. */
 async function runLevels(all: readonly Level[]): Promise<void> {
   const running: Promise<void>[] = [];
   for (const level of all.filter(({ name }) => named.length === 0 || named.includes(name))) {
@@ -49,8 +51,8 @@ const start = performance.now();
 if (named.length === 0) void buildPrograms();
 await runLevels(LEVELS);
 if (named.length > 0) await runLevels(LONG);
-const whole = { name: "all", seconds: (performance.now() - start) / 1000 };
-process.stdout.write(`\n${timesText([...levels, whole], times)}`);
+const overall = { name: "all", seconds: (performance.now() - start) / 1000 };
+process.stdout.write(`\n${timesText([...levels, overall], times)}`);
 const { isPassed, text } = closingLines({ total, failures, flaky, isLong: named.includes("long") });
 process.stdout.write(text);
 process.exitCode = isPassed ? 0 : 1;

@@ -1,4 +1,4 @@
-// How many Pods stand behind the primary Service, by every change of its EndpointSlices.
+// Watches the EndpointSlices of the primary Service for moments with more than one ready Pod.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { Database } from "../../test/e2e/database.ts";
 import { ROOT } from "../../test/e2e/kubectl.ts";
 
-/** Watches until the teardown; the function returns how often there was more than one ready address. */
+/** Watches until the teardown. The returned function reports how often that has happened. */
 export function watchPrimaryService(
   t: { teardown(end: () => Promise<void>): void },
   { namespace, name }: Database,
@@ -14,7 +14,8 @@ export function watchPrimaryService(
   const ready = "{.endpoints[?(@.conditions.ready==true)].addresses[*]}";
   const selector = ["-l", `kubernetes.io/service-name=${name}-primary`];
   const watch = ["get", "endpointslices", ...selector, "-w", "-o", `jsonpath=${ready}{"\\n"}`];
-  let [twoBehind, ended]: [number, boolean] = [0, false];
+  let twoBehind = 0;
+  let ended = false;
   let child: ChildProcess;
   const start = () => {
     const argv = ["kubectl", "-n", namespace, ...watch];
@@ -25,7 +26,7 @@ export function watchPrimaryService(
       rest = lines.pop() ?? "";
       twoBehind += lines.filter((line) => line.trim().split(/\s+/).length > 1).length;
     });
-    // A watch ends with the API server's connection.
+    // Restart the watch, because it ends when the connection to the API server breaks.
     child.on("exit", () => ended || setTimeout(start, 1000));
   };
   start();

@@ -1,4 +1,4 @@
-// Makes the faults of schedule.ts happen on the local cluster. Each returns what ends it.
+// Injects the faults of schedule.ts into the local cluster.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { freezeApiServer } from "../../test/e2e/api-server.ts";
@@ -15,11 +15,13 @@ import { cluster, kubectl } from "../../test/e2e/kubectl.ts";
 import { operatorIs } from "../../test/e2e/operator.ts";
 import type { Fault } from "./schedule.ts";
 
-/** The node by which the write checker reaches Services: its power and its cables are left alone. */
-const WAY_IN = "node1";
+/** The write checker reaches Services through this node, so it is never stopped or cut off. */
+const CLIENT_NODE = "node1";
 const NODES = ["node1", "node2", "node3"];
 
-/** Makes the fault, lets it last, ends it. A target that is not there at the moment is no error. */
+/**
+ * Injects the fault, holds it for its duration and removes it. A missing target is not an error.
+ */
 export async function inject(database: Database, fault: Fault): Promise<void> {
   const end = await begin(database, fault);
   await pause(fault.holdMs);
@@ -28,17 +30,17 @@ export async function inject(database: Database, fault: Fault): Promise<void> {
 
 async function begin(database: Database, fault: Fault): Promise<() => Promise<unknown>> {
   const pod = `${database.name}-${fault.target}`;
-  const over = async () => {};
+  const nothingToUndo = async () => {};
   switch (fault.kind) {
     case "kill mysqld":
       await killServer(database, pod);
-      return over;
+      return nothingToUndo;
     case "kill agent":
       await killAgent(database, pod);
-      return over;
+      return nothingToUndo;
     case "delete Pod":
       await deletePod(database, pod);
-      return over;
+      return nothingToUndo;
     case "delete Pod by force":
       await kubectl([
         "-n",
@@ -49,32 +51,34 @@ async function begin(database: Database, fault: Fault): Promise<() => Promise<un
         "--force",
         "--grace-period=0",
       ]);
-      return over;
+      return nothingToUndo;
     case "delete Pod with its volume":
       await loseVolume(database, pod);
-      return over;
+      return nothingToUndo;
     case "freeze mysqld (SIGSTOP)":
       await signalServer(database, pod, "STOP");
       return () => signalServer(database, pod, "CONT");
     case "all mysqld at once": {
       const names = (await getPods(database)).map(({ metadata }) => metadata.name);
       await Promise.all(names.map((name) => killServer(database, name)));
-      return over;
+      return nothingToUndo;
     }
     default:
-      return await beginAround(database, fault, pod);
+      return await beginInfrastructureFault(database, fault, pod);
   }
 }
 
-/** Faults of what is around the servers: machines, network, disks, control plane. */
-async function beginAround(
+/**
+ * Starts a fault of a node, the network, a disk or the control plane. Returns its undo function.
+ */
+async function beginInfrastructureFault(
   database: Database,
   fault: Fault,
   pod: string,
 ): Promise<() => Promise<unknown>> {
-  // Of the nodes that may be hit, so that every seed hits the same ones.
+  // Derive the node from the target, so that a seed always hits the same nodes.
   const node = NODES[1 + fault.target % 2] ?? "";
-  const other = NODES.find((each) => each !== node && each !== WAY_IN) ?? "";
+  const other = NODES.find((each) => each !== node && each !== CLIENT_NODE) ?? "";
   switch (fault.kind) {
     case "node without power":
       await cluster(["stop-node", node]);

@@ -1,4 +1,4 @@
-// chaos.sh: the run as a command.
+// The command-line entry point of chaos.sh.
 
 import process from "node:process";
 import { kubectl } from "../../test/e2e/kubectl.ts";

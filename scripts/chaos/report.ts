@@ -1,43 +1,45 @@
-// Pure: what a chaos run amounts to, as a table by kind of fault.
+// Pure: the result of a chaos run, and its table by kind of fault.
 
 import { median } from "../bench/report.ts";
 import type { Round } from "./schedule.ts";
 
 export type Outcome = {
   readonly round: Round;
-  /** Longest time without an acknowledged write, from the fault until the Cluster was whole. */
+  /**
+   * The longest time without an acknowledged write, from the fault until the Cluster was healthy.
+   */
   readonly outageMs: number;
-  /** From the end of the fault until the Cluster was whole. */
+  /** The time from the end of the fault until the Cluster was healthy. */
   readonly recoveryMs: number;
-  /** Plans that had to be approved. */
+  /** The number of recovery plans that had to be approved. */
   readonly manual: number;
 };
 
-/** What the clients saw and the members hold. */
+/** The clients' observations, checked against the members' data. */
 export type Verdict = {
   readonly faults: number;
-  /** Why the run ended early: what was not whole again in time, and how it was. Empty: everything was. */
+  /** The Cluster's state if it did not recover in time, which ends the run; otherwise empty. */
   readonly unhealed: string;
   readonly acknowledged: number;
   readonly failed: number;
-  /** Rows acknowledged through the Service that a member does not have, with its name. */
+  /** Rows that were acknowledged through the Service but are missing on the named member. */
   readonly lost: readonly string[];
-  /** The same of rows that members took directly. */
+  /** Like `lost`, for rows that were written directly to a member. */
   readonly lostDirect: readonly string[];
   readonly twice: readonly string[];
-  /** Reads through the primary Service, and those that lacked a row acknowledged before them. */
+  /** Reads through the primary Service. `stale` counts those that missed an acknowledged row. */
   readonly reads: number;
   readonly stale: number;
-  /** Rows that members took directly, and moments at which two of them took some. */
+  /** Rows written directly to members. `splits` counts moments when two members accepted writes. */
   readonly direct: number;
   readonly splits: number;
   /** Moments with two Pods behind the primary Service. */
   readonly twoBehind: number;
-  /** The first of each that must not be. */
+  /** Descriptions of the first stale read and the first split brain. */
   readonly firsts: readonly string[];
 };
 
-/** Whether nothing was seen that must not be. */
+/** True if the run found no violation. */
 export function isGood(verdict: Verdict): boolean {
   const { lost, lostDirect, twice, stale, splits, twoBehind, unhealed } = verdict;
   const wrong = lost.length + lostDirect.length + twice.length + stale + splits + twoBehind;
@@ -48,15 +50,18 @@ const SHOWN = 10;
 
 export function verdictText(verdict: Verdict): string {
   const { faults, acknowledged, failed, lost, twice, reads, stale, direct, splits } = verdict;
-  const unhealed = verdict.unhealed === "" ? [] : [`not whole: ${verdict.unhealed}`];
+  const unhealed = verdict.unhealed === "" ? [] : [`did not recover: ${verdict.unhealed}`];
   const wrong = [...unhealed, ...lost, ...verdict.lostDirect, ...twice, ...verdict.firsts]
     .slice(0, SHOWN).map((text) => `\n  ${text}`);
   return `${faults} faults, ${acknowledged} rows acknowledged, ${lost.length} lost, ${twice.length} duplicated, ` +
-    `${splits} split brain (${direct} rows by members directly, ${verdict.lostDirect.length} of them lost, ${verdict.twoBehind} times two Pods behind the ` +
+    `${splits} split brain (${direct} rows written directly to members, ${verdict.lostDirect.length} of them lost, ${verdict.twoBehind} times two Pods behind the ` +
     `Service), ${stale} of ${reads} reads stale, ${failed} writes failed${wrong.join("")}`;
 }
 
-/** One row per kind that happened alone, one for two at once; times in seconds, median and worst. */
+/**
+ * One row for each kind of single fault, and one for all pairs. Times are the median and the worst,
+ * in seconds.
+ */
 export function faultTable(outcomes: readonly Outcome[]): string {
   const groups = Map.groupBy(
     outcomes,

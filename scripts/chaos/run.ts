@@ -1,4 +1,4 @@
-// One chaos run: a Cluster under a write checker, fault after fault from a seed, and what came of it.
+// Runs a seeded sequence of faults against a Cluster while a write checker runs.
 
 import { setTimeout as pause } from "node:timers/promises";
 import { approve, offerOf } from "../../test/e2e/approval.ts";
@@ -13,7 +13,7 @@ import type { Outcome, Verdict } from "./report.ts";
 import { type Choice, type Round, schedule } from "./schedule.ts";
 
 const MEMBERS = 3;
-/** Slow enough for a member that comes back to catch up with on a busy machine. */
+/** Light enough that a returning member can catch up on a busy machine. */
 const LOAD = { clients: 4, number: 1, pauseMs: 40 };
 const HEAL_MS = 400_000;
 const VOLUME = {
@@ -22,17 +22,17 @@ const VOLUME = {
 };
 
 export type ChaosOptions = Choice & {
-  /** A Cluster of three that is whole; makeCluster() makes one. */
+  /** A healthy Cluster with three members, such as one from makeCluster(). */
   readonly database: Database;
   readonly seed: number;
-  /** Asked before each round; `faults` were made so far. */
+  /** Called before each round, with the number of faults so far. */
   readonly isOver: (faults: number) => boolean;
-  /** Waits until it is whole again; the usual way needs an operator. */
+  /** Waits until the Cluster is healthy again. The default needs a running operator. */
   readonly healed?: Healed;
   readonly say: (text: string) => void;
 };
 
-/** With room for the rows of hours, in a namespace that exists. */
+/** Creates a Cluster in an existing namespace, with volumes for hours of writes. */
 export async function makeCluster(namespace: string): Promise<Database> {
   const database: Database = { namespace, name: "main" };
   await apply(manifest(database, { volumeClaimTemplate: VOLUME }));
@@ -42,10 +42,10 @@ export async function makeCluster(namespace: string): Promise<Database> {
 
 type Test = { teardown(end: () => Promise<void>): void };
 export type Watched = Omit<Verdict, "faults" | "unhealed">;
-/** Clients of a Cluster of three, and what they saw. */
+/** The clients of a three-member Cluster, and their observations. */
 export type Checker = { readonly writer: Writer; verdict(): Promise<Watched> };
 
-/** Four clients write through the Service, one to each member directly, and one reads; nothing of it may go wrong. */
+/** Starts four clients that write through the Service, one writer per member, and one reader. */
 export async function startChecker(
   t: Test,
   database: Database,
@@ -61,7 +61,7 @@ export async function startChecker(
   return { writer, verdict };
 }
 
-/** Runs it to its end, which is also a Cluster that is not whole again within its limit. */
+/** Runs rounds until `isOver`, or until the Cluster fails to recover in time. */
 export async function runChaos(
   options: ChaosOptions,
 ): Promise<{ outcomes: Outcome[]; verdict: Verdict }> {
@@ -78,16 +78,17 @@ export async function runChaos(
       faults += round.length;
       options.say(round.map(({ kind, target }) => `${kind} (${target})`).join(" and "));
       await writer.lap();
-      const healed = await play(round, options).catch((error: Error) => error);
+      const healed = await runRound(round, options).catch((error: Error) => error);
       if (healed instanceof Error) {
         unhealed = healed.message;
         break;
       }
       const { lapGapAtMs, lapGapMs, splits, stale } = await writer.lap();
       outcomes.push({ round, outageMs: lapGapMs, ...healed });
-      const [from, whole] = [lapGapAtMs, healed.recoveryMs].map((ms) => (ms / 1000).toFixed(1));
+      const from = (lapGapAtMs / 1000).toFixed(1);
+      const recovery = (healed.recoveryMs / 1000).toFixed(1);
       options.say(
-        `  whole ${whole} s after it, no write for ${lapGapMs} ms from ${from} s on; ` +
+        `  healthy after ${recovery} s; write outage of ${lapGapMs} ms, starting at ${from} s; ` +
           `${stale} stale reads, ${splits} splits`,
       );
     }
@@ -97,29 +98,31 @@ export async function runChaos(
   }
 }
 
-/** One round, until the Cluster is whole again. What two faults at once keep each other from is said. */
-async function play(
+/** Injects one round and waits for recovery. A fault that the other one prevents is only logged. */
+async function runRound(
   round: Round,
   { database, healed = waitUntilRight, say }: ChaosOptions,
 ): Promise<Pick<Outcome, "recoveryMs" | "manual">> {
   const made = await Promise.allSettled(round.map((fault) => inject(database, fault)));
   for (const [index, one] of made.entries()) {
-    if (one.status === "rejected") say(`  not made: ${round[index]?.kind}: ${one.reason}`);
+    if (one.status === "rejected") {
+      say(`  fault not injected: ${round[index]?.kind}: ${one.reason}`);
+    }
   }
   const start = Date.now();
   const done = new AbortController();
-  const person = approvePlans(database, { signal: done.signal, say });
+  const approvals = approvePlans(database, { signal: done.signal, say });
   const at = await wholeAt(database, MEMBERS, { healed, limitMs: HEAL_MS })
     .finally(() => done.abort());
-  return { recoveryMs: Math.max(0, at - start), manual: await person };
+  return { recoveryMs: Math.max(0, at - start), manual: await approvals };
 }
 
-/** A member whose data nobody can see may be on its way back: only what is still offered after this long is approved. */
-const PATIENCE_MS = 60_000;
-/** An approval is of one plan: of two that are offered, the second takes the first one's place. */
-const AGAIN_MS = 15_000;
+/** A missing member may still return, so a recovery plan is approved only after this long. */
+const APPROVAL_DELAY_MS = 60_000;
+/** An approval is repeated after this long, because approving a second plan replaces the first. */
+const REAPPROVAL_MS = 15_000;
 
-/** The person who approves every plan that stays, and again if it still does; returns how many. */
+/** Acts as the administrator, and approves each plan that stays on offer. Returns how many. */
 async function approvePlans(
   database: Database,
   { signal, say }: { signal: AbortSignal; say: (text: string) => void },
@@ -128,18 +131,20 @@ async function approvePlans(
   let next = { hash: "", at: 0 };
   while (!signal.aborted) {
     const offer = await offerOf(database).catch(() => undefined);
-    if (offer?.hash !== next.hash) next = { hash: offer?.hash ?? "", at: Date.now() + PATIENCE_MS };
+    if (offer?.hash !== next.hash) {
+      next = { hash: offer?.hash ?? "", at: Date.now() + APPROVAL_DELAY_MS };
+    }
     if (offer !== undefined && Date.now() >= next.at) {
       say(`  approved: ${offer.message}`);
       await approve(offer).then(() => approved.add(offer.hash), () => {});
-      next.at = Date.now() + AGAIN_MS;
+      next.at = Date.now() + REAPPROVAL_MS;
     }
     await pause(1000, undefined, { signal }).catch(() => {});
   }
   return approved.size;
 }
 
-/** Holds every member to what was acknowledged. */
+/** Checks that every member has each acknowledged row exactly once. */
 async function judge(
   database: Database,
   report: Report,
@@ -154,11 +159,18 @@ async function judge(
     lost: [...lost].flatMap(([id, text]) => isDirect(id) ? [] : [text]),
     lostDirect: [...lost].flatMap(([id, text]) => isDirect(id) ? [text] : []),
     twice: [...twice],
-    ...{ reads, stale, direct, splits, firsts },
+    reads,
+    stale,
+    direct,
+    splits,
+    firsts,
   };
 }
 
-/** The ids of fixtures/writer begin with the writer's number and its client; those after LOAD.clients are the witnesses. */
+/**
+ * A row's id (fixtures/writer) encodes its writer and client. Clients numbered from LOAD.clients on
+ * write directly to a member.
+ */
 function isDirect(id: number): boolean {
   return Math.floor(id / 1e9) % 100 >= LOAD.clients;
 }

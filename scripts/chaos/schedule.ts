@@ -1,8 +1,9 @@
-// Pure: which faults a seed gives. At first every kind once, alone, in an order of its own; then one or two at once.
+// Pure: derives the faults from a seed. First every kind occurs once, alone and in random order;
+// then one or two occur at a time.
 
 import { Chance } from "../../test/model/chance.ts";
 
-/** Each kind with the seconds that it lasts, shortest and longest; 0 where it is over as soon as it has begun. */
+/** The shortest and longest duration of each kind, in seconds; 0 for an instantaneous fault. */
 export const KINDS = {
   "kill mysqld": [0, 0],
   "kill agent": [0, 0],
@@ -24,27 +25,28 @@ export const KINDS = {
 export type Kind = keyof typeof KINDS;
 export type Fault = {
   readonly kind: Kind;
-  /** Whom it hits: the ordinal of a Pod. */
+  /** The ordinal of the Pod that it hits. */
   readonly target: number;
   readonly holdMs: number;
 };
-/** What happens at once. */
+/** Faults that happen at the same time. */
 export type Round = readonly Fault[];
 
 const TWO_AT_ONCE = 0.5;
 /**
- * Never with another: three members bear the loss of one. What a volume took with it, and another member, killed in the
- * same moment, had only in its memory, is lost, and no product could help it.
+ * This fault is never combined with another, because three members tolerate the loss of only one.
+ * If a second member is killed at that moment, a transaction that it had only in memory is lost,
+ * which no operator can prevent.
  */
 const ALONE: Kind = "delete Pod with its volume";
 
 export type Choice = {
-  /** No fault lasts for longer, nor for less than its shortest time. */
+  /** Caps the duration of each fault, but not below its shortest duration. */
   readonly mostSeconds?: number;
   readonly kinds?: readonly Kind[];
 };
 
-/** Rounds without an end. */
+/** Yields rounds endlessly. */
 export function* schedule(
   seed: number,
   members: number,
