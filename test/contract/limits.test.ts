@@ -90,7 +90,7 @@ function agentOf(server: Mysqld, ordinal: number) {
     reached: () => {},
   });
   const volume = new Volume(server.directory);
-  const resources = { look: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
+  const resources = { poll: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
   const parts = { ...base, resources, archive, local, volume };
   const sizes = new ServerSizes(parts);
   const rootLogin = () => Promise.resolve(root);

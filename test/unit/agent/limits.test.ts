@@ -59,9 +59,9 @@ t.test("the allowance follows the Pod and the claim, and outlasts the API server
   });
   const later = async () => {
     await clock.advance(60_000);
-    observer.look();
+    observer.poll();
     await settle();
-    return observer.look();
+    return observer.poll();
   };
   t.strictSame(await later(), { memory: { limit: 0 }, volumeBytes: Infinity }, "not known yet");
   objects.set("main-0", pod("1Gi"));

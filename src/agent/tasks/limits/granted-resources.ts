@@ -36,8 +36,8 @@ export class GrantedResourcesObserver {
     this.#rounds = new Rounds(options.clock);
   }
 
-  /** The last result. Starts the next read if one is due. */
-  look(): GrantedResources {
+  /** Returns the latest result, and starts the next read if one is due. */
+  poll(): GrantedResources {
     this.#rounds.startIfDue(() => this.#read());
     return this.#granted;
   }

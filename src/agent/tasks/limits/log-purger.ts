@@ -43,7 +43,7 @@ import type { Task, TaskRounds, TaskView } from "../task.ts";
 
 type PurgerOptions = Uses<"clock" | "log"> & {
   readonly local: Pick<LocalObserver, "open" | "withSession">;
-  readonly resources: Pick<GrantedResourcesObserver, "look">;
+  readonly resources: Pick<GrantedResourcesObserver, "poll">;
   readonly volume: Pick<Volume, "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog">;
   readonly readers: Pick<LogReaders, "read">;
   readonly archive: Pick<LogArchive, "readArchived"> | undefined;
@@ -141,7 +141,7 @@ export class LogPurger implements Task {
     const [logs, { free, total }] = await Promise.all([volume.binaryLogs(), volume.space()]);
     return {
       logs,
-      capacity: Math.min(total, resources.look().volumeBytes),
+      capacity: Math.min(total, resources.poll().volumeBytes),
       free,
       readers: [],
       isInGroup: isOnline(member) || stateOf(member) === "RECOVERING",

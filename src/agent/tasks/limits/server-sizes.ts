@@ -20,7 +20,7 @@ import type { Task, TaskRounds, TaskView } from "../task.ts";
 
 type SizesOptions = Uses<"log"> & {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
-  readonly resources: Pick<GrantedResourcesObserver, "look">;
+  readonly resources: Pick<GrantedResourcesObserver, "poll">;
   readonly volume: Pick<Volume, "space">;
 };
 
@@ -57,7 +57,7 @@ export class ServerSizes implements Task {
 
   poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
     const { resources, local: { session } } = this.#options;
-    const granted = resources.look();
+    const granted = resources.poll();
     if (session === undefined) return;
     // The spec's value stays in effect while the Cluster cannot be read, is invalid or is paused.
     if (cluster?.groupReplication !== undefined && !cluster.paused) {
