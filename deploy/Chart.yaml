@@ -1,6 +1,6 @@
 apiVersion: v2
 name: mysql-operator
-description: MySQL InnoDB Clusters that lose nothing when things around them fail
+description: Operator for MySQL InnoDB Clusters with automatic failover, backups and point-in-time recovery
 type: application
 version: 0.1.0
 appVersion: 0.1.0

@@ -1,4 +1,4 @@
-# The operator with its rights in every namespace: kubectl apply -k deploy
+# Installs the operator with permissions in all namespaces: kubectl apply -k deploy
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,17 +1,19 @@
-# The image of operator and agents.
+# The image of the operator and the agents.
 image: mysql-operator:0.1.0
-# For the operator's Pods. Members pull the same image: give each Cluster spec.imagePullSecrets too.
+# Pull Secrets of the operator's Pods. Members pull the same image, so also set
+# spec.imagePullSecrets in each Cluster.
 imagePullSecrets: []
-# One acts, the others take over when it ends.
+# One replica is the leader; the others are standbys.
 replicas: 2
 # Watch only these namespaces, with a Role in each instead of ClusterRoles. They must exist.
 watchNamespaces: []
 backups:
-  # false: leave out the Backup CRD, to run beside Oracle's operator.
+  # Set to false to omit the Backup CRD and run beside Oracle's operator.
   enabled: true
-# true: let OpenShift choose the user id, and add the permissions that its check of owners needs.
+# Set to true to let OpenShift choose the user ID, and to add the permissions that it requires for
+# setting owner references.
 openshift: false
-# More flags of the operator: README.md has all of them.
+# Additional operator flags; see docs/reference/flags.md.
 args: []
 resources:
   requests:

@@ -1,4 +1,5 @@
-# The operator's rights in every namespace. In a folder of its own, because no overlay can be inside of what it builds on.
+# The operator's permissions in all namespaces. They have their own folder because kustomize does
+# not allow an overlay inside its base.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

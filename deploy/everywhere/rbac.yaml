@@ -1,7 +1,7 @@
-# What the operator may do, in every namespace. README.md says why for every line.
-# What the operator does itself, and what the agents' Roles contain: whoever creates a Role must hold
-# everything in it. No rule has a wildcard. Only Backups, NetworkPolicies and
-# ServiceMonitors may be deleted, and Pods evicted.
+# The operator's permissions in all namespaces. ../docs/security.md explains each rule.
+# They include those of the agents' Roles, because Kubernetes lets the operator grant only what it
+# holds. No rule has a wildcard. The operator can delete only Backups, NetworkPolicies and
+# ServiceMonitors, and can evict Pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -74,7 +74,7 @@ rules:
     resources: [nodes]
     verbs: [get]
 ---
-# Kept apart, so that it can be bound in chosen namespaces only.
+# A separate ClusterRole, so that access to Secrets can be bound in selected namespaces only.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# A manifest of the original operator, field for field as it was written for it; only its MySQL version is newer.
+# A manifest written for oracle/mysql-operator. Only its MySQL version has been updated.
 apiVersion: mysql.oracle.com/v1alpha1
 kind: Cluster
 metadata:

@@ -1,4 +1,4 @@
-# Five members over zones, with memory, tuning and a Service for clients outside.
+# Five members spread over zones, with a sized buffer pool and a load balancer for external clients.
 apiVersion: mysql.oracle.com/v1alpha1
 kind: Cluster
 metadata:
@@ -19,6 +19,7 @@ spec:
       requests: { cpu: "2", memory: 8Gi }
       limits: { memory: 8Gi }
   mysqld:
+    innodb_buffer_pool_size: 5G
     max_connections: 500
     innodb_flush_log_at_trx_commit: 1
   topologySpreadConstraints:

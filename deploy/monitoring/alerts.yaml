@@ -1,4 +1,4 @@
-# What ../monitoring.md explains, one by one. Without Prometheus Operator: the part below spec is a rule file.
+# ../docs/monitoring.md explains each alert. Without Prometheus Operator, use `spec` as a rule file.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -14,7 +14,7 @@ spec:
           for: 1m
           labels: { severity: critical }
           annotations:
-            summary: "Nobody can write to Cluster {{ $labels.namespace }}/{{ $labels.cluster }}."
+            summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} does not accept writes."
         - alert: MySQLClusterNotReady
           expr: >-
             max by (namespace, cluster)
@@ -22,7 +22,7 @@ spec:
           for: 15m
           labels: { severity: warning }
           annotations:
-            summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} lacks a member, or a change of it waits."
+            summary: "Cluster {{ $labels.namespace }}/{{ $labels.cluster }} is not ready: a member is missing, a change is refused, or data is damaged."
         - alert: MySQLClusterWarning
           # The excluded reasons are the user's choice, harmless, or have an alert of their own.
           expr: >-
@@ -38,13 +38,13 @@ spec:
           for: 10m
           labels: { severity: warning }
           annotations:
-            summary: "{{ $labels.podName }} applies writes {{ $value | humanizeDuration }} late."
+            summary: "{{ $labels.podName }} has a replication lag of {{ $value | humanizeDuration }}."
         - alert: MySQLAgentStuck
           expr: max by (namespace, clusterName, podName) (mysql_agent_observation_age_seconds) > 60
           for: 5m
           labels: { severity: warning }
           annotations:
-            summary: "The agent of {{ $labels.podName }} has not seen its server for {{ $value | humanizeDuration }}."
+            summary: "The agent of {{ $labels.podName }} has had no answer from mysqld for {{ $value | humanizeDuration }}."
         - alert: MySQLBackupOld
           expr: time() - max by (namespace, cluster) (mysql_operator_backup_complete_seconds) > 2 * 86400
           for: 5m
@@ -56,7 +56,7 @@ spec:
           for: 5m
           labels: { severity: warning }
           annotations:
-            summary: "No server has run with a backup of Cluster {{ $labels.namespace }}/{{ $labels.cluster }} for {{ $value | humanizeDuration }}."
+            summary: "No restore test of Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has passed for {{ $value | humanizeDuration }}."
         - alert: MySQLArchiveLate
           # The agent's value is more recent; the operator's survives a restart of the agent.
           expr: >-
@@ -67,7 +67,7 @@ spec:
           for: 5m
           labels: { severity: critical }
           annotations:
-            summary: "Writes to Cluster {{ $labels.namespace }}/{{ $labels.clusterName }} of the last {{ $value | humanizeDuration }} are in no archive."
+            summary: "The binary log archive of Cluster {{ $labels.namespace }}/{{ $labels.clusterName }} is {{ $value | humanizeDuration }} behind."
         - alert: MySQLNoUsableBackup
           expr: max by (namespace, cluster) (mysql_operator_backup_usable) == 0
           for: 1h
@@ -79,4 +79,4 @@ spec:
           for: 5m
           labels: { severity: warning }
           annotations:
-            summary: "No replica of the operator leads: no change of any Cluster is carried out."
+            summary: "The operator has no leader, so changes to Clusters are not applied."

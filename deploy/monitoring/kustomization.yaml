@@ -1,4 +1,5 @@
-# Alerts, a dashboard for Grafana, and where to scrape, for Prometheus Operator: kubectl apply -k deploy/monitoring -n NAMESPACE
+# Alerts, a Grafana dashboard and PodMonitors, for Prometheus Operator:
+# kubectl apply -k deploy/monitoring -n NAMESPACE
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# For Prometheus Operator: where operator and agents serve /metrics.
+# PodMonitors that make Prometheus Operator scrape the operator and the agents.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -9,7 +9,7 @@ spec:
     matchLabels: { app.kubernetes.io/name: mysql-operator }
   podMetricsEndpoints:
     - port: metrics
-      honorLabels: true # the namespace of a Cluster, not the operator's
+      honorLabels: true # keeps the Cluster's namespace label instead of the operator's
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

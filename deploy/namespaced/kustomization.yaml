@@ -1,7 +1,8 @@
-# The operator with rights in chosen namespaces only, without a ClusterRole: kubectl apply -k deploy/namespaced
+# Installs the operator with Roles in selected namespaces instead of a ClusterRole:
+# kubectl apply -k deploy/namespaced
 #
-# For each namespace: a folder like databases/, named here under resources, and its name in the argument
-# --watch-namespaces. The namespaces themselves must exist.
+# To add a namespace, copy the folder databases/, set the namespace in the copy, list the copy under
+# `resources`, and add the namespace to --watch-namespaces. The namespace must exist.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,5 @@
-# In the operator's own namespace: the Lease of its replicas, and its own Pod, whose image the agents get.
+# Permissions in the operator's namespace: the Lease for leader election, and reading its own Pod to
+# find the image for the agents.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

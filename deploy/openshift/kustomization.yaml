@@ -1,4 +1,5 @@
-# The operator on OpenShift: kubectl apply -k deploy/openshift. ../platforms.md says what else a Cluster needs there.
+# Installs the operator on OpenShift: kubectl apply -k deploy/openshift
+# Clusters need further settings there; see ../docs/install.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -6,7 +7,7 @@ resources:
   - ../everywhere
   - owners.yaml
 patches:
-  # OpenShift gives each namespace user ids of its own, and lets no other run.
+  # OpenShift assigns each namespace a range of user IDs and rejects Pods outside it.
   - target: { kind: Deployment, name: mysql-operator }
     patch: |
       - { op: remove, path: /spec/template/spec/securityContext/runAsUser }

@@ -1,6 +1,6 @@
-# An API server that checks owners (OwnerReferencesPermissionEnforcement, as OpenShift's does) lets only those give an existing
-# object an owner who may delete it. The operator does that with volumes of a Cluster that is deleted with
-# deletionPolicy: Delete, and with its own objects that have lost their owner. It never deletes them itself.
+# With OwnerReferencesPermissionEnforcement, which OpenShift enables, changing an object's owner
+# requires permission to delete the object. The operator sets owners on the volume claims of a
+# deleted Cluster with deletionPolicy: Delete, and on its orphaned objects. It never deletes them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

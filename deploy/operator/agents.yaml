@@ -73,28 +73,28 @@ spec:
       expression: variables.owned.filter(set, 'f:metadata' in set).map(set, set['f:metadata'])
   validations:
     - message: >-
-        an agent does not change what a Pod is made of; a mutating webhook that rewrites images on update
+        an agent may not change a Pod's spec; a mutating webhook that rewrites images on update
         would restart mysqld, so limit it to CREATE or restart the members
       expression: >-
         !variables.isPod || variables.changedSpec.all(key, key == 'tolerations' && variables.isRecorded
         && !variables.owned.exists(set, 'f:spec' in set && 'f:tolerations' in set['f:spec']))
-    - message: an agent changes nothing in the spec of a Service but selector and publishNotReadyAddresses
+    - message: an agent may change nothing in the spec of a Service except selector and publishNotReadyAddresses
       expression: >-
         variables.isPod || variables.changedSpec.all(key, key in ['selector', 'publishNotReadyAddresses'])
-    - message: an agent points a Service only at one member of its own Cluster
+    - message: an agent may point a Service only at one member of its own Cluster
       expression: >-
         variables.isPod || !('selector' in variables.changedSpec)
         || ('selector' in variables.spec && 'statefulset.kubernetes.io/pod-name' in variables.spec.selector
         && variables.spec.selector['statefulset.kubernetes.io/pod-name']
         .matches('^' + variables.oldLabels['v1alpha1.mysql.oracle.com/cluster'] + '-[0-9]$'))
-    - message: an agent does not change owners or finalizers
+    - message: an agent may not change owners or finalizers
       expression: >-
         has(object.metadata.ownerReferences) == has(oldObject.metadata.ownerReferences)
         && (!has(object.metadata.ownerReferences) || object.metadata.ownerReferences == oldObject.metadata.ownerReferences)
         && variables.oldFinalizers.all(name, name in variables.finalizers)
         && variables.finalizers.all(name, name in variables.oldFinalizers || (variables.isRecorded
         && !variables.ownedMetadata.exists(set, 'f:finalizers' in set && ('v:"' + name + '"') in set['f:finalizers'])))
-    - message: an agent changes no label of a Pod but its role, and none of a Service
+    - message: an agent may change only the role label of a Pod, and no label of a Service
       expression: >-
         variables.oldLabels.all(key, key in variables.writableLabels || key in variables.labels)
         && variables.labels.all(key, key in variables.writableLabels
@@ -102,8 +102,8 @@ spec:
         || (!key.matches(variables.reserved) && variables.isRecorded
         && !variables.ownedMetadata.exists(set, 'f:labels' in set && ('f:' + key) in set['f:labels'])))
     - message: >-
-        an agent changes no annotation of a Pod but the report of its own and its heartbeat,
-        and none of a Service but the primary's view
+        an agent may change only the instance and heartbeat annotations of its own Pod,
+        and the primary-view annotation of a Service
       expression: >-
         variables.oldNotes.all(key, key in variables.writableNotes || key in variables.notes)
         && variables.notes.all(key, key in variables.writableNotes

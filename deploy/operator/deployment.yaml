@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: mysql-operator
 spec:
-  # One acts, the other takes over when the first one's Lease ends.
+  # One replica is the leader. The other takes over when the leader's Lease expires.
   replicas: 2
   selector:
     matchLabels:
@@ -41,7 +41,7 @@ spec:
           image: mysql-operator:0.1.0
           args: [operator, --leader-elect]
           env:
-            # Empty: the agents run the image of this container.
+            # If this is empty, the agents run this container's image.
             - name: OPERATOR_IMAGE
               value: ""
             - name: POD_NAME
@@ -97,7 +97,7 @@ metadata:
   namespace: mysql-operator
 spec:
   maxUnavailable: 1
-  # One that is not ready does not hold up a drain.
+  # An unready replica does not block a node drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

@@ -1,6 +1,6 @@
-# Oracle's current operator uses four of our names: a CRD, the namespace, a ClusterRole and the Deployment. `kubectl delete`
-# goes by name alone, so cleaning up after a failed installation would delete theirs. This refuses that while the CRD is
-# Oracle's, and does nothing otherwise.
+# Oracle's current operator uses four of our names: a CRD, the namespace, a ClusterRole and the
+# Deployment. `kubectl delete` matches by name alone, so cleaning up after a failed installation
+# would delete Oracle's objects. This policy rejects those deletions while the CRD is Oracle's.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

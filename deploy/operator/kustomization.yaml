@@ -1,4 +1,5 @@
-# Everything but the operator's rights, which are in ../everywhere or, for chosen namespaces, in ../namespaced.
+# Everything except the operator's permissions, which are in ../everywhere (all namespaces) or
+# ../namespaced (selected namespaces).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: mysql-operator
@@ -10,7 +11,7 @@ resources:
   - agents.yaml
   - guard.yaml
   - deployment.yaml
-# The image of operator and agents, in this one place.
+# Sets the image of both the operator and the agents.
 images:
   - name: mysql-operator
     newName: mysql-operator

@@ -1,4 +1,5 @@
-# For people: whoever has the role view, edit or admin in a namespace may see or change Clusters and Backups in it.
+# Extends the built-in roles: view can read Clusters and the backup kinds, and edit and admin can
+# change them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

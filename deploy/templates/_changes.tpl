@@ -1,4 +1,4 @@
-{{- /* Both change the object that they are given, and print nothing. */}}
+{{- /* Both templates modify their argument in place and print nothing. */}}
 
 {{- define "mysql-operator.setValues" }}
 {{- $values := .values }}
@@ -23,7 +23,8 @@
 {{- $_ := set $container "resources" $values.resources }}
 {{- end }}
 
-{{- /* As without-backups/kustomization.yaml: no permission on mysqlbackups, and not the name of Oracle's ClusterRole. */}}
+{{- /* Like without-backups/kustomization.yaml: removes the permissions on mysqlbackups, and renames
+       the ClusterRole so that it does not collide with Oracle's. */}}
 {{- define "mysql-operator.withoutBackups" }}
 {{- if .rules }}
 {{- $rules := list }}

@@ -1,11 +1,11 @@
-{{- /* The objects that `kubectl apply -k deploy` makes too, from the same files, with the values put in. Helm itself takes
-       the CustomResourceDefinitions, and makes the namespace. */}}
+{{- /* Renders the same files as `kubectl apply -k deploy`, with the chart's values applied. Helm
+       itself installs the CRDs and creates the namespace. */}}
 {{- $hasBackups := dig "enabled" true (.Values.backups | default dict) }}
 {{- if and $hasBackups (.Capabilities.APIVersions.Has "mysql.oracle.com/v2/MySQLBackup") }}
 {{- fail "Oracle's MySQL operator owns the CRD mysqlbackups.mysql.oracle.com here: install with --set backups.enabled=false, in a namespace other than Oracle's" }}
 {{- end }}
 
-{{- /* Each file, and the namespace of its objects. */}}
+{{- /* Lists the files to render, each with the namespace for its objects. */}}
 {{- $files := list }}
 {{- $names := list "operator/service-account.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/deployment.yaml" }}
 {{- $names = append $names (ternary "everywhere/rbac.yaml" "namespaced/leader.yaml" (empty .Values.watchNamespaces)) }}

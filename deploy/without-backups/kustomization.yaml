@@ -1,5 +1,6 @@
-# The operator beside Oracle's current one: kubectl apply -k deploy/without-backups. It leaves out the Backup CRD, whose
-# name Oracle's has too, and takes other names for the namespace and the ClusterRole. See ../README.md.
+# Installs the operator beside Oracle's current one: kubectl apply -k deploy/without-backups
+# It omits the Backup CRD, whose name Oracle's operator also uses, and renames the namespace and the
+# ClusterRole. See ../docs/install.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: mysql-cluster-operator
@@ -10,7 +11,7 @@ patches:
   - target: { name: mysqlbackups.mysql.oracle.com|mysql-operator-guard }
     patch: |
       { $patch: delete, apiVersion: v1, kind: Any, metadata: { name: any } }
-  # RBAC knows no versions, so a permission on mysqlbackups would apply to Oracle's objects.
+  # RBAC ignores API versions, so a permission on mysqlbackups would apply to Oracle's objects.
   - target: { kind: ClusterRole, name: mysql-operator }
     patch: |
       - { op: test, path: /rules/7/resources/0, value: mysqlbackups/finalizers }

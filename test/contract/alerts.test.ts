@@ -48,7 +48,7 @@ t.test("kubectl renders the folder", (t) => {
 });
 
 t.test("each alert is explained", (t) => {
-  const headings = [...read("deploy/monitoring.md").matchAll(/^## (MySQL\w+)$/gm)]
+  const headings = [...read("deploy/docs/monitoring.md").matchAll(/^### (MySQL\w+)$/gm)]
     .map(([, name]) => name);
   t.strictSame(headings, rules.map(({ alert }) => alert));
   t.end();

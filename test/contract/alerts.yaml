@@ -23,7 +23,7 @@ tests:
         alertname: MySQLClusterNotAvailable
         exp_alerts:
           - exp_labels: { severity: critical, namespace: db, cluster: down }
-            exp_annotations: { summary: Nobody can write to Cluster db/down. }
+            exp_annotations: { summary: Cluster db/down does not accept writes. }
       - eval_time: 10m
         alertname: MySQLClusterNotReady
         exp_alerts: []
@@ -31,7 +31,7 @@ tests:
         alertname: MySQLClusterNotReady
         exp_alerts:
           - exp_labels: { severity: warning, namespace: db, cluster: down }
-            exp_annotations: { summary: "Cluster db/down lacks a member, or a change of it waits." }
+            exp_annotations: { summary: "Cluster db/down is not ready: a member is missing, a change is refused, or data is damaged." }
       - eval_time: 20m
         alertname: MySQLClusterWarning
         exp_alerts:
@@ -60,24 +60,24 @@ tests:
         alertname: MySQLMemberLags
         exp_alerts:
           - exp_labels: { severity: warning, namespace: db, clusterName: main, podName: main-1 }
-            exp_annotations: { summary: main-1 applies writes 1m 30s late. }
+            exp_annotations: { summary: main-1 has a replication lag of 1m 30s. }
       - eval_time: 20m
         alertname: MySQLAgentStuck
         exp_alerts:
           - exp_labels: { severity: warning, namespace: db, clusterName: main, podName: main-2 }
-            exp_annotations: { summary: The agent of main-2 has not seen its server for 2m 0s. }
+            exp_annotations: { summary: The agent of main-2 has had no answer from mysqld for 2m 0s. }
       - eval_time: 20m
         alertname: MySQLArchiveLate
         exp_alerts:
           - exp_labels: { severity: critical, namespace: db, clusterName: late }
-            exp_annotations: { summary: Writes to Cluster db/late of the last 19m 59s are in no archive. }
+            exp_annotations: { summary: The binary log archive of Cluster db/late is 19m 59s behind. }
           - exp_labels: { severity: critical, namespace: db, clusterName: restarted }
-            exp_annotations: { summary: Writes to Cluster db/restarted of the last 19m 59s are in no archive. }
+            exp_annotations: { summary: The binary log archive of Cluster db/restarted is 19m 59s behind. }
       - eval_time: 20m
         alertname: MySQLOperatorMissing
         exp_alerts:
           - exp_labels: { severity: warning }
-            exp_annotations: { summary: "No replica of the operator leads: no change of any Cluster is carried out." }
+            exp_annotations: { summary: "The operator has no leader, so changes to Clusters are not applied." }
   - interval: 1m
     input_series:
       - { series: 'mysql_operator_backup_usable{namespace="db", cluster="never"}', values: "0x70" }
@@ -108,4 +108,4 @@ tests:
         alertname: MySQLBackupNotVerified
         exp_alerts:
           - exp_labels: { severity: warning, namespace: db, cluster: old }
-            exp_annotations: { summary: No server has run with a backup of Cluster db/old for 16d 5h 3m 20s. }
+            exp_annotations: { summary: No restore test of Cluster db/old has passed for 16d 5h 3m 20s. }

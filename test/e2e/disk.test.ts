@@ -1,4 +1,4 @@
-// Disks that are full or frozen, one row of the table in src/agent/on-call.md after the other, under the write checker. Two
+// Disks that are full or frozen, one case of deploy/docs/failover.md after the other, under the write checker. Two
 // Clusters side by side: most of the time a server waits for its next look. DISK_FROZEN_SECONDS=300 is the long form.
 
 import process from "node:process";

@@ -49,8 +49,13 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
   });
 
   const rows: { name: string; pod: Pod | undefined; body: object; says: RegExp }[] = [
-    { name: "its own image", pod: own, body: otherImage(own), says: /what a Pod is made of/ },
-    { name: "another's image", pod: other, body: otherImage(other), says: /what a Pod is made of/ },
+    { name: "its own image", pod: own, body: otherImage(own), says: /may not change a Pod's spec/ },
+    {
+      name: "another's image",
+      pod: other,
+      body: otherImage(other),
+      says: /may not change a Pod's spec/,
+    },
     {
       name: "an owner",
       pod: other,
@@ -67,25 +72,25 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
       name: "a label that Services select by",
       pod: other,
       body: metadata({ labels: { app: "shop" } }),
-      says: /no label of a Pod but its role/,
+      says: /only the role label of a Pod/,
     },
     {
       name: "the label of the Cluster",
       pod: other,
       body: metadata({ labels: { "v1alpha1.mysql.oracle.com/cluster": null } }),
-      says: /no label of a Pod but its role/,
+      says: /only the role label of a Pod/,
     },
     {
       name: "another's report",
       pod: other,
       body: metadata({ annotations: { [INSTANCE_ANNOTATION]: "{}" } }),
-      says: /no annotation of a Pod but the report of its own/,
+      says: /only the instance and heartbeat annotations of its own Pod/,
     },
     {
       name: "another annotation of its own Pod",
       pod: own,
       body: metadata({ annotations: { "a.b/c": "d" } }),
-      says: /no annotation of a Pod but the report of its own/,
+      says: /only the instance and heartbeat annotations of its own Pod/,
     },
     {
       name: "its own report",
@@ -109,7 +114,7 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
       name: "another's heartbeat",
       pod: other,
       body: metadata({ annotations: { [HEARTBEAT_ANNOTATION]: "1" } }),
-      says: /no annotation of a Pod but/,
+      says: /only the instance and heartbeat annotations/,
     },
     {
       name: "a toleration",
@@ -117,13 +122,13 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
       body: {
         spec: { tolerations: [...own?.spec.tolerations ?? [], { key: "b", operator: "Exists" }] },
       },
-      says: /what a Pod is made of/,
+      says: /may not change a Pod's spec/,
     },
     {
       name: "a label, with the record of managed fields cleared",
       pod: other,
       body: metadata({ labels: { app: "shop" }, managedFields: [{}] }),
-      says: /no label of a Pod but its role/,
+      says: /only the role label of a Pod/,
     },
     {
       name: "another's role",
@@ -156,8 +161,12 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
     ["no selector", { spec: { selector: null } }, /one member of its own Cluster/],
     ["externalIPs", { spec: { externalIPs: ["192.0.2.1"] } }, /nothing in the spec/],
     ["its type", { spec: { type: "NodePort" } }, /nothing in the spec/],
-    ["an annotation", metadata({ annotations: { "a.b/c": "d" } }), /none of a Service/],
-    ["a label", metadata({ labels: { [ROLE_LABEL]: "primary" } }), /none of a Service/],
+    [
+      "an annotation",
+      metadata({ annotations: { "a.b/c": "d" } }),
+      /primary-view annotation of a Service/,
+    ],
+    ["a label", metadata({ labels: { [ROLE_LABEL]: "primary" } }), /no label of a Service/],
   ];
   for (const [name, body, says] of serviceRows) t.match(await patchService(body), says, name);
 

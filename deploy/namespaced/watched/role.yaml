@@ -1,4 +1,4 @@
-# The rules of ../../everywhere/rbac.yaml for one namespace; ../../README.md says why for every line.
+# The rules of ../../everywhere/rbac.yaml for one namespace. ../../docs/security.md explains each.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -84,7 +84,7 @@ export function describeMetadataDamage(
   return `mysql_innodb_cluster_metadata ${damage}. Switchovers fail and a restarted member cannot ` +
     "rejoin, so do not restart any. Set spec.paused, drop that database on the primary and " +
     `rebuild it with MySQL Shell (dba create-cluster ${identity.clusterName} --adoptFromGR=true ` +
-    "--manualStartOnBoot=true), then take a Backup; deploy/docs/import.md has the commands";
+    "--manualStartOnBoot=true), then take a Backup; deploy/docs/troubleshooting.md has the commands";
 }
 
 /** Whether `host:port` is the address of one of the Cluster's possible members. */

@@ -159,7 +159,7 @@ export class History implements Past {
 
   /**
    * For operations that can change the primary. An event that was enabled or disabled in the last
-   * 15 s may get its earlier status back (src/agent/on-call.md), until the agent has recorded it.
+   * 15 s may get its earlier status back (deploy/docs/failover.md), until the agent has recorded it.
    */
   async waitForEventRecord(): Promise<void> {
     const { database, ledger: { contents } } = this;

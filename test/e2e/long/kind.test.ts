@@ -1,15 +1,16 @@
-// deploy/kind.md, followed in a fresh clone. kind itself is replaced by a local cluster of this file's own that has what
-// kind has: one node, and host folders as volumes, which are bound at first use and cannot grow.
+// deploy/docs/kind.md, followed in a fresh clone. This file starts a local cluster that resembles
+// kind's: one node, and host folders as volumes, which are bound at first use and cannot grow.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import t, { type Test } from "tap";
 import { DEFAULT_REPOSITORY } from "../../../src/api/cluster/repositories.ts";
-import { apply, cluster, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
+import { apply, cluster, kubectl, kubectlArgv, run } from "../kubectl.ts";
+import { manualBlocks, scriptOf } from "../manual.ts";
 
 process.env["PREFIX"] = "kind";
 const LONG = { limitMs: 660_000 };
@@ -38,20 +39,10 @@ async function outputOf(argv: readonly string[]): Promise<string> {
   return stdout;
 }
 
-const unfollowed = new Set<string>();
-const blocks = new Map<string, string[]>();
-for (const section of readFileSync(join(ROOT, "deploy/kind.md"), "utf8").split(/^## /m)) {
-  const [heading = ""] = section.split("\n");
-  const lines = /^```sh\n(.*?)\n```$/ms.exec(section)?.[1]?.split("\n") ?? [];
-  blocks.set(heading, lines);
-  for (const line of lines) if (!/^(kind|docker) /.test(line)) unfollowed.add(line);
-}
-
-/** Runs the commands under a heading and returns their output. The operator keeps running until the test ends. */
-async function follow(t: Test, heading: string): Promise<string> {
+/** Runs the commands of a section and returns their output. The operator keeps running until the test ends. */
+async function follow(section: string, t: Test): Promise<string> {
   let output = "";
-  for (const line of blocks.get(heading) ?? []) {
-    unfollowed.delete(line);
+  for (const line of scriptOf(section).split("\n")) {
     if (!line.startsWith("node ")) {
       output += await outputOf(inClone(line));
       continue;
@@ -106,17 +97,20 @@ t.before(async () => {
   await cluster(["up", "1", ...built.trim().split("\n")], LONG);
   await kubectl(["apply", "-f", "fixtures/kubernetes/nodes.yaml"]);
   await makeHostFolders();
-  const loaded = /^kind load docker-image (\S+)$/m.exec([...blocks.values()].flat().join("\n"))
-    ?.[1];
+  const loaded = /^kind load docker-image (\S+)/m
+    .exec(manualBlocks().map(({ text }) => text).join("\n"))?.[1];
   const tag = ["on", "node1", "ctr", "-n", "k8s.io", "images", "tag"];
   await cluster([...tag, "localhost/mysql-operator:dev", `docker.io/library/${loaded}`]);
   await cluster([...tag, "localhost/mysql-server:9.7.4", `${DEFAULT_REPOSITORY}:9.7.4`]);
 });
 
 t.test("the operator in the cluster", async (t) => {
-  await follow(t, "The operator in the cluster");
-  t.match(await follow(t, "A Cluster"), /3\/3 +AllMembersOnline/);
-  t.match(await follow(t, "Volumes do not grow"), /allowVolumeExpansion.*put 2Gi back/s);
+  await follow("deploy/docs/kind.md#the-operator-in-the-cluster", t);
+  t.match(await follow("deploy/docs/kind.md#a-cluster", t), /3\/3 +AllMembersOnline/);
+  t.match(
+    await follow("deploy/docs/kind.md#volumes-do-not-grow", t),
+    /allowVolumeExpansion.*back to 2Gi/s,
+  );
   t.match(await kubectl(["get", "mysqlclusters"]), /3\/3/, "the Cluster keeps running");
   await kubectl(["apply", "-f", "deploy/examples/cluster.yaml"]);
   await kubectl(["wait", "mysqlcluster/main", "--for=condition=Applied", "--timeout=2m"], LONG);
@@ -127,8 +121,6 @@ t.test("the operator in the cluster", async (t) => {
 });
 
 t.test("the operator as a process", async (t) => {
-  await follow(t, "The operator as a process");
-  t.match(await follow(t, "A Cluster"), /3\/3 +AllMembersOnline/);
+  await follow("deploy/docs/kind.md#the-operator-as-a-process", t);
+  t.match(await follow("deploy/docs/kind.md#a-cluster", t), /3\/3 +AllMembersOnline/);
 });
-
-t.test("no command is left", async (t) => t.strictSame([...unfollowed], []));

@@ -1,82 +1,49 @@
-// README.md and deploy/README.md, followed line by line as a new user would: in a fresh clone, on a cluster without an operator
-// that a kubeconfig names. Its nodes have the local images under the names of the manual. It leaves no operator behind.
+// README.md and deploy/docs/install.md, followed as a new user would: in a fresh clone, on a cluster
+// without an operator. Its nodes have the local images under the manual's names. The test leaves no
+// operator behind. manual-tasks.test.ts follows the other pages.
 
-import { spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import t from "tap";
 import { tagImage } from "../day-two.ts";
 import { kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
+import { scriptOf, shell, type ShellOptions } from "../manual.ts";
 
-const LIMIT_MS = 300_000;
 const REGISTRY = "localhost/team";
-/** They need a Docker engine and public registries, or are what runs this test. */
-const NOT_FOLLOWED = /^(docker |\.\/scripts\/(demo|test)\.sh)/;
 
 const home = mkdtempSync(join(tmpdir(), "manual-"));
 t.teardown(() => rmSync(home, { recursive: true }));
-const [clone = "", bin = "", empty = ""] = ["clone", "bin", "empty"].map((one) => join(home, one));
+const clone = join(home, "clone");
+const bin = join(home, "bin");
+const empty = join(home, "empty");
 const [program = "", , KUBECONFIG = ""] = kubectlArgv();
 const PATH = [bin, dirname(process.execPath), process.env["PATH"]].join(":");
 
-/** To its end, or until it has printed `until`, as if Ctrl-C was pressed then. @throws with its output when it fails */
-function type(line: string, { cwd = clone, until = "" } = {}): Promise<string> {
-  const env = { ...process.env, KUBECONFIG, PATH };
-  const child = spawn("bash", ["-c", line], { cwd, env, detached: true });
-  const end = (signal: string) => child.pid && process.kill(-child.pid, signal);
-  const limit = setTimeout(end, LIMIT_MS, "SIGKILL");
-  let [said, isSeen] = ["", false];
-  for (const output of [child.stdout, child.stderr]) {
-    output.on("data", (chunk) => {
-      said += chunk;
-      if (isSeen || !until || !said.includes(until)) return;
-      isSeen = true;
-      end("SIGINT");
-    });
-  }
-  return new Promise((resolve, reject) =>
-    child.on("close", (code) => {
-      clearTimeout(limit);
-      if (until ? isSeen : code === 0) resolve(said);
-      else reject(new Error(`${line}: ended with ${code}: ${said.slice(-2000)}`));
-    })
-  );
+function type(script: string, options: ShellOptions = {}): Promise<string> {
+  return shell(script, { cwd: clone, env: { KUBECONFIG, PATH }, ...options });
 }
 
-const blocks = ["README.md", "deploy/README.md"]
-  .flatMap((page) => [...readFileSync(join(ROOT, page), "utf8").matchAll(/^```sh\n(.*?)\n```$/gms)])
-  .map(([, block = ""]) => block.split("\n").filter((line) => !NOT_FOLLOWED.test(line)))
-  .filter((lines) => lines.length > 0);
-
-/** The first block with these words that was not followed yet; what its lines have printed. */
-async function follow(words: string, cwd = clone): Promise<string> {
-  const at = blocks.findIndex((lines) => lines.join().includes(words));
-  if (at < 0) throw new Error(`the manual has no more lines with "${words}"`);
-  let said = "";
-  for (const line of blocks.splice(at, 1).flat()) {
-    const own = line.replace("REGISTRY", REGISTRY).replace("/usr/local/bin", bin)
-      .replace("URL_OF_THIS_REPOSITORY", `file://${ROOT}`).replace("~/.kube/config", KUBECONFIG);
-    const until = /# until STATUS is (\w+)/.exec(line)?.[1] ??
-      (line.includes("mysql-operator run") ? "controller started" : "");
-    said += await type(own, { cwd, until });
-  }
-  return said;
+/** Runs a section with its placeholders filled in, and returns the output. */
+function follow(section: string, options: ShellOptions = {}): Promise<string> {
+  const script = scriptOf(section)
+    .replaceAll("REGISTRY", REGISTRY)
+    .replace("/usr/local/bin", bin)
+    .replace("URL_OF_THIS_REPOSITORY", `file://${ROOT}`)
+    .replace("~/.kube/config", KUBECONFIG);
+  return type(script, options);
 }
 
-/** As the manual says, and the volumes too. */
-async function remove(how = "kubectl delete -k deploy"): Promise<void> {
-  await type("kubectl delete mysqlclusters --all -A && kubectl delete pvc --all");
-  await type(how);
+async function uninstall(): Promise<string> {
+  await follow("deploy/docs/install.md#uninstall");
+  return await follow("deploy/docs/install.md#remove-a-kustomize-installation");
 }
-
-const ROLLED_OUT = "kubectl -n mysql-operator rollout status deployment/mysql-operator";
 
 t.before(async () => {
   for (const folder of [bin, empty]) mkdirSync(folder);
   const helm = await run(["fixtures/get-package.sh", "kubernetes-helm", "4.2.0"], {
-    limitMs: LIMIT_MS,
+    limitMs: 300_000,
   });
   symlinkSync(join(helm.stdout.trim(), "bin/helm"), join(bin, "helm"));
   symlinkSync(program, join(bin, "kubectl"));
@@ -84,44 +51,78 @@ t.before(async () => {
   await tagImage("localhost/mysql-operator:dev", `${REGISTRY}/mysql-operator:0.1.0`);
   const server = /^ARG MYSQL_IMAGE=(.*)/m.exec(await type("cat deploy/Dockerfile"))?.[1] ?? "";
   await tagImage(`localhost/mysql-server:${server.split(":")[1]}`, server);
-  await type(`sed -i 's|newName: |&${REGISTRY}/|' deploy/operator/kustomization.yaml`);
-  await remove();
+  await uninstall();
 });
 
 t.test("the README installs it", async (t) => {
-  t.match(await follow("apply -k deploy"), /3\/3 +AllMembersOnline/);
-  await follow("kubectl-mysql");
+  await follow("README.md#install");
+  t.match(await type("kubectl get mysqlclusters"), /3\/3 +AllMembersOnline/);
+  t.match(await follow("deploy/docs/install.md#install-the-kubectl-plugin"), /main-2/);
   t.match(await type("kubectl mysql status main", { cwd: empty }), /main-2/);
-  await remove();
+  await uninstall();
+  t.equal(await kubectl(["get", "pvc", "-o", "name"]), "", "the volumes are deleted");
+  t.notMatch(await kubectl(["get", "crds"]), /mysqlclusters/);
 });
 
-t.test("deploy/README.md installs it", async (t) => {
-  t.match(await follow("rollout status"), /3\/3 +AllMembersOnline/);
-  await remove();
+t.test("with kustomize", async (t) => {
+  await type("git checkout deploy/operator/kustomization.yaml");
+  await follow("deploy/docs/install.md#install-with-kustomize");
+  t.match(await follow("deploy/docs/install.md#create-a-cluster"), /3\/3 +AllMembersOnline/);
+  t.match(await follow("deploy/docs/install.md#upgrade-the-operator"), /successfully/);
+});
+
+t.test("a Cluster with a finalizer is released without an operator", async (t) => {
+  await type(`
+    kubectl patch mysqlcluster main --type merge -p '{"spec":{"deletionPolicy":"Delete"}}'
+    kubectl wait mysqlcluster/main --for=jsonpath='{.metadata.finalizers[0]}' --timeout=1m
+    kubectl -n mysql-operator delete deployment mysql-operator --cascade=foreground
+    kubectl delete mysqlcluster main --wait=false`);
+  await follow("deploy/docs/install.md#release-a-cluster-that-is-stuck-deleting");
+  t.equal(await kubectl(["get", "mysqlclusters", "-o", "name"]), "");
+  t.match(await kubectl(["get", "pvc"]), /data-main-0 +Bound/, "its volumes stay");
+  await type("kubectl apply -k deploy");
+  await uninstall();
 });
 
 t.test("the demo on that cluster", async (t) => {
-  const said = await type("./scripts/demo.sh");
-  t.equal(said.match(/\| ONLINE /g)?.length, 3);
-  await type(/^Remove it all: (.*)/m.exec(said)?.[1] ?? "false");
+  const output = await follow("README.md#mysql-operator");
+  t.equal(output.match(/\| ONLINE /g)?.length, 3);
+  await type(/^Remove it all: (.*)/m.exec(output)?.[1] ?? "false");
 });
 
 t.test("with Helm", async (t) => {
-  await follow("helm install");
-  t.match(await type(ROLLED_OUT), /successfully/);
-  await type("helm uninstall mysql-operator -n mysql-operator");
-  await remove("kubectl delete -k deploy/crds && kubectl delete namespace mysql-operator");
+  t.match(await follow("deploy/docs/install.md#install-with-helm"), /successfully/);
+  await follow("deploy/docs/install.md#remove-a-helm-installation");
+  await type("kubectl delete namespace mysql-operator");
 });
 
 t.test("in chosen namespaces", async (t) => {
-  await follow("deploy/namespaced");
-  t.match(await type(ROLLED_OUT), /successfully/);
-  await remove("kubectl delete -k deploy/namespaced && kubectl delete namespace databases");
+  t.match(await follow("deploy/docs/install.md#watch-selected-namespaces"), /successfully/);
+  await type("kubectl delete -k deploy/namespaced && kubectl delete namespace databases");
+});
+
+t.test("without backups", async (t) => {
+  t.match(await follow("deploy/docs/install.md#beside-oracles-operator"), /successfully/);
+  t.notMatch(await kubectl(["get", "crds"]), /mysqlbackups\./);
+  await type("kubectl delete -k deploy/without-backups");
+});
+
+t.test("the variant for OpenShift", async (t) => {
+  t.match(await follow("deploy/docs/install.md#openshift"), /^mysql-operator +\d\/2/m);
+  await type("kubectl delete -k deploy/openshift");
+});
+
+t.test("the files of a release", async (t) => {
+  await type("git checkout deploy/operator/kustomization.yaml");
+  t.match(await follow("deploy/docs/install.md#release-files"), /install\.yaml: OK/);
 });
 
 t.test("without a Pod", async (t) => {
   t.notMatch(await kubectl(["get", "crds"]), /mysqlclusters/, "nothing is installed before");
-  t.match(await follow("npx mysql-operator", empty), /controller started/);
+  const until = "controller started";
+  const output = await follow("deploy/docs/install.md#run-outside-kubernetes", {
+    cwd: empty,
+    until,
+  });
+  t.match(output, until);
 });
-
-t.test("no line is left", async (t) => t.strictSame(blocks, []));

@@ -1,5 +1,5 @@
 // The operator's shipped rights (deploy/everywhere/rbac.yaml): exactly what it does itself and what it gives to the
-// agents, each explained in deploy/README.md, nothing with a wildcard.
+// agents, each explained in deploy/docs/security.md, nothing with a wildcard.
 
 import t from "tap";
 import { parse } from "yaml";
@@ -89,12 +89,12 @@ t.test("the rights have no wildcard, delete only what can be made again, and enu
   t.strictSame(secrets, ["/secrets get", "/secrets create"]);
 });
 
-t.test("deploy/README.md says why for every right", async (t) => {
+t.test("deploy/docs/security.md says why for every right", async (t) => {
   const lines = (resources: string[], verbs: string[]): string[] => (
     resources.map((resource) => `${resource}: ${verbs.join(", ")}`)
   );
   const granted = rules.flatMap(({ resources = [], verbs }) => lines(resources, verbs));
-  const explained = rowsOf(read("deploy/README.md"), "Why each right is needed")
+  const explained = rowsOf(read("deploy/docs/security.md"), "Operator permissions")
     .flatMap(([resources, verbs = ""]) => lines(quoted(resources), verbs.split(", ")));
   t.strictSame(explained.sort(), granted.sort());
 });
