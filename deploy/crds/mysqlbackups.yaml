@@ -25,32 +25,32 @@ spec:
         - name: Cluster
           type: string
           jsonPath: .spec.cluster.name
-          description: The Cluster whose data it is.
+          description: The Cluster that is backed up.
         - name: Status
           type: string
           jsonPath: .status.conditions[?(@.type=="Complete")].reason
           description: Reason of the condition Complete.
         - name: Size
           type: string
-          jsonPath: .status.size
+          jsonPath: Size of the data.
           description: Of the data.
         - name: Completed
           type: date
           jsonPath: .status.timeCompleted
-          description: Time since it was stored.
+          description: Time since completion.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
           description: Time since creation.
         - name: Location
           type: string
-          jsonPath: .status.outcome.location
+          jsonPath: Path in the backup storage.
           description: Its path in the storage.
           priority: 1
       schema:
         openAPIV3Schema:
           type: object
-          description: A copy of the data of a Cluster, from which another Cluster can start.
+          description: A physical backup or a logical dump of a Cluster.
           required:
             - spec
           x-kubernetes-validations: []
@@ -65,19 +65,19 @@ spec:
               type: object
             spec:
               type: object
-              description: What is copied, how and where to.
+              description: What to back up, how, and where to store it.
               x-kubernetes-validations:
                 - rule: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)"
-                  message: a dump is not encrypted; leave out encryptionKeySecret, or make a physical backup
+                  message: dumps cannot be encrypted; remove encryptionKeySecret, or take a physical backup
                 - rule: self == oldSelf
-                  message: a backup is made only once; put the old value back, or make another Backup
+                  message: a Backup's spec is immutable; revert the change, or create another Backup
               required:
                 - cluster
                 - storageProvider
               properties:
                 cluster:
                   type: object
-                  description: The Cluster whose data is copied.
+                  description: The Cluster to back up.
                   required:
                     - name
                   properties:
@@ -89,18 +89,18 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 executor:
                   type: object
-                  description: "How the copy is made. Default: physical."
+                  description: "The backup method. Default: physical."
                   x-kubernetes-validations:
                     - rule: has(self.physical) != has(self.mysqldump)
-                      message: a backup is made in exactly one way; set either physical or mysqldump
+                      message: exactly one backup method is required; set either physical or mysqldump
                   properties:
                     physical:
                       type: object
-                      description: A copy of the files of one member, with everything that is in the server.
+                      description: "A physical backup: a copy of all data files of one member."
                       properties:
                         verify:
                           type: string
-                          description: "What the copy has to pass before it is stored. Start: a server starts with it. Check: and CHECK TABLE finds nothing in any table. Default: Check."
+                          description: "Verification before upload. Start: a server must start on the copy. Check: all tables must also pass CHECK TABLE. Default: Check."
                           default: Check
                           enum:
                             - Start
@@ -108,13 +108,13 @@ spec:
                       nullable: true
                     mysqldump:
                       type: object
-                      description: SQL of some databases, which a Restore brings back into a Cluster that runs; slow for large ones.
+                      description: A logical dump, which a Restore loads into a running Cluster. Slow for large databases.
                       required:
                         - databases
                       properties:
                         databases:
                           type: array
-                          description: The databases that are dumped.
+                          description: The databases to dump.
                           minItems: 1
                           maxItems: 256
                           items:
@@ -128,24 +128,24 @@ spec:
                                 description: Name of the database.
                                 x-kubernetes-validations:
                                   - rule: "!(self in ['mysql', 'sys', 'information_schema', 'performance_schema'])"
-                                    message: this database is the server's own; leave it out; a physical backup has accounts and all else
+                                    message: system databases cannot be dumped; remove it, or take a physical backup, which includes accounts
                                 minLength: 1
                                 maxLength: 64
                           x-kubernetes-list-type: atomic
                   nullable: true
                 storageProvider:
                   type: object
-                  description: Where backups are kept.
+                  description: Where backups are stored.
                   x-kubernetes-validations:
                     - rule: has(self.s3) != has(self.persistentVolumeClaim)
-                      message: backups are kept in exactly one place; set either s3 or persistentVolumeClaim
+                      message: exactly one backup storage is required; set either s3 or persistentVolumeClaim
                   properties:
                     s3:
                       type: object
-                      description: A bucket of S3, or of a service that speaks it.
+                      description: An S3 or S3-compatible bucket.
                       x-kubernetes-validations:
                         - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                          message: "only aws:kms has keys; set type: aws:kms, or remove keyId"
+                          message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
                           fieldPath: .serverSideEncryption
                       required:
                         - bucket
@@ -158,24 +158,24 @@ spec:
                           pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                         region:
                           type: string
-                          description: "Region of the bucket; look-alikes of S3 mostly take any. Default: us-east-1."
+                          description: "Region of the bucket. Default: us-east-1."
                           default: us-east-1
                           minLength: 1
                           maxLength: 64
                           pattern: ^[a-z0-9-]+$
                         endpoint:
                           type: string
-                          description: "Address of the service; https unless it says http://. Default: that of AWS."
+                          description: "Address of the S3 service; HTTPS unless it starts with http://. Default: AWS."
                           minLength: 1
                           maxLength: 1024
                           pattern: ^(https?:\/\/)?[A-Za-z0-9.:[\]-]+(\/[\w./-]*)?$
                         forcePathStyle:
                           type: boolean
-                          description: "Whether the bucket's name is in the path instead of the host's name, as most look-alikes want it. Default: false."
+                          description: "Use path-style URLs, which most S3-compatible services need. Default: false."
                           default: false
                         credentialsSecret:
                           type: object
-                          description: "Secret with accessKey and secretKey, and sessionToken if the keys have one. Default: the role that the cloud gives to the ServiceAccount."
+                          description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
                           required:
                             - name
                           properties:
@@ -187,38 +187,38 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         serviceAccountName:
                           type: string
-                          description: "ServiceAccount of the Pods that use the storage, if a role belongs to it. Default: that of the Cluster's agents."
+                          description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         prefix:
                           type: string
-                          description: "Goes before the path of everything that is stored. Default: none."
+                          description: "Prefix of all object keys. Default: none."
                           maxLength: 512
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                         caBundle:
                           type: string
-                          description: "Authority that signed the endpoint's certificate, as PEM or base64 of it. Default: the usual ones."
+                          description: "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs."
                           maxLength: 65536
                         serverSideEncryption:
                           type: object
-                          description: "Asked of the service for each object. Default: as the bucket does it."
+                          description: "Server-side encryption of each object. Default: the bucket's setting."
                           required:
                             - type
                           properties:
                             type:
                               type: string
-                              description: How the service encrypts what it keeps.
+                              description: The encryption method.
                               enum:
                                 - AES256
                                 - aws:kms
                             keyId:
                               type: string
-                              description: "Key of aws:kms. Default: the account's own."
+                              description: "KMS key for aws:kms. Default: the account's default key."
                               maxLength: 2048
                               pattern: ^[\w:/+=,.@-]+$
                     persistentVolumeClaim:
                       type: object
-                      description: A volume of its own.
+                      description: A dedicated backup volume.
                       required:
                         - claimName
                       properties:
@@ -230,12 +230,12 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         path:
                           type: string
-                          description: "Folder on it. Default: its root."
+                          description: "Directory on the volume. Default: its root."
                           maxLength: 512
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                 encryptionKeySecret:
                   type: object
-                  description: "Secret with a text of at least 32 characters under the key key: by it everything is encrypted before it is sent. Without that text no one can restore. Default: not encrypted."
+                  description: 'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. A restore is impossible without it. Default: not encrypted.'
                   required:
                     - name
                   properties:
@@ -247,23 +247,23 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 scheduledMember:
                   type: string
-                  description: Ignored; the original operator wrote here who makes the backup.
+                  description: Ignored; accepted for oracle/mysql-operator manifests.
                   maxLength: 253
             status:
               type: object
-              description: What was observed. Never written by users.
+              description: Observed state. Read-only.
               properties:
                 observedGeneration:
                   type: integer
-                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
+                  description: The last reconciled metadata.generation; -1 before the first reconcile.
                   format: int64
                 conditions:
                   type: array
-                  description: The aspects of the object's state; types and reasons are in src/api/README.md.
+                  description: Status conditions; see deploy/docs/reference/status.md.
                   maxItems: 16
                   items:
                     type: object
-                    description: One aspect of the object.
+                    description: One status condition.
                     required:
                       - type
                       - status
@@ -284,11 +284,11 @@ spec:
                           - Unknown
                       reason:
                         type: string
-                        description: Why, in one word of a closed set.
+                        description: Machine-readable cause of the status.
                         maxLength: 64
                       message:
                         type: string
-                        description: Why, for people, with what to do.
+                        description: Human-readable details, with any remedy.
                         maxLength: 32768
                       lastTransitionTime:
                         type: string
@@ -296,48 +296,48 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: metadata.generation that this is about.
+                        description: The metadata.generation that it refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
                 outcome:
                   type: object
-                  description: What came of it; absent until it is complete.
+                  description: The result; absent until the backup is complete.
                   required:
                     - location
                   properties:
                     location:
                       type: string
-                      description: "Path of the backup in its storage: initFrom.location takes that of a physical one."
+                      description: Path of the backup in its storage, as used by initFrom.location.
                 path:
                   type: string
-                  description: What the path of each try begins with, or the path of a dump.
+                  description: Path prefix of all attempts, or the path of a dump.
                 timeStarted:
                   type: string
-                  description: When the first try began.
+                  description: When the first attempt started.
                   format: date-time
                 timeCompleted:
                   type: string
-                  description: When it was stored whole.
+                  description: When the backup completed.
                   format: date-time
                 instance:
                   type: string
-                  description: Pod whose data was copied.
+                  description: The Pod that was backed up.
                 version:
                   type: string
-                  description: "Version of the server: it or a newer one can restore it."
+                  description: MySQL version; a restore needs this or a newer one.
                 gtidExecuted:
                   type: string
-                  description: The transactions that are in it; absent if there are too many ranges to be listed here.
+                  description: The backup's GTID set; absent if too long.
                 size:
                   type: string
-                  description: Of the data, such as 12.3 GiB.
+                  description: Size of the data, such as 12.3 GiB.
                 storedSize:
                   type: string
-                  description: Of what is stored.
+                  description: Size in the storage.
                 sha256:
                   type: string
-                  description: Of a stored dump. A Restore loads no object with another one.
+                  description: Checksum of a stored dump, verified by a Restore.
               default:
                 observedGeneration: -1

@@ -37,7 +37,7 @@ spec:
         - name: Verified
           type: date
           jsonPath: .status.lastVerified
-          description: Time since a drill passed.
+          description: Age of the last passed restore test.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -45,7 +45,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Backups of a Cluster made again and again, tried, and removed when they are old.
+          description: Periodic Backups of a Cluster, with restore tests and retention.
           required:
             - spec
           x-kubernetes-validations: []
@@ -60,48 +60,48 @@ spec:
               type: object
             spec:
               type: object
-              description: What is copied, when, and for how long it is kept.
+              description: What to back up, when, and how long to keep it.
               x-kubernetes-validations:
                 - rule: "!has(self.drill) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
-                  message: a drill starts a server on a physical backup; leave out drill, or backupTemplate.executor.mysqldump
+                  message: a restore test (drill) needs a physical backup; remove drill or backupTemplate.executor.mysqldump
               required:
                 - schedule
                 - backupTemplate
               properties:
                 schedule:
                   type: string
-                  description: "When: five fields as in cron, a word such as @daily, or @every with a duration such as 6h. The first backup is made at once."
+                  description: A five-field cron expression, a macro such as @daily, or an interval such as @every 6h. The first backup starts immediately.
                   minLength: 1
                   maxLength: 256
                 timeZone:
                   type: string
-                  description: "IANA name of the time zone of schedule and drill. Default: UTC."
+                  description: "IANA time zone of schedule and drill. Default: UTC."
                   default: UTC
                   minLength: 1
                   maxLength: 64
                   pattern: ^[A-Za-z0-9_+/-]+$
                 suspend:
                   type: boolean
-                  description: "Whether nothing new is begun. Default: false."
+                  description: "Stops new work from starting. Default: false."
                   default: false
                 startingDeadlineSeconds:
                   type: integer
-                  description: "Seconds after which a backup that could not begin in time is left out. Default: it is made later, one for all that were missed."
+                  description: "A backup that cannot start within this many seconds is skipped. Default: one late backup replaces all missed ones."
                   format: int64
                   minimum: 10
                 backupTemplate:
                   type: object
-                  description: What is copied, how and where to.
+                  description: The spec of each scheduled Backup.
                   x-kubernetes-validations:
                     - rule: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)"
-                      message: a dump is not encrypted; leave out encryptionKeySecret, or make a physical backup
+                      message: dumps cannot be encrypted; remove encryptionKeySecret, or take a physical backup
                   required:
                     - cluster
                     - storageProvider
                   properties:
                     cluster:
                       type: object
-                      description: The Cluster whose data is copied.
+                      description: The Cluster to back up.
                       required:
                         - name
                       properties:
@@ -113,18 +113,18 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     executor:
                       type: object
-                      description: "How the copy is made. Default: physical."
+                      description: "The backup method. Default: physical."
                       x-kubernetes-validations:
                         - rule: has(self.physical) != has(self.mysqldump)
-                          message: a backup is made in exactly one way; set either physical or mysqldump
+                          message: exactly one backup method is required; set either physical or mysqldump
                       properties:
                         physical:
                           type: object
-                          description: A copy of the files of one member, with everything that is in the server.
+                          description: "A physical backup: a copy of all data files of one member."
                           properties:
                             verify:
                               type: string
-                              description: "What the copy has to pass before it is stored. Start: a server starts with it. Check: and CHECK TABLE finds nothing in any table. Default: Check."
+                              description: "Verification before upload. Start: a server must start on the copy. Check: all tables must also pass CHECK TABLE. Default: Check."
                               default: Check
                               enum:
                                 - Start
@@ -132,13 +132,13 @@ spec:
                           nullable: true
                         mysqldump:
                           type: object
-                          description: SQL of some databases, which a Restore brings back into a Cluster that runs; slow for large ones.
+                          description: A logical dump, which a Restore loads into a running Cluster. Slow for large databases.
                           required:
                             - databases
                           properties:
                             databases:
                               type: array
-                              description: The databases that are dumped.
+                              description: The databases to dump.
                               minItems: 1
                               maxItems: 256
                               items:
@@ -152,24 +152,24 @@ spec:
                                     description: Name of the database.
                                     x-kubernetes-validations:
                                       - rule: "!(self in ['mysql', 'sys', 'information_schema', 'performance_schema'])"
-                                        message: this database is the server's own; leave it out; a physical backup has accounts and all else
+                                        message: system databases cannot be dumped; remove it, or take a physical backup, which includes accounts
                                     minLength: 1
                                     maxLength: 64
                               x-kubernetes-list-type: atomic
                       nullable: true
                     storageProvider:
                       type: object
-                      description: Where backups are kept.
+                      description: Where backups are stored.
                       x-kubernetes-validations:
                         - rule: has(self.s3) != has(self.persistentVolumeClaim)
-                          message: backups are kept in exactly one place; set either s3 or persistentVolumeClaim
+                          message: exactly one backup storage is required; set either s3 or persistentVolumeClaim
                       properties:
                         s3:
                           type: object
-                          description: A bucket of S3, or of a service that speaks it.
+                          description: An S3 or S3-compatible bucket.
                           x-kubernetes-validations:
                             - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                              message: "only aws:kms has keys; set type: aws:kms, or remove keyId"
+                              message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
                               fieldPath: .serverSideEncryption
                           required:
                             - bucket
@@ -182,24 +182,24 @@ spec:
                               pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                             region:
                               type: string
-                              description: "Region of the bucket; look-alikes of S3 mostly take any. Default: us-east-1."
+                              description: "Region of the bucket. Default: us-east-1."
                               default: us-east-1
                               minLength: 1
                               maxLength: 64
                               pattern: ^[a-z0-9-]+$
                             endpoint:
                               type: string
-                              description: "Address of the service; https unless it says http://. Default: that of AWS."
+                              description: "Address of the S3 service; HTTPS unless it starts with http://. Default: AWS."
                               minLength: 1
                               maxLength: 1024
                               pattern: ^(https?:\/\/)?[A-Za-z0-9.:[\]-]+(\/[\w./-]*)?$
                             forcePathStyle:
                               type: boolean
-                              description: "Whether the bucket's name is in the path instead of the host's name, as most look-alikes want it. Default: false."
+                              description: "Use path-style URLs, which most S3-compatible services need. Default: false."
                               default: false
                             credentialsSecret:
                               type: object
-                              description: "Secret with accessKey and secretKey, and sessionToken if the keys have one. Default: the role that the cloud gives to the ServiceAccount."
+                              description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
                               required:
                                 - name
                               properties:
@@ -211,38 +211,38 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             serviceAccountName:
                               type: string
-                              description: "ServiceAccount of the Pods that use the storage, if a role belongs to it. Default: that of the Cluster's agents."
+                              description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             prefix:
                               type: string
-                              description: "Goes before the path of everything that is stored. Default: none."
+                              description: "Prefix of all object keys. Default: none."
                               maxLength: 512
                               pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                             caBundle:
                               type: string
-                              description: "Authority that signed the endpoint's certificate, as PEM or base64 of it. Default: the usual ones."
+                              description: "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs."
                               maxLength: 65536
                             serverSideEncryption:
                               type: object
-                              description: "Asked of the service for each object. Default: as the bucket does it."
+                              description: "Server-side encryption of each object. Default: the bucket's setting."
                               required:
                                 - type
                               properties:
                                 type:
                                   type: string
-                                  description: How the service encrypts what it keeps.
+                                  description: The encryption method.
                                   enum:
                                     - AES256
                                     - aws:kms
                                 keyId:
                                   type: string
-                                  description: "Key of aws:kms. Default: the account's own."
+                                  description: "KMS key for aws:kms. Default: the account's default key."
                                   maxLength: 2048
                                   pattern: ^[\w:/+=,.@-]+$
                         persistentVolumeClaim:
                           type: object
-                          description: A volume of its own.
+                          description: A dedicated backup volume.
                           required:
                             - claimName
                           properties:
@@ -254,12 +254,12 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             path:
                               type: string
-                              description: "Folder on it. Default: its root."
+                              description: "Directory on the volume. Default: its root."
                               maxLength: 512
                               pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                     encryptionKeySecret:
                       type: object
-                      description: "Secret with a text of at least 32 characters under the key key: by it everything is encrypted before it is sent. Without that text no one can restore. Default: not encrypted."
+                      description: 'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. A restore is impossible without it. Default: not encrypted.'
                       required:
                         - name
                       properties:
@@ -271,46 +271,46 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     scheduledMember:
                       type: string
-                      description: Ignored; the original operator wrote here who makes the backup.
+                      description: Ignored; accepted for oracle/mysql-operator manifests.
                       maxLength: 253
                 retention:
                   type: object
-                  description: "Which of its Backups are kept; the others are removed with what they have stored. After a Restore, a recovery plan or the re-creation of the Cluster, all backups from before stay for 30 days. Default: all."
+                  description: "Which Backups to keep; the others are deleted with their data. Backups from before a Restore, a recovery plan or the Cluster's re-creation stay for 30 days. Default: all."
                   properties:
                     keepLast:
                       type: integer
-                      description: "So many complete regular ones are kept, whatever their age. One made out of turn for the archive does not count. Default: 1."
+                      description: "Number of complete scheduled backups to keep regardless of age. Extra backups for the archive are not counted. Default: 1."
                       default: 1
                       format: int64
                       minimum: 1
                       maximum: 10000
                     keepDays:
                       type: integer
-                      description: "And all that are younger than so many days. Default: none."
+                      description: "Also keep all backups younger than this many days. Default: none."
                       format: int64
                       minimum: 1
                       maximum: 36500
                   nullable: true
                 drill:
                   type: string
-                  description: "When a backup is restored from its storage as a test, in the same notation. With an archive, drills replay it, and alternate between the newest backup and the oldest of the recovery window. Default: never."
+                  description: "Schedule of restore tests, in the same syntax. With an archive, tests replay it and alternate between the newest and oldest backup of the recovery window. Default: never."
                   minLength: 1
                   maxLength: 256
             status:
               type: object
-              description: What was observed. Never written by users.
+              description: Observed state. Read-only.
               properties:
                 observedGeneration:
                   type: integer
-                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
+                  description: The last reconciled metadata.generation; -1 before the first reconcile.
                   format: int64
                 conditions:
                   type: array
-                  description: The aspects of the object's state; types and reasons are in src/api/README.md.
+                  description: Status conditions; see deploy/docs/reference/status.md.
                   maxItems: 16
                   items:
                     type: object
-                    description: One aspect of the object.
+                    description: One status condition.
                     required:
                       - type
                       - status
@@ -331,11 +331,11 @@ spec:
                           - Unknown
                       reason:
                         type: string
-                        description: Why, in one word of a closed set.
+                        description: Machine-readable cause of the status.
                         maxLength: 64
                       message:
                         type: string
-                        description: Why, for people, with what to do.
+                        description: Human-readable details, with any remedy.
                         maxLength: 32768
                       lastTransitionTime:
                         type: string
@@ -343,39 +343,39 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: metadata.generation that this is about.
+                        description: The metadata.generation that it refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
                 lastBackup:
                   type: string
-                  description: The time of the schedule for which the last Backup was made.
+                  description: Scheduled time of the last Backup.
                   format: date-time
                 nextBackup:
                   type: string
-                  description: When the next one is due; absent while suspended.
+                  description: When the next Backup is due; absent while suspended.
                   format: date-time
                 lastComplete:
                   type: string
-                  description: When the newest complete one was stored.
+                  description: When the newest complete Backup finished.
                   format: date-time
                 lastDrill:
                   type: string
-                  description: The time of the schedule for which the last drill was made.
+                  description: Scheduled time of the last restore test.
                   format: date-time
                 lastVerified:
                   type: string
-                  description: When a server last ran with a backup from the storage.
+                  description: When a restore test last passed.
                   format: date-time
                 lastVerifiedFrom:
                   type: string
-                  description: Which backup of the recovery window that was; the next drill takes the other.
+                  description: Which backup the last passed test used; the next test uses the other.
                   enum:
                     - Newest
                     - Oldest
                 outOfTurnFor:
                   type: string
-                  description: The epoch for whose archive a Backup was made out of turn. No further one is made until the Cluster's condition Archiving is True or the epoch changes.
+                  description: The epoch in which an extra Backup was taken for the archive. No other is taken until Archiving is True or the epoch changes.
               default:
                 observedGeneration: -1

@@ -29,7 +29,7 @@ spec:
         - name: Members
           type: string
           jsonPath: .status.membersSummary
-          description: Members that are ONLINE, of those that are wanted.
+          description: ONLINE members / desired members.
         - name: Status
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
@@ -41,7 +41,7 @@ spec:
         - name: Version
           type: string
           jsonPath: .status.version
-          description: The MySQL version that runs.
+          description: The running MySQL version.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -77,11 +77,11 @@ spec:
           description: "A MySQL InnoDB Cluster: a group of MySQL servers that replicate from each other."
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 52
-              message: metadata.name has more than 52 characters, and Pods carry it in a label of 63 together with the hash of their revision; choose a shorter name
+              message: metadata.name has more than 52 characters, so the Pods' controller-revision-hash label would exceed 63; choose a shorter name
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name is also the name of a Service and must be a DNS-1035 label; start with a letter and use only a-z, 0-9 and -
             - rule: "!has(self.spec) || !has(self.spec.initFrom) || !has(oldSelf.spec) || !has(oldSelf.spec.initFrom) || self.spec.initFrom == oldSelf.spec.initFrom || !has(oldSelf.status) || !(has(oldSelf.status.restoredTo) || has(oldSelf.status.bootstrap))"
-              message: spec.initFrom cannot change, because the Cluster has its data already; put the old value back or remove the field; a Restore replaces the data
+              message: spec.initFrom cannot change, because the Cluster already has its data; revert the change or remove the field; use a Restore to replace the data
           properties:
             apiVersion:
               type: string
@@ -93,7 +93,7 @@ spec:
               type: object
             spec:
               type: object
-              description: "What the Cluster should be. Empty is fine: three members of the default version."
+              description: Desired state. An empty spec gives three members of the default version.
               x-kubernetes-validations:
                 - rule: "!has(self.imagePullSecret) || !has(self.imagePullSecrets)"
                   message: imagePullSecret and imagePullSecrets are two names of one field; put all Secrets into imagePullSecrets
@@ -105,24 +105,24 @@ spec:
                   message: the data volume and the backup volume have the same name; give backupVolumeClaimTemplate another metadata.name, such as backup
                   fieldPath: .backupVolumeClaimTemplate
                 - rule: "!has(self.initFrom) || has(self.volumeClaimTemplate)"
-                  message: a backup is restored to a volume, and this Cluster has none; set volumeClaimTemplate
+                  message: restoring a backup needs a persistent volume, and this Cluster has none; set volumeClaimTemplate
                   fieldPath: .initFrom
                 - rule: (self.?multiPrimary.orValue(false) || self.?multiMaster.orValue(false)) == (oldSelf.?multiPrimary.orValue(false) || oldSelf.?multiMaster.orValue(false))
-                  message: a group does not change between one primary and many; put the old value back, or make a new Cluster and copy the data
+                  message: a Cluster cannot switch between single-primary and multi-primary mode; revert the change, or create a new Cluster and copy the data
                   fieldPath: .multiPrimary
                 - rule: has(self.volumeClaimTemplate) == has(oldSelf.volumeClaimTemplate)
-                  message: the kind of storage is fixed after creation; put the old value back, or make a new Cluster and copy the data
+                  message: volumeClaimTemplate cannot be added or removed after creation; revert the change, or create a new Cluster and copy the data
                   fieldPath: .volumeClaimTemplate
                 - rule: has(self.backupVolumeClaimTemplate) == has(oldSelf.backupVolumeClaimTemplate)
-                  message: the Pods' volumes are fixed after creation; put the old value back, or make a new Cluster and copy the data
+                  message: backupVolumeClaimTemplate cannot be added or removed after creation; revert the change, or create a new Cluster and copy the data
                   fieldPath: .backupVolumeClaimTemplate
                 - rule: "!has(self.initFrom) || has(oldSelf.initFrom)"
-                  message: a Cluster starts only once; use a Restore to replace its data, or make a new Cluster
+                  message: initFrom cannot be added after creation; use a Restore to replace the data, or create a new Cluster
                   fieldPath: .initFrom
               properties:
                 version:
                   type: string
-                  description: "MySQL version, which is also the tag of the image: a patch release such as 9.7.4, with a package revision (9.7.4-2), or a series (8.4), which floats with the registry. Supported: 8.0 from 8.0.34, 8.4, 9.7. For a change the members are restarted one after the other. It may go to the next series (8.0, 8.4, 9.7), never back to an earlier one. Default: 9.7.4."
+                  description: "MySQL version and image tag: a patch release (9.7.4), a package revision (9.7.4-2) or a floating series (8.4). Supported series: 8.0 (from 8.0.34), 8.4, 9.7. A change causes a rolling upgrade. Upgrade one series at a time; returning to an earlier series is not possible. Default: 9.7.4."
                   default: 9.7.4
                   x-kubernetes-validations:
                     - rule: self.matches('^(8[.]0([.](3[4-9]|[4-9][0-9]))?|8[.]4([.][0-9]+)?|9[.]7([.][0-9]+)?)(-.*)?$')
@@ -131,13 +131,13 @@ spec:
                   pattern: ^[0-9]+\.[0-9]+(\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$
                 repository:
                   type: string
-                  description: "Repository of the server image, without tag; the image is REPOSITORY:VERSION. A registry port and a digest are possible. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql; a Cluster that already runs Oracle's community-server keeps it."
+                  description: "Repository of the server image REPOSITORY:VERSION. It may have a port and a digest, but no tag. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql; a Cluster that already runs Oracle's community-server keeps it."
                   minLength: 1
                   maxLength: 255
                   pattern: ^([A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?(:[0-9]+)?\/)?[a-z0-9]+([._-]+[a-z0-9]+)*(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*(@sha256:[0-9a-f]{64})?$
                 imagePullSecret:
                   type: array
-                  description: "The original name of imagePullSecrets; only one of them can be set. Default: none."
+                  description: "Legacy name of imagePullSecrets; set only one of them. Default: none."
                   maxItems: 16
                   items:
                     type: object
@@ -156,26 +156,26 @@ spec:
                     - name
                 members:
                   type: integer
-                  description: "Number of members, 1 to 9. Default: 3, which tolerates one failure; 5 tolerate two. An even number tolerates no more failures than one member less. With fewer the highest ordinals leave; their volumes stay."
+                  description: "Number of members, 1 to 9. Three tolerate one failure and five tolerate two; an even count adds no tolerance. Scaling down removes the highest ordinals and keeps their volumes. Default: 3."
                   default: 3
                   x-kubernetes-validations:
                     - rule: self >= 1
-                      message: a Cluster has at least one member; to stop all members and keep their data set spec.stopped
+                      message: a Cluster has at least one member; to stop all members and keep their data, set spec.stopped
                   format: int64
                   maximum: 9
                 baseServerId:
                   type: integer
-                  description: "server_id of the first member; the others count up. Different Clusters that replicate from each other need ranges that do not overlap. 1 to 4294967286. Default: 1000. Fixed after creation."
+                  description: "server_id of the first member, 1 to 4294967286; the others count up. Clusters that replicate from each other need disjoint ranges. Immutable. Default: 1000."
                   default: 1000
                   x-kubernetes-validations:
                     - rule: self == oldSelf
-                      message: the server ids are part of accounts and binary logs; put the old value back; for other ids make a new Cluster and copy the data
+                      message: baseServerId is immutable, because accounts and binary logs contain the server IDs; revert the change, or create a new Cluster and copy the data
                   format: int64
                   minimum: 1
                   maximum: 4294967286
                 multiMaster:
                   type: boolean
-                  description: "The original name of multiPrimary, with the same meaning. Default: false."
+                  description: "Legacy name of multiPrimary. Default: false."
                 nodeSelector:
                   type: object
                   description: "Labels that a node must have to run a member. Default: none."
@@ -186,27 +186,27 @@ spec:
                   nullable: true
                 affinity:
                   type: object
-                  description: "Affinity of the Pods. Default: members of one Cluster prefer different nodes; a value given here replaces that."
+                  description: Affinity of the Pods. Replaces the default, under which members prefer different nodes.
                   properties:
                     nodeAffinity:
                       type: object
-                      description: Rules about nodes, as in a Pod.
+                      description: Node affinity, as in a Pod.
                       x-kubernetes-preserve-unknown-fields: true
                       nullable: true
                     podAffinity:
                       type: object
-                      description: Rules about Pods to be near to, as in a Pod.
+                      description: Pod affinity, as in a Pod.
                       x-kubernetes-preserve-unknown-fields: true
                       nullable: true
                     podAntiAffinity:
                       type: object
-                      description: Rules about Pods to keep away from, as in a Pod.
+                      description: Pod anti-affinity, as in a Pod.
                       x-kubernetes-preserve-unknown-fields: true
                       nullable: true
                   nullable: true
                 volumeClaimTemplate:
                   type: object
-                  description: "The data volume of each member. Default: none, the data then lives and dies with the Pod."
+                  description: "The data volume of each member. Default: none, so the data is lost with the Pod."
                   required:
                     - spec
                   properties:
@@ -231,7 +231,7 @@ spec:
                             - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
                               message: the Pods already have a volume of this name; use another one, such as data
                             - rule: self == oldSelf
-                              message: the claims carry this name; put the old name back; to move the data, make a new Cluster and copy or restore it there
+                              message: the name of existing claims cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           minLength: 1
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -256,13 +256,13 @@ spec:
                       description: As the spec of a PersistentVolumeClaim.
                       x-kubernetes-validations:
                         - rule: has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
-                          message: storageClassName of an existing volume cannot change; put the old value back; to move the data, make a new Cluster and copy or restore it there
+                          message: storageClassName of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           fieldPath: .storageClassName
                         - rule: has(self.accessModes) == has(oldSelf.accessModes) && (!has(self.accessModes) || self.accessModes == oldSelf.accessModes)
-                          message: accessModes of an existing volume cannot change; put the old value back; to move the data, make a new Cluster and copy or restore it there
+                          message: accessModes of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           fieldPath: .accessModes
                         - rule: has(self.volumeName) == has(oldSelf.volumeName) && (!has(self.volumeName) || self.volumeName == oldSelf.volumeName)
-                          message: volumeName of an existing volume cannot change; put the old value back; to move the data, make a new Cluster and copy or restore it there
+                          message: volumeName of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           fieldPath: .volumeName
                       required:
                         - resources
@@ -287,7 +287,7 @@ spec:
                           x-kubernetes-list-type: atomic
                         resources:
                           type: object
-                          description: Size of the volume. Raised later, the volumes grow while their members run; they never shrink.
+                          description: Size of the volume. Raising it expands the volumes online; they never shrink.
                           x-kubernetes-validations:
                             - rule: "'storage' in self.requests && quantity(string(self.requests['storage'])).isGreaterThan(quantity('0'))"
                               message: the size of the volume is missing or zero; set requests.storage, for example 10Gi
@@ -324,16 +324,16 @@ spec:
                           maxLength: 253
                         volumeMode:
                           type: string
-                          description: Only Filesystem; mysqld needs one.
+                          description: Must be Filesystem.
                           enum:
                             - Filesystem
                         volumeName:
                           type: string
-                          description: A volume made beforehand; only sensible with one member.
+                          description: A pre-provisioned volume; useful only with one member.
                           maxLength: 253
                         selector:
                           type: object
-                          description: Labels of volumes made beforehand.
+                          description: Selects pre-provisioned volumes by label.
                           x-kubernetes-preserve-unknown-fields: true
                           nullable: true
                       x-kubernetes-preserve-unknown-fields: true
@@ -364,7 +364,7 @@ spec:
                             - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
                               message: the Pods already have a volume of this name; use another one, such as backup
                             - rule: self == oldSelf
-                              message: the claims carry this name; put the old name back; to move the data, make a new Cluster and copy or restore it there
+                              message: the name of existing claims cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           minLength: 1
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -389,13 +389,13 @@ spec:
                       description: As the spec of a PersistentVolumeClaim.
                       x-kubernetes-validations:
                         - rule: has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
-                          message: storageClassName of an existing volume cannot change; put the old value back; to move the data, make a new Cluster and copy or restore it there
+                          message: storageClassName of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           fieldPath: .storageClassName
                         - rule: has(self.accessModes) == has(oldSelf.accessModes) && (!has(self.accessModes) || self.accessModes == oldSelf.accessModes)
-                          message: accessModes of an existing volume cannot change; put the old value back; to move the data, make a new Cluster and copy or restore it there
+                          message: accessModes of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           fieldPath: .accessModes
                         - rule: has(self.volumeName) == has(oldSelf.volumeName) && (!has(self.volumeName) || self.volumeName == oldSelf.volumeName)
-                          message: volumeName of an existing volume cannot change; put the old value back; to move the data, make a new Cluster and copy or restore it there
+                          message: volumeName of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           fieldPath: .volumeName
                       required:
                         - resources
@@ -420,7 +420,7 @@ spec:
                           x-kubernetes-list-type: atomic
                         resources:
                           type: object
-                          description: Size of the volume. Raised later, the volumes grow while their members run; they never shrink.
+                          description: Size of the volume. Raising it expands the volumes online; they never shrink.
                           x-kubernetes-validations:
                             - rule: "'storage' in self.requests && quantity(string(self.requests['storage'])).isGreaterThan(quantity('0'))"
                               message: the size of the volume is missing or zero; set requests.storage, for example 10Gi
@@ -457,22 +457,22 @@ spec:
                           maxLength: 253
                         volumeMode:
                           type: string
-                          description: Only Filesystem; mysqld needs one.
+                          description: Must be Filesystem.
                           enum:
                             - Filesystem
                         volumeName:
                           type: string
-                          description: A volume made beforehand; only sensible with one member.
+                          description: A pre-provisioned volume; useful only with one member.
                           maxLength: 253
                         selector:
                           type: object
-                          description: Labels of volumes made beforehand.
+                          description: Selects pre-provisioned volumes by label.
                           x-kubernetes-preserve-unknown-fields: true
                           nullable: true
                       x-kubernetes-preserve-unknown-fields: true
                 rootPasswordSecret:
                   type: object
-                  description: "Secret with the password of root under the key password. A changed one is in effect within two minutes, without a restart, and the one before works for ten minutes more. Default: generated, NAME-root-password."
+                  description: "Secret whose entry \"password\" is root's password. A change takes effect within two minutes without a restart; the old password works for ten more minutes. Default: generated as NAME-root-password."
                   required:
                     - name
                   properties:
@@ -484,7 +484,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 config:
                   type: object
-                  description: "ConfigMap with the key my.cnf, read as mysqld reads it, between our defaults and what we enforce. The condition Applied names the lines that do not count. Default: none. For a change the members are restarted one after the other."
+                  description: "ConfigMap whose entry my.cnf overrides the operator's defaults, but not the settings it enforces. The condition Applied lists ignored lines. A change causes a rolling restart. Default: none."
                   required:
                     - name
                   properties:
@@ -496,7 +496,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 sslSecret:
                   type: object
-                  description: "Secret with ca.crt, tls.crt and tls.key for the servers, which take renewed ones without a restart. Default: each server makes its own."
+                  description: "Secret with the servers' ca.crt, tls.crt and tls.key. Renewed certificates are loaded without a restart. Default: self-signed certificates."
                   required:
                     - name
                   properties:
@@ -508,7 +508,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 securityContext:
                   type: object
-                  description: "Pod security context, merged over ours, which fulfils the restricted Pod Security Standard. Containers keep theirs: no capabilities, read-only root file system."
+                  description: Pod security context, merged over defaults that meet the restricted Pod Security Standard. Containers always drop all capabilities and have a read-only root file system.
                   properties:
                     runAsUser:
                       type: integer
@@ -527,7 +527,7 @@ spec:
                       minimum: 1
                     seccompProfile:
                       type: object
-                      description: "Filter of system calls, as in a Pod. Default: RuntimeDefault."
+                      description: "Seccomp profile, as in a Pod. Default: RuntimeDefault."
                       required:
                         - type
                       properties:
@@ -557,7 +557,7 @@ spec:
                         message: "a toleration without a key tolerates everything and needs operator Exists; set key, or operator: Exists"
                         fieldPath: .key
                       - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
-                        message: "operator Exists does not look at a value; remove value, or use operator: Equal"
+                        message: "operator Exists does not take a value; remove value, or use operator: Equal"
                         fieldPath: .value
                     properties:
                       key:
@@ -585,17 +585,17 @@ spec:
                           - NoExecute
                       tolerationSeconds:
                         type: integer
-                        description: Seconds that a NoExecute taint is tolerated; absent means for ever.
+                        description: Seconds that a NoExecute taint is tolerated; absent means forever.
                         format: int64
                         minimum: 0
                   x-kubernetes-list-type: atomic
                 resources:
                   type: object
-                  description: Compute resources by container. Changed while the members run; where Kubernetes refuses that, they are restarted one after the other.
+                  description: Compute resources by container. Changes are applied in place, or by a rolling restart if Kubernetes refuses that.
                   properties:
                     server:
                       type: object
-                      description: "Of the MySQL server. Default: 100m CPU and 640Mi of memory requested, no limits. An idle member needs that much; a limit below it has the server killed."
+                      description: "Resources of mysqld. Default: requests of 100m CPU and 640Mi memory, no limits. With a lower memory limit, even an idle server is OOM-killed."
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
                           message: a request is larger than its limit; lower the request or raise the limit
@@ -603,7 +603,7 @@ spec:
                       properties:
                         requests:
                           type: object
-                          description: What the scheduler reserves, by resource name.
+                          description: Reserved amounts, by resource name.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -615,7 +615,7 @@ spec:
                           nullable: true
                         limits:
                           type: object
-                          description: What the container may use at most, by resource name.
+                          description: Maximum amounts, by resource name.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -628,7 +628,7 @@ spec:
                       nullable: true
                     agent:
                       type: object
-                      description: "Of the agent. Default: 20m CPU and 128Mi of memory requested, no limits."
+                      description: "Resources of the agent. Default: requests of 20m CPU and 128Mi memory, no limits."
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
                           message: a request is larger than its limit; lower the request or raise the limit
@@ -636,7 +636,7 @@ spec:
                       properties:
                         requests:
                           type: object
-                          description: What the scheduler reserves, by resource name.
+                          description: Reserved amounts, by resource name.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -648,7 +648,7 @@ spec:
                           nullable: true
                         limits:
                           type: object
-                          description: What the container may use at most, by resource name.
+                          description: Maximum amounts, by resource name.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -681,19 +681,19 @@ spec:
                     - name
                 multiPrimary:
                   type: boolean
-                  description: "Whether all members accept writes. Default: false, one primary. Conflicting transactions of two members fail at commit, and a Service cannot tell which member a client should use. Fixed after creation."
+                  description: "Whether all members accept writes. Conflicting transactions on different members fail at commit, and a Service cannot route clients to avoid that. Immutable. Default: false."
                 mysqld:
                   type: object
-                  description: 'Server variables as they would stand in my.cnf, over those of config: a number or one line of text (quote words such as "ON", which YAML takes for a boolean). What the operator decides is refused. Default: none. For a change the members are restarted one after the other.'
+                  description: 'Server variables that override config: each a number or one line of text. Quote words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. A change causes a rolling restart. Default: none.'
                   x-kubernetes-validations:
                     - rule: self.all(k, k.matches('^[a-z][a-z0-9_]*([.][a-z0-9_]+)?$'))
-                      message: a variable is not written as SHOW VARIABLES has it; use lower case, digits and underscores, such as max_connections
+                      message: a variable name is not in the form that SHOW VARIABLES prints; use lower case, digits and underscores, such as max_connections
                     - rule: "self.all(k, !((k.startsWith('loose_') ? k.substring(6) : k) in ['auto_increment_increment', 'auto_increment_offset', 'bind_address', 'binlog_do_db', 'binlog_format', 'binlog_ignore_db', 'daemonize', 'datadir', 'disable_log_bin', 'enforce_gtid_consistency', 'gtid_mode', 'host_cache_size', 'init_file', 'log_bin', 'log_error', 'log_replica_updates', 'max_connect_errors', 'mysqlx', 'offline_mode', 'performance_schema', 'persisted_globals_load', 'pid_file', 'plugin_load', 'port', 'read_only', 'relay_log', 'relay_log_recovery', 'replica_preserve_commit_order', 'report_host', 'report_port', 'server_id', 'skip_grant_tables', 'skip_log_bin', 'skip_name_resolve', 'skip_networking', 'skip_replica_start', 'socket', 'ssl_ca', 'ssl_cert', 'ssl_key', 'super_read_only', 'tmpdir', 'user']))"
-                      message: a variable is decided by the operator; remove it; src/api/README.md lists these variables and what to use instead
+                      message: a variable is managed by the operator; remove it; deploy/docs/reference/api.md lists these variables
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('group_replication_'))"
                       message: Group Replication is configured by the operator and MySQL Shell; remove the variable; spec.groupReplication has only autoRejoinTries, consistency, expelTimeoutSeconds, messageCacheSize, transactionSizeLimit and unreachableMajorityTimeoutSeconds
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('replicate_'))"
-                      message: a member that filters what it replicates would lose transactions; remove the variable
+                      message: replication filters would make a member lose transactions; remove the variable
                   maxProperties: 200
                   additionalProperties:
                     x-kubernetes-int-or-string: true
@@ -705,14 +705,14 @@ spec:
                   nullable: true
                 podMetadata:
                   type: object
-                  description: "Labels and annotations added to the Pods. Default: none. For a change the members are restarted one after the other."
+                  description: "Labels and annotations added to the Pods. A change causes a rolling restart. Default: none."
                   properties:
                     labels:
                       type: object
-                      description: Labels added to the Pods; not those of the operator or of Kubernetes.
+                      description: Extra Pod labels. Keys of the operator and Kubernetes are reserved.
                       x-kubernetes-validations:
                         - rule: self.all(k, !(k.startsWith('v1alpha1.mysql.oracle.com/') || k.startsWith('mysql.oracle.com/') || k.startsWith('app.kubernetes.io/') || k.startsWith('apps.kubernetes.io/') || k.startsWith('statefulset.kubernetes.io/') || k.startsWith('controller-revision-hash') || k.startsWith('pod-template-hash')))
-                          message: the key of one label is reserved for the operator or Kubernetes; use a key with a prefix of your own
+                          message: one label key is reserved for the operator or Kubernetes; use a key with a prefix of your own
                       maxProperties: 32
                       additionalProperties:
                         type: string
@@ -721,10 +721,10 @@ spec:
                       nullable: true
                     annotations:
                       type: object
-                      description: Annotations added to the Pods; not those of the operator.
+                      description: Extra Pod annotations. The same keys are reserved.
                       x-kubernetes-validations:
                         - rule: self.all(k, !(k.startsWith('v1alpha1.mysql.oracle.com/') || k.startsWith('mysql.oracle.com/') || k.startsWith('app.kubernetes.io/') || k.startsWith('apps.kubernetes.io/') || k.startsWith('statefulset.kubernetes.io/') || k.startsWith('controller-revision-hash') || k.startsWith('pod-template-hash')))
-                          message: the key of one annotation is reserved for the operator or Kubernetes; use a key with a prefix of your own
+                          message: one annotation key is reserved for the operator or Kubernetes; use a key with a prefix of your own
                       maxProperties: 32
                       additionalProperties:
                         type: string
@@ -745,7 +745,7 @@ spec:
                     properties:
                       maxSkew:
                         type: integer
-                        description: How uneven the spread may be, in Pods.
+                        description: Largest allowed difference in Pod count.
                         format: int64
                         minimum: 1
                         maximum: 9
@@ -756,13 +756,13 @@ spec:
                         maxLength: 316
                       whenUnsatisfiable:
                         type: string
-                        description: Whether a Pod waits or is placed anyway.
+                        description: What to do if the constraint cannot be met.
                         enum:
                           - DoNotSchedule
                           - ScheduleAnyway
                       labelSelector:
                         type: object
-                        description: "Pods that count. Default: the members of this Cluster."
+                        description: "The Pods to count. Default: the members of this Cluster."
                         x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-list-type: atomic
@@ -773,26 +773,26 @@ spec:
                   maxLength: 253
                 terminationGracePeriodSeconds:
                   type: integer
-                  description: "Seconds for a member to hand over the primary role and stop cleanly before it is killed. Default: 120."
+                  description: "Seconds for a member to switch over and shut down before it is killed. Default: 120."
                   default: 120
                   format: int64
                   minimum: 10
                   maximum: 3600
                 ipAllowlist:
                   type: array
-                  description: "Addresses or CIDR blocks that may connect to the members, those of monitoring too; so may Pods with the label mysql.oracle.com/client-of: NAME. It takes a network that enforces NetworkPolicies. Default: all."
+                  description: "Addresses or CIDR blocks that may connect to the members; include your monitoring. Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Needs NetworkPolicy enforcement. Default: all."
                   maxItems: 64
                   items:
                     type: string
                     x-kubernetes-validations:
                       - rule: isIP(self) || isCIDR(self)
-                        message: this is no IP address and no CIDR block; write it as 10.1.2.3, 10.1.0.0/16 or 2001:db8::/32
+                        message: this is not a valid IP address or CIDR block; write it as 10.1.2.3, 10.1.0.0/16 or 2001:db8::/32
                     maxLength: 49
                     pattern: ^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(\/[0-9]{1,3})?$
                   x-kubernetes-list-type: atomic
                 services:
                   type: object
-                  description: "The Services for clients. Default: reachable from inside the Kubernetes cluster."
+                  description: "The Services for clients. Default: ClusterIP Services."
                   default: {}
                   properties:
                     primary:
@@ -802,7 +802,7 @@ spec:
                       properties:
                         type:
                           type: string
-                          description: "How it can be reached. Default: ClusterIP, from inside the cluster only."
+                          description: "Type of the Service. Default: ClusterIP."
                           default: ClusterIP
                           enum:
                             - ClusterIP
@@ -838,7 +838,7 @@ spec:
                       properties:
                         type:
                           type: string
-                          description: "How it can be reached. Default: ClusterIP, from inside the cluster only."
+                          description: "Type of the Service. Default: ClusterIP."
                           default: ClusterIP
                           enum:
                             - ClusterIP
@@ -869,19 +869,19 @@ spec:
                             - Local
                 recovery:
                   type: object
-                  description: How failures that may cost data are handled.
+                  description: How to handle failures that may lose data.
                   default: {}
                   properties:
                     completeOutage:
                       type: string
-                      description: "What happens when no member is in a group any more. Automatic: once all are up, the most advanced one restarts the group, but never when that could lose a transaction. Manual: a person decides. Default: Automatic. Wherever it is not automatic, status.plans has what would be done."
+                      description: "How to recover when all members are out of the group. Automatic: once all are up, the most up-to-date one reboots the group, unless that could lose a transaction. Manual, or if it could: approve the plan in status.plans. Default: Automatic."
                       default: Automatic
                       enum:
                         - Automatic
                         - Manual
                     diverged:
                       type: string
-                      description: "What happens to a member with transactions that the group does not have. Report: it is fenced and a person decides. Reclone: those transactions are saved on its volume, then the member is cloned anew. Default: Report."
+                      description: "How to handle a member with errant transactions. Report: fence it until an administrator decides. Reclone: save those transactions on its volume, then clone it from the group. Default: Report."
                       default: Report
                       enum:
                         - Report
@@ -893,21 +893,21 @@ spec:
                   properties:
                     expelTimeoutSeconds:
                       type: integer
-                      description: "Seconds that an unreachable member may stay before it is expelled. Default: 0, a failed primary is replaced after about 6.5 s; any higher value makes that 20 s and more, because the server looks at suspicions every 15 s, and until then a lost member blocks writes. Raise it only where networks or disks stall often: an expelled member rejoins by itself."
+                      description: "Seconds before an unreachable member is expelled; until then it blocks writes. Any value above 0 makes failover take 20 s or more, because MySQL checks suspicions every 15 s. Raise it only if networks or disks often stall; expelled members rejoin automatically. Default: 0."
                       default: 0
                       format: int64
                       minimum: 0
                       maximum: 3600
                     unreachableMajorityTimeoutSeconds:
                       type: integer
-                      description: "Seconds after which a member cut off from the majority stops waiting: it fails its pending writes and turns read-only. Default: 10. Longer rides out longer network cuts, with clients hanging meanwhile."
+                      description: "Seconds after which a member cut off from the majority fails its pending writes and becomes read-only. Higher values tolerate longer partitions, but clients hang meanwhile. Default: 10."
                       default: 10
                       format: int64
                       minimum: 1
                       maximum: 3600
                     consistency:
                       type: string
-                      description: "Guarantee of reads and writes (group_replication_consistency). Default: BEFORE_ON_PRIMARY_FAILOVER, a new primary first applies what it has received. AFTER and BEFORE_AND_AFTER make every write wait for all members, also for a lost one until it is expelled."
+                      description: "Sets group_replication_consistency. AFTER and BEFORE_AND_AFTER make every write wait for all members, even an unreachable one until it is expelled. Default: BEFORE_ON_PRIMARY_FAILOVER (a new primary first applies its backlog)."
                       default: BEFORE_ON_PRIMARY_FAILOVER
                       enum:
                         - EVENTUAL
@@ -917,14 +917,14 @@ spec:
                         - BEFORE_AND_AFTER
                     autoRejoinTries:
                       type: integer
-                      description: "How often an expelled member tries to come back by itself, every five minutes after the first try. Default: 0, its agent brings it back at once; a try of its own may hold that up for a minute."
+                      description: "Number of MySQL's own auto-rejoin attempts, five minutes apart. Each can delay the agent, which otherwise rejoins an expelled member immediately, by a minute. Default: 0."
                       default: 0
                       format: int64
                       minimum: 0
                       maximum: 2016
                     transactionSizeLimit:
                       type: integer
-                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); a larger one fails with error 3100. At least 1000000; 0 means no limit. Applied without a restart. Every member holds a transaction in memory several times, so raise the memory limit with it. Default: MySQL's, 150000000."
+                      description: "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members hold several copies of a transaction in memory, so raise the memory limit too. Default: MySQL's 150000000."
                       x-kubernetes-validations:
                         - rule: self == 0 || self >= 1000000
                           message: the limit is in bytes, and ordinary writes would fail below 1000000; write 150000000 for 150 MB, or 0 for no limit
@@ -933,34 +933,34 @@ spec:
                       maximum: 2147483647
                     messageCacheSize:
                       type: integer
-                      description: "Bytes of recent messages that each member keeps in memory for members that were briefly unreachable (group_replication_message_cache_size). Applied without a restart. Default: 128 MiB to 1 GiB, depending on the memory of the server's container."
+                      description: "Bytes of recent messages cached for briefly unreachable members (group_replication_message_cache_size). Needs no restart. Default: 128 MiB to 1 GiB, depending on the server container's memory."
                       format: int64
                       minimum: 134217728
                 deletionPolicy:
                   type: string
-                  description: "What happens to the data volumes when the Cluster is deleted. Default: Retain; a new Cluster of the same name would find them."
+                  description: "What happens to the data volumes when the Cluster is deleted. A new Cluster of the same name finds retained volumes. Default: Retain."
                   default: Retain
                   enum:
                     - Retain
                     - Delete
                 paused:
                   type: boolean
-                  description: "Whether the operator leaves everything as it is; the status is still kept. Default: false."
+                  description: "Pauses reconciliation; the status is still updated. Default: false."
                   default: false
                 stopped:
                   type: boolean
-                  description: "Whether all members are stopped, the first one last. Volumes, Services and Secrets stay, and the same group starts again when this is taken back. Default: false."
+                  description: "Stops all members, the first one last, and keeps volumes, Services and Secrets. Unset it to restart the group. Default: false."
                   default: false
                 initFrom:
                   type: object
-                  description: "Where the data of a new Cluster comes from. Its passwords and settings are those of the new Cluster. Default: empty. It can be corrected until the data is restored, and removed at any time. A Cluster that is deleted and applied again with the same value uses its kept volumes."
+                  description: "Initial data of a new Cluster, which keeps its own passwords and settings. It can be changed until the data is restored, and removed at any time. A Cluster recreated with the same value reuses its retained volumes. Default: no data."
                   x-kubernetes-validations:
                     - rule: "[has(self.backup), has(self.location), has(self.clone)].filter(x, x).size() == 1"
-                      message: a Cluster starts from exactly one source; set either backup or location
+                      message: exactly one data source is required; set either backup or location
                   properties:
                     backup:
                       type: object
-                      description: A Backup to restore; it may still be under way.
+                      description: The Backup to restore; it may still be running.
                       required:
                         - name
                       properties:
@@ -972,24 +972,24 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     location:
                       type: object
-                      description: A backup wherever it was made; no Backup object is needed.
+                      description: A backup given by its storage path, without a Backup object.
                       required:
                         - storageProvider
                         - path
                       properties:
                         storageProvider:
                           type: object
-                          description: Where backups are kept.
+                          description: Where backups are stored.
                           x-kubernetes-validations:
                             - rule: has(self.s3) != has(self.persistentVolumeClaim)
-                              message: backups are kept in exactly one place; set either s3 or persistentVolumeClaim
+                              message: exactly one backup storage is required; set either s3 or persistentVolumeClaim
                           properties:
                             s3:
                               type: object
-                              description: A bucket of S3, or of a service that speaks it.
+                              description: An S3 or S3-compatible bucket.
                               x-kubernetes-validations:
                                 - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                                  message: "only aws:kms has keys; set type: aws:kms, or remove keyId"
+                                  message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
                                   fieldPath: .serverSideEncryption
                               required:
                                 - bucket
@@ -1002,24 +1002,24 @@ spec:
                                   pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                                 region:
                                   type: string
-                                  description: "Region of the bucket; look-alikes of S3 mostly take any. Default: us-east-1."
+                                  description: "Region of the bucket. Default: us-east-1."
                                   default: us-east-1
                                   minLength: 1
                                   maxLength: 64
                                   pattern: ^[a-z0-9-]+$
                                 endpoint:
                                   type: string
-                                  description: "Address of the service; https unless it says http://. Default: that of AWS."
+                                  description: "Address of the S3 service; HTTPS unless it starts with http://. Default: AWS."
                                   minLength: 1
                                   maxLength: 1024
                                   pattern: ^(https?:\/\/)?[A-Za-z0-9.:[\]-]+(\/[\w./-]*)?$
                                 forcePathStyle:
                                   type: boolean
-                                  description: "Whether the bucket's name is in the path instead of the host's name, as most look-alikes want it. Default: false."
+                                  description: "Use path-style URLs, which most S3-compatible services need. Default: false."
                                   default: false
                                 credentialsSecret:
                                   type: object
-                                  description: "Secret with accessKey and secretKey, and sessionToken if the keys have one. Default: the role that the cloud gives to the ServiceAccount."
+                                  description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
                                   required:
                                     - name
                                   properties:
@@ -1031,38 +1031,38 @@ spec:
                                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                                 serviceAccountName:
                                   type: string
-                                  description: "ServiceAccount of the Pods that use the storage, if a role belongs to it. Default: that of the Cluster's agents."
+                                  description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
                                   maxLength: 253
                                   pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                                 prefix:
                                   type: string
-                                  description: "Goes before the path of everything that is stored. Default: none."
+                                  description: "Prefix of all object keys. Default: none."
                                   maxLength: 512
                                   pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                                 caBundle:
                                   type: string
-                                  description: "Authority that signed the endpoint's certificate, as PEM or base64 of it. Default: the usual ones."
+                                  description: "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs."
                                   maxLength: 65536
                                 serverSideEncryption:
                                   type: object
-                                  description: "Asked of the service for each object. Default: as the bucket does it."
+                                  description: "Server-side encryption of each object. Default: the bucket's setting."
                                   required:
                                     - type
                                   properties:
                                     type:
                                       type: string
-                                      description: How the service encrypts what it keeps.
+                                      description: The encryption method.
                                       enum:
                                         - AES256
                                         - aws:kms
                                     keyId:
                                       type: string
-                                      description: "Key of aws:kms. Default: the account's own."
+                                      description: "KMS key for aws:kms. Default: the account's default key."
                                       maxLength: 2048
                                       pattern: ^[\w:/+=,.@-]+$
                             persistentVolumeClaim:
                               type: object
-                              description: A volume of its own.
+                              description: A dedicated backup volume.
                               required:
                                 - claimName
                               properties:
@@ -1074,17 +1074,17 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                                 path:
                                   type: string
-                                  description: "Folder on it. Default: its root."
+                                  description: "Directory on the volume. Default: its root."
                                   maxLength: 512
                                   pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                         path:
                           type: string
-                          description: "Path of the backup there: status.outcome.location of its Backup."
+                          description: "The backup's path: status.outcome.location of its Backup."
                           maxLength: 512
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                         encryptionKeySecret:
                           type: object
-                          description: "Secret with the text by which it was encrypted, under the key key. Default: it is not encrypted."
+                          description: 'Secret whose entry "key" decrypts the backup. Default: not encrypted.'
                           required:
                             - name
                           properties:
@@ -1096,30 +1096,30 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     until:
                       type: object
-                      description: "Goes on after the backup, by the archive of its Cluster (archive). Default: the moment of the backup."
+                      description: "Point-in-time recovery: replays archived binary logs up to this target. Default: no replay."
                       x-kubernetes-validations:
                         - rule: "[has(self.time), has(self.gtid), has(self.latest) && self.latest].filter(x, x).size() == 1"
-                          message: "a restore ends at exactly one moment; set one of time, gtid and latest: true"
+                          message: "exactly one recovery target is required; set one of time, gtid and latest: true"
                         - rule: "!has(self.time) || self.time.matches('^([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')"
                           message: this date or time does not exist; use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00
                           fieldPath: .time
                       properties:
                         time:
                           type: string
-                          description: The last moment that is restored, such as 2026-01-02T03:04:05Z.
+                          description: The last time to restore, such as 2026-01-02T03:04:05Z.
                           maxLength: 40
                           pattern: ^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$
                         gtid:
                           type: string
-                          description: "The first transaction that is left out, as mysqlbinlog shows it: UUID:5, or UUID:tag:5."
+                          description: "Stop before this transaction: UUID:5 or UUID:tag:5."
                           maxLength: 96
                           pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$
                         latest:
                           type: boolean
-                          description: Everything that was archived.
+                          description: Replay the entire archive.
                         encryptionKeySecret:
                           type: object
-                          description: "Secret with the key of the archive, if that is not the key of the backup. Every entry is tried. Default for a Restore: that of the Cluster's spec.archive."
+                          description: "Secret with the archive's key, if it differs from the backup's. Every entry is tried. Default for a Restore: the Secret in spec.archive."
                           required:
                             - name
                           properties:
@@ -1145,23 +1145,23 @@ spec:
                   nullable: true
                 archive:
                   type: object
-                  description: "Keeps all binary logs, so that a backup can be restored to any later moment (initFrom.until). Backups that are to go on from it have the same storageProvider. Default: none. For a change the members are restarted one after the other."
+                  description: "Archives binary logs for point-in-time recovery. Backups must use the same storageProvider. A change causes a rolling restart. Default: none."
                   required:
                     - storageProvider
                   properties:
                     storageProvider:
                       type: object
-                      description: Where backups are kept.
+                      description: Where backups are stored.
                       x-kubernetes-validations:
                         - rule: has(self.s3) != has(self.persistentVolumeClaim)
-                          message: backups are kept in exactly one place; set either s3 or persistentVolumeClaim
+                          message: exactly one backup storage is required; set either s3 or persistentVolumeClaim
                       properties:
                         s3:
                           type: object
-                          description: A bucket of S3, or of a service that speaks it.
+                          description: An S3 or S3-compatible bucket.
                           x-kubernetes-validations:
                             - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                              message: "only aws:kms has keys; set type: aws:kms, or remove keyId"
+                              message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
                               fieldPath: .serverSideEncryption
                           required:
                             - bucket
@@ -1174,24 +1174,24 @@ spec:
                               pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                             region:
                               type: string
-                              description: "Region of the bucket; look-alikes of S3 mostly take any. Default: us-east-1."
+                              description: "Region of the bucket. Default: us-east-1."
                               default: us-east-1
                               minLength: 1
                               maxLength: 64
                               pattern: ^[a-z0-9-]+$
                             endpoint:
                               type: string
-                              description: "Address of the service; https unless it says http://. Default: that of AWS."
+                              description: "Address of the S3 service; HTTPS unless it starts with http://. Default: AWS."
                               minLength: 1
                               maxLength: 1024
                               pattern: ^(https?:\/\/)?[A-Za-z0-9.:[\]-]+(\/[\w./-]*)?$
                             forcePathStyle:
                               type: boolean
-                              description: "Whether the bucket's name is in the path instead of the host's name, as most look-alikes want it. Default: false."
+                              description: "Use path-style URLs, which most S3-compatible services need. Default: false."
                               default: false
                             credentialsSecret:
                               type: object
-                              description: "Secret with accessKey and secretKey, and sessionToken if the keys have one. Default: the role that the cloud gives to the ServiceAccount."
+                              description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
                               required:
                                 - name
                               properties:
@@ -1203,38 +1203,38 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             serviceAccountName:
                               type: string
-                              description: "ServiceAccount of the Pods that use the storage, if a role belongs to it. Default: that of the Cluster's agents."
+                              description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             prefix:
                               type: string
-                              description: "Goes before the path of everything that is stored. Default: none."
+                              description: "Prefix of all object keys. Default: none."
                               maxLength: 512
                               pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                             caBundle:
                               type: string
-                              description: "Authority that signed the endpoint's certificate, as PEM or base64 of it. Default: the usual ones."
+                              description: "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs."
                               maxLength: 65536
                             serverSideEncryption:
                               type: object
-                              description: "Asked of the service for each object. Default: as the bucket does it."
+                              description: "Server-side encryption of each object. Default: the bucket's setting."
                               required:
                                 - type
                               properties:
                                 type:
                                   type: string
-                                  description: How the service encrypts what it keeps.
+                                  description: The encryption method.
                                   enum:
                                     - AES256
                                     - aws:kms
                                 keyId:
                                   type: string
-                                  description: "Key of aws:kms. Default: the account's own."
+                                  description: "KMS key for aws:kms. Default: the account's default key."
                                   maxLength: 2048
                                   pattern: ^[\w:/+=,.@-]+$
                         persistentVolumeClaim:
                           type: object
-                          description: A volume of its own.
+                          description: A dedicated backup volume.
                           required:
                             - claimName
                           properties:
@@ -1246,12 +1246,12 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             path:
                               type: string
-                              description: "Folder on it. Default: its root."
+                              description: "Directory on the volume. Default: its root."
                               maxLength: 512
                               pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                     encryptionKeySecret:
                       type: object
-                      description: "Secret with a text of at least 32 characters under the key key, by which the logs are encrypted. Default: not encrypted."
+                      description: 'Secret whose entry "key" (at least 32 characters) encrypts the logs. Default: not encrypted.'
                       required:
                         - name
                       properties:
@@ -1263,38 +1263,38 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     intervalSeconds:
                       type: integer
-                      description: "So many seconds of writes at most are not in the archive yet. Default: 10."
+                      description: "Seconds between uploads, which bounds the writes not yet archived. Default: 10."
                       default: 10
                       format: int64
                       minimum: 1
                       maximum: 3600
                 metrics:
                   type: object
-                  description: "Metrics of the MySQL servers, by an exporter beside each. Default: only those of the agents."
+                  description: "Adds a MySQL metrics exporter to each Pod. Default: agent metrics only."
                   required:
                     - exporterImage
                   properties:
                     exporterImage:
                       type: string
-                      description: Image of Prometheus' mysqld_exporter, or of another one that reads .my.cnf in its home and serves /metrics on port 9104. For a change the members are restarted one after the other.
+                      description: Image of Prometheus' mysqld_exporter, or any exporter that reads ~/.my.cnf and serves /metrics on port 9104. A change causes a rolling restart.
                       minLength: 1
                       maxLength: 512
                     serviceMonitor:
                       type: boolean
-                      description: "Whether a ServiceMonitor tells Prometheus Operator of them. Default: false."
+                      description: "Creates a ServiceMonitor for Prometheus Operator. Default: false."
                       default: false
               default: {}
             status:
               type: object
-              description: What was observed. Never written by users.
+              description: Observed state. Read-only.
               properties:
                 observedGeneration:
                   type: integer
-                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
+                  description: The last reconciled metadata.generation; -1 before the first reconcile.
                   format: int64
                 members:
                   type: integer
-                  description: Members that the operator wants, as last seen in the spec.
+                  description: Desired number of members.
                   format: int64
                 onlineMembers:
                   type: integer
@@ -1308,37 +1308,37 @@ spec:
                   description: Pod that accepts writes; several are separated by commas.
                 version:
                   type: string
-                  description: Version that the members run, or mixed.
+                  description: The running MySQL version, or "mixed".
                 image:
                   type: string
-                  description: Server image that the spec leads to.
+                  description: The desired server image.
                 labelSelector:
                   type: string
                   description: Selects the Pods; for the scale subresource.
                 bootstrap:
                   type: object
-                  description: How the group came to be. Written by the agent of the first member, once for each group.
+                  description: Record of the group's creation, written once by the first member's agent.
                   properties:
                     instance:
                       type: string
                       description: Pod that created the group, or is about to.
                     serverUuid:
                       type: string
-                      description: server_uuid of that instance, fixed before the group is made.
+                      description: server_uuid of that instance.
                     intentAt:
                       type: string
-                      description: When that instance announced that it will create the group.
+                      description: When that instance announced the bootstrap.
                       format: date-time
                     groupName:
                       type: string
                       description: Name (UUID) of the group.
                     at:
                       type: string
-                      description: When the group had been created. While this is set, no second group is ever made.
+                      description: When the group was created. While set, no second group is created.
                       format: date-time
                     restore:
                       type: object
-                      description: The Restore whose data the group begins with. By it the operator ends the group before.
+                      description: The Restore that supplied this group's data. Setting it retires the previous group.
                       required:
                         - uid
                         - previousData
@@ -1348,16 +1348,16 @@ spec:
                           description: metadata.uid of the Restore.
                         previousData:
                           type: string
-                          description: What becomes of the members' data before it.
+                          description: What happens to the members' previous data.
                           enum:
                             - Keep
                             - Delete
                         endedGroup:
                           type: string
-                          description: Name of the group whose data that is.
+                          description: Name of the group that the Restore replaced.
                 recovery:
                   type: object
-                  description: The approved plan that was begun last. Written by the agent that carries it out.
+                  description: The most recently started recovery plan, written by the agent that executes it.
                   required:
                     - plan
                     - instance
@@ -1368,22 +1368,22 @@ spec:
                       description: Hash of the plan.
                     instance:
                       type: string
-                      description: Pod whose agent carries it out.
+                      description: The Pod whose agent executes the plan.
                     at:
                       type: string
-                      description: When it began.
+                      description: When execution started.
                       format: date-time
                     completedAt:
                       type: string
-                      description: When it had been carried out; it is never carried out again.
+                      description: When execution finished. A plan runs only once.
                       format: date-time
                     restarts:
                       type: array
-                      description: How members are known that come back with what such a restart gave up, oldest first.
+                      description: Past reboots, oldest first. Used to detect returning members that hold discarded transactions.
                       maxItems: 32
                       items:
                         type: object
-                        description: One restart of the group by an approved plan.
+                        description: One reboot of the group under an approved plan.
                         required:
                           - at
                           - serverUuid
@@ -1392,17 +1392,17 @@ spec:
                         properties:
                           at:
                             type: string
-                            description: When it was about to happen.
+                            description: When the reboot started.
                             format: date-time
                           serverUuid:
                             type: string
                             description: server_uuid of the seed.
                           gtids:
                             type: string
-                            description: All transactions that the seed held.
+                            description: The seed's GTID set.
                           without:
                             type: array
-                            description: "server_uuids of the members left out: what they held beyond was given up."
+                            description: server_uuids of the excluded members, whose extra transactions were given up.
                             maxItems: 32
                             items:
                               type: string
@@ -1417,7 +1417,7 @@ spec:
                   properties:
                     epoch:
                       type: string
-                      description: The history that the window belongs to. A Restore or an approved recovery plan starts a new one.
+                      description: The transaction history that the window covers. A Restore or an approved recovery plan starts a new epoch.
                     earliest:
                       type: string
                       description: Time of the oldest backup from which the archive is unbroken; absent if there is none.
@@ -1434,18 +1434,18 @@ spec:
                   properties:
                     time:
                       type: string
-                      description: The data includes every write that was acknowledged up to this time. A backup of an earlier release that is restored without until gives the end of its copy instead, and may lack its last seconds.
+                      description: "The data includes every write acknowledged up to this time. For a backup by an earlier release restored without until: the end of the copy, whose last seconds may be missing."
                       format: date-time
                     gtidExecuted:
                       type: string
                       description: gtid_executed of the restored server; absent if it is longer than 1900 characters.
                 plans:
                   type: array
-                  description: Plans that wait for approval, one for each failure.
+                  description: Recovery plans awaiting approval, one per failure.
                   maxItems: 32
                   items:
                     type: object
-                    description: What a person has to approve, by the annotation mysql.oracle.com/approve-plan with the hash as its value.
+                    description: A recovery plan. To approve it, set the annotation mysql.oracle.com/approve-plan to its hash.
                     required:
                       - hash
                       - action
@@ -1454,16 +1454,16 @@ spec:
                     properties:
                       hash:
                         type: string
-                        description: Stands for exactly this plan; the annotation that approves it holds it.
+                        description: Identifies this plan for approval.
                       action:
                         type: string
-                        description: "What would be done: RestartGroup, start the group again from the seed's data; Reclone, save what only the member has on its volume, then replace its data by a copy of the group's."
+                        description: "The proposed action: RestartGroup, reboot the group from the seed's data; Reclone, save the member's errant transactions on its volume, then clone it from the group."
                         enum:
                           - RestartGroup
                           - Reclone
                       seed:
                         type: string
-                        description: Pod whose data is kept; empty when it is the running group's.
+                        description: The Pod whose data is kept; empty if the running group's data is kept.
                       members:
                         type: array
                         description: The members, by ordinal.
@@ -1480,7 +1480,7 @@ spec:
                               description: Name of the Pod.
                             fate:
                               type: string
-                              description: "What becomes of it: Seed, its data becomes the group's, but for what it received and cannot apply: then all its logs are saved on its volume first; Rejoin, all that it holds is in the seed's data: it comes back by itself; Diverges, it holds transactions that the group will not have: it stays outside, nothing is discarded; Reclone, its own transactions leave the group; they are saved as a file on its volume first; Differs, it has other rows than the group under the same transactions: all its logs are saved on its volume first; Absent, nobody can see its data; what it alone holds is unknown, and may be acknowledged transactions."
+                              description: "Effect on the member: Seed, its data becomes the group's; if it cannot apply transactions it received, they are dropped after its logs are saved on its volume; Rejoin, the seed has all its transactions, so it rejoins automatically; Diverges, it has transactions that the group will lack, so it stays out with its data intact; Reclone, its errant transactions are saved to a file on its volume, then discarded; Differs, it has the group's transactions but different rows; all its logs are saved on its volume first; Absent, it is unreachable and may hold acknowledged transactions that no other member has."
                               enum:
                                 - Seed
                                 - Rejoin
@@ -1490,13 +1490,13 @@ spec:
                                 - Absent
                             gtids:
                               type: string
-                              description: All transactions that it holds; absent when nobody can see them.
+                              description: The member's GTID set; absent if it is unreachable.
                             beyond:
                               type: string
-                              description: What it holds and the group would not.
+                              description: Its transactions that the group would lack.
                             stopped:
                               type: boolean
-                              description: "Absent members: whether its mysqld is known to have ended. The plan is not carried out before."
+                              description: "For an Absent member: whether its mysqld is known to have stopped. The plan waits for that."
                         x-kubernetes-list-type: atomic
                   x-kubernetes-list-type: atomic
                 instances:
@@ -1545,10 +1545,10 @@ spec:
                         format: date-time
                       message:
                         type: string
-                        description: What it is doing or waiting for.
+                        description: The instance's current activity or blocking reason.
                       waiting:
                         type: string
-                        description: Why it waits, in one word; absent while it does not.
+                        description: Why the instance is blocked; absent if it is not.
                         enum:
                           - ServerDown
                           - ServerStarting
@@ -1573,10 +1573,10 @@ spec:
                           - IncompatibleServer
                       stopped:
                         type: string
-                        description: "How it is known that its mysqld does not run, although nobody can ask it: a plan may then leave it behind."
+                        description: Evidence that an unreachable mysqld has stopped, which lets a recovery plan exclude it.
                       restarts:
                         type: integer
-                        description: How often mysqld was started again inside the Pod.
+                        description: Restarts of mysqld within the Pod.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1600,28 +1600,28 @@ spec:
                   x-kubernetes-list-type: atomic
                 stopped:
                   type: string
-                  description: Since when no member runs, by spec.stopped; there until all are ONLINE again.
+                  description: When spec.stopped took full effect; cleared once all members are ONLINE again.
                   format: date-time
                 trial:
                   type: object
-                  description: The last change that was tried before members are restarted for it; absent when none is under way.
+                  description: The preflight check before a rolling restart; absent when no change is in progress.
                   required:
                     - of
                     - state
                   properties:
                     of:
                       type: string
-                      description: "Stands for what is tried: the Pod, the operator's settings, the my.cnf."
+                      description: Hash of the Pod spec, operator settings and my.cnf being checked.
                     state:
                       type: string
-                      description: Members are restarted once it has passed.
+                      description: The rolling restart starts after Passed.
                       enum:
                         - Running
                         - Passed
                         - Failed
                     message:
                       type: string
-                      description: What stood in the way.
+                      description: Why the check has not passed.
                 history:
                   type: array
                   description: The last 20 changes of the instances' states, oldest first.
@@ -1636,28 +1636,28 @@ spec:
                     properties:
                       at:
                         type: string
-                        description: When it was seen.
+                        description: When the change was observed.
                         format: date-time
                       name:
                         type: string
                         description: Name of the Pod.
                       from:
                         type: string
-                        description: State and role before; absent when it was new.
+                        description: Previous state and role; absent for a new instance.
                       to:
                         type: string
-                        description: State and role since.
+                        description: New state and role.
                       message:
                         type: string
-                        description: What it was doing or waiting for then.
+                        description: The instance's message at that time.
                   x-kubernetes-list-type: atomic
                 conditions:
                   type: array
-                  description: The aspects of the object's state; types and reasons are in src/api/README.md.
+                  description: Status conditions; see deploy/docs/reference/status.md.
                   maxItems: 16
                   items:
                     type: object
-                    description: One aspect of the object.
+                    description: One status condition.
                     required:
                       - type
                       - status
@@ -1678,11 +1678,11 @@ spec:
                           - Unknown
                       reason:
                         type: string
-                        description: Why, in one word of a closed set.
+                        description: Machine-readable cause of the status.
                         maxLength: 64
                       message:
                         type: string
-                        description: Why, for people, with what to do.
+                        description: Human-readable details, with any remedy.
                         maxLength: 32768
                       lastTransitionTime:
                         type: string
@@ -1690,7 +1690,7 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: metadata.generation that this is about.
+                        description: The metadata.generation that it refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

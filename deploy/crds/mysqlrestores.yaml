@@ -25,11 +25,11 @@ spec:
         - name: Cluster
           type: string
           jsonPath: .spec.cluster.name
-          description: The Cluster that gets the data.
+          description: The target Cluster.
         - name: Backup
           type: string
           jsonPath: .spec.backup.name
-          description: The Backup that is loaded.
+          description: The Backup to restore.
         - name: Status
           type: string
           jsonPath: .status.conditions[?(@.type=="Complete")].reason
@@ -41,7 +41,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A dump of some databases, loaded into a Cluster that runs.
+          description: Restores a dump or a physical backup into an existing Cluster.
           required:
             - spec
           x-kubernetes-validations: []
@@ -56,17 +56,17 @@ spec:
               type: object
             spec:
               type: object
-              description: What is restored where. Databases of a dump take the place of those that are there.
+              description: What to restore, and where. Databases in a dump replace those of the same name.
               x-kubernetes-validations:
                 - rule: self == oldSelf
-                  message: a restore is done only once; put the old value back, or make another Restore
+                  message: a Restore's spec is immutable; revert the change, or create another Restore
               required:
                 - cluster
                 - backup
               properties:
                 cluster:
                   type: object
-                  description: The Cluster that gets the data.
+                  description: The Cluster to restore into.
                   required:
                     - name
                   properties:
@@ -78,7 +78,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 backup:
                   type: object
-                  description: A Backup. What mysqldump has made is loaded while the Cluster runs. For a physical one all members stop, and begin anew with its data.
+                  description: The Backup to restore. A dump is loaded while the Cluster runs. A physical backup stops all members and replaces their data.
                   required:
                     - name
                   properties:
@@ -90,30 +90,30 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 until:
                   type: object
-                  description: "Goes on after the backup, by the archive of its Cluster (archive). Default: the moment of the backup."
+                  description: "Point-in-time recovery: replays archived binary logs up to this target. Default: no replay."
                   x-kubernetes-validations:
                     - rule: "[has(self.time), has(self.gtid), has(self.latest) && self.latest].filter(x, x).size() == 1"
-                      message: "a restore ends at exactly one moment; set one of time, gtid and latest: true"
+                      message: "exactly one recovery target is required; set one of time, gtid and latest: true"
                     - rule: "!has(self.time) || self.time.matches('^([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')"
                       message: this date or time does not exist; use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00
                       fieldPath: .time
                   properties:
                     time:
                       type: string
-                      description: The last moment that is restored, such as 2026-01-02T03:04:05Z.
+                      description: The last time to restore, such as 2026-01-02T03:04:05Z.
                       maxLength: 40
                       pattern: ^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$
                     gtid:
                       type: string
-                      description: "The first transaction that is left out, as mysqlbinlog shows it: UUID:5, or UUID:tag:5."
+                      description: "Stop before this transaction: UUID:5 or UUID:tag:5."
                       maxLength: 96
                       pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$
                     latest:
                       type: boolean
-                      description: Everything that was archived.
+                      description: Replay the entire archive.
                     encryptionKeySecret:
                       type: object
-                      description: "Secret with the key of the archive, if that is not the key of the backup. Every entry is tried. Default for a Restore: that of the Cluster's spec.archive."
+                      description: "Secret with the archive's key, if it differs from the backup's. Every entry is tried. Default for a Restore: the Secret in spec.archive."
                       required:
                         - name
                       properties:
@@ -126,30 +126,30 @@ spec:
                   nullable: true
                 previousData:
                   type: string
-                  description: "For a physical backup: whether the members' volumes keep the data of before, beside the new. Delete: it is deleted once a server has run on the restored data. If the first member's volume has no room for both, it is deleted there earlier, after the backup, the settings and until have been checked. Default: Keep."
+                  description: "For a physical backup: whether the members' volumes keep the previous data. Delete removes it once a server has run on the restored data. If the first member's volume cannot hold both, it is deleted there earlier, after the backup, settings and until are checked. Default: Keep."
                   default: Keep
                   enum:
                     - Keep
                     - Delete
                 scheduledMember:
                   type: string
-                  description: The original operator wrote here who restores. With it nothing is done.
+                  description: Written by oracle/mysql-operator. A Restore that has it is not run.
                   maxLength: 253
             status:
               type: object
-              description: What was observed. Never written by users.
+              description: Observed state. Read-only.
               properties:
                 observedGeneration:
                   type: integer
-                  description: metadata.generation that the operator last acted on; -1 until it has seen the object.
+                  description: The last reconciled metadata.generation; -1 before the first reconcile.
                   format: int64
                 conditions:
                   type: array
-                  description: The aspects of the object's state; types and reasons are in src/api/README.md.
+                  description: Status conditions; see deploy/docs/reference/status.md.
                   maxItems: 16
                   items:
                     type: object
-                    description: One aspect of the object.
+                    description: One status condition.
                     required:
                       - type
                       - status
@@ -170,11 +170,11 @@ spec:
                           - Unknown
                       reason:
                         type: string
-                        description: Why, in one word of a closed set.
+                        description: Machine-readable cause of the status.
                         maxLength: 64
                       message:
                         type: string
-                        description: Why, for people, with what to do.
+                        description: Human-readable details, with any remedy.
                         maxLength: 32768
                       lastTransitionTime:
                         type: string
@@ -182,18 +182,18 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: metadata.generation that this is about.
+                        description: The metadata.generation that it refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
                 timeStarted:
                   type: string
-                  description: When it began.
+                  description: When the restore started.
                   format: date-time
                 timeCompleted:
                   type: string
-                  description: When all was there.
+                  description: When the restore completed.
                   format: date-time
                 restoredTo:
                   type: object
@@ -203,7 +203,7 @@ spec:
                   properties:
                     time:
                       type: string
-                      description: The data includes every write that was acknowledged up to this time. A backup of an earlier release that is restored without until gives the end of its copy instead, and may lack its last seconds.
+                      description: "The data includes every write acknowledged up to this time. For a backup by an earlier release restored without until: the end of the copy, whose last seconds may be missing."
                       format: date-time
                     gtidExecuted:
                       type: string

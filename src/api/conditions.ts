@@ -140,7 +140,7 @@ const OPERATOR_REASONS = {
     "binary logs are archived, but their storage has no backup to replay them from; create a " +
     "Backup there",
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
-  RestartObstacle: "MySQL Shell would be unable to reboot the group after a complete outage",
+  RestartObstacle: "a reboot from complete outage with MySQL Shell would fail",
   UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
   EvenMembers: "an even member count tolerates no more failures than the odd count below it",
   SingleMember: "a single member tolerates no failure",

@@ -19,7 +19,7 @@ export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
 export const INSTANCE_ANNOTATION = "mysql.oracle.com/instance";
-/** On a Pod with an unready sidecar: the time at which its agent was last alive (cluster/sidecars.ts). */
+/** On a Pod with an unready sidecar: when its agent was last alive (cluster/sidecars.ts). */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: hash of the Cluster spec fields that the Pod was created from. */
 export const POD_SPEC_HASH_ANNOTATION = "mysql.oracle.com/asked";

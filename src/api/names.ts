@@ -1,14 +1,15 @@
 // All names derived from a Cluster's name. No other file builds them.
 //
 // They limit the length N of the Cluster's name, because each derived value must be valid:
-//   controller-revision-hash label   N-<hash of at most 10>   label value, 63      N <= 52   <- binding
+//   controller-revision-hash label   N-<hash of at most 10>   label value, 63      N <= 52
 //   Service N-replicas               N + 9                    DNS-1035 label, 63   N <= 54
 //   Pod N-8, its host name and label N + 2                    DNS label, 63        N <= 61
 //   AdminAPI cluster name            N                        63                   N <= 63
-//   host N-8.N.NAMESPACE.svc.DOMAIN  2N + 72 + domain         DNS name, 253        N <= 84 with cluster.local
-// MySQL accounts do not depend on it: `mysql_innodb_cluster_<server_id>` has at most 31 of 32 characters.
+//   host N-8.N.NAMESPACE.svc.DOMAIN  2N + 72 + domain         DNS name, 253        N <= 84
+// The first row sets the limit. The last assumes the domain cluster.local. MySQL account names do
+// not depend on N: `mysql_innodb_cluster_<server_id>` uses at most 31 of the 32 allowed characters.
 
-/** Longest metadata.name of a Cluster; test/unit/api/names.test.ts proves it against the table above. */
+/** The longest Cluster name. test/unit/api/names.test.ts checks it against the table above. */
 export const MAX_CLUSTER_NAME_LENGTH = 52;
 /** Service names are DNS-1035 labels: they start with a letter and have no dots. */
 export const CLUSTER_NAME_PATTERN = "^[a-z]([-a-z0-9]*[a-z0-9])?$";

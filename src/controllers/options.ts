@@ -19,5 +19,5 @@ export type ControllerOptions = {
   readonly stores: Stores;
   readonly availability: Pick<BackupAvailability, "isDisabled" | "onChange">;
   /** Resolves when this process may reconcile. Until then it only fills its caches. */
-  readonly mayBegin: Promise<void>;
+  readonly startWhen: Promise<void>;
 };

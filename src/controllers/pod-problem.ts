@@ -9,16 +9,20 @@ const NORMAL_WAITING_REASONS = new Set(["PodInitializing", "ContainerCreating"])
 /** Describes why the Pod is not running, or returns undefined if its status shows no problem. */
 export function podProblem(pod: Pod): string | undefined {
   const scheduled = pod.status?.conditions?.find(({ type }) => type === "PodScheduled");
-  if (scheduled?.status === "False") return describeProblem("cannot be scheduled", scheduled);
+  if (scheduled?.status === "False") {
+    return describeProblem("its Pod cannot be scheduled", scheduled);
+  }
   for (const status of containersOf(pod)) {
     const ended = describeExit(status);
     if (ended !== undefined) return ended;
     const { waiting } = status.state ?? {};
     if (waiting && !NORMAL_WAITING_REASONS.has(waiting.reason ?? "")) {
-      return describeProblem(`container ${status.name} is waiting`, waiting);
+      return describeProblem(`its Pod's container ${status.name} is waiting`, waiting);
     }
   }
-  return pod.status?.phase === "Failed" ? describeProblem("has failed", pod.status) : undefined;
+  return pod.status?.phase === "Failed"
+    ? describeProblem("its Pod has failed", pod.status)
+    : undefined;
 }
 
 /** True once the mysql container has started, which implies that the init containers succeeded. */
@@ -90,5 +94,5 @@ type Cause = { readonly reason?: string | undefined; readonly message?: string |
 
 function describeProblem(what: string, { reason, message }: Cause): string {
   const why = [reason, message].filter((part) => part !== undefined && part !== "").join(": ");
-  return why === "" ? `its Pod ${what}` : `its Pod ${what}: ${why}`;
+  return why === "" ? what : `${what}: ${why}`;
 }

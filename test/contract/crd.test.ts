@@ -165,12 +165,16 @@ t.test("a Backup is accepted as the original operator took it, and refused where
     ["two ways", {
       ...original,
       executor: { physical: {}, mysqldump: original.executor.mysqldump },
-    }, /in exactly one way/],
-    ["an encrypted dump", { ...original, encryptionKeySecret: { name: "k" } }, /is not encrypted/],
+    }, /exactly one backup method/],
+    [
+      "an encrypted dump",
+      { ...original, encryptionKeySecret: { name: "k" } },
+      /cannot be encrypted/,
+    ],
     [
       "a dump of the server's own tables",
       { ...original, executor: { mysqldump: { databases: [{ name: "mysql" }] } } },
-      /databases\[0\]\.name: .*server's own/,
+      /databases\[0\]\.name: .*system databases/,
     ],
   ];
   for (const [name, spec, expected] of rows) {
@@ -183,7 +187,7 @@ t.test("a Backup is accepted as the original operator took it, and refused where
     body: { ...object("nightly", original), kind: "Backup" },
   });
   const changed = { ...made, spec: { ...original, cluster: { name: "other" } } };
-  t.match(await refusal(send("PUT", `${path}/nightly`, { body: changed })), /made only once/);
+  t.match(await refusal(send("PUT", `${path}/nightly`, { body: changed })), /spec is immutable/);
 });
 
 t.test("the API server refuses names that cannot name all derived objects", async (t) => {
@@ -248,7 +252,7 @@ t.test("the scale subresource moves spec.members within its limits", async (t) =
   const cluster = await client.of(clusters).get({ namespace: NAMESPACE, name: "scaled" }, signal);
   t.equal(cluster?.spec?.members, 5);
   t.match(await refusal(to(10)), /spec\.members/);
-  t.match(await refusal(to(0)), /to stop all members and keep their data set spec\.stopped/);
+  t.match(await refusal(to(0)), /to stop all members and keep their data, set spec\.stopped/);
 });
 
 t.test("status is written through its subresource only, by two writers side by side", async (t) => {

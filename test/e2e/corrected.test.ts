@@ -16,7 +16,7 @@ t.test("a corrected my.cnf reaches a Pod that never started", async (t) => {
   const untilStuck = () =>
     waitFor("a condition that says what crashes", 120_000, async () => {
       const ready = condition(await getCluster(database), "Ready");
-      return ready?.status === "False" && /container \w+ (ended|waits)/.test(ready.message) ||
+      return ready?.status === "False" && /container \w+ (exited|is waiting)/.test(ready.message) ||
         `${ready?.status} ${ready?.reason}: ${ready?.message}`;
     });
 

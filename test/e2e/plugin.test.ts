@@ -26,18 +26,18 @@ t.test("kubectl mysql", async (t) => {
   const left = ["exec", primary, "-c", "mysql", "--", "sh", "-c", "ls /run/mysql-operator"];
   t.notMatch(await kubectl(["-n", namespace, ...left]), /login/, "no password stays");
 
-  t.match(await plugin(["primary", next]), { status: 0, stdout: /asked for/ });
+  t.match(await plugin(["primary", next]), { status: 0, stdout: /switchover requested/ });
   await waitFor(`${next} as the primary`, 60_000, async () => {
     const { status } = await getCluster(database);
     return status?.primary === next || `it is ${status?.primary}`;
   });
 
   t.match(await plugin(["plan", "approve", name, "x"]), {
-    ...{ status: 1, stderr: "there is no plan x: none waits" },
+    ...{ status: 1, stderr: "there is no plan x: no plan is awaiting approval" },
   });
   t.match(await plugin(["backup", "now", name]), {
     status: 1,
-    stderr: /no BackupSchedule of main/,
+    stderr: /main has no BackupSchedule/,
   });
   const cluster = { name };
   await apply({

@@ -2,7 +2,7 @@
 
 import { clusters } from "../../src/api/group.ts";
 import { type Container, type Pod, podDisruptionBudgets, pods } from "../../src/api/kinds.ts";
-import { TAKE_OVER_ANNOTATION } from "../../src/api/labels.ts";
+import { UPGRADE_SWITCHOVER_ANNOTATION } from "../../src/api/labels.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
 
 const NAMES = ["main-0", "main-1", "main-2"];
@@ -36,7 +36,7 @@ export class Members {
         .filter(({ type, status }) => ["Ready", "Applied"].includes(type) && status !== "True");
       const isDone = found.length === 3 && found.every(holds) && open.length === 0 &&
         status?.observedGeneration === metadata.generation &&
-        metadata.annotations?.[TAKE_OVER_ANNOTATION] === undefined;
+        metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION] === undefined;
       return isDone || `${this.restarts}; ${open.map(({ message }) => message).join("; ")}`;
     });
     return found;
@@ -47,7 +47,7 @@ export class Members {
     const all = await world.list(pods, namespace);
     const cluster = await world.client.of(clusters).get({ namespace, name: "main" }, LIMIT);
     const before = this.#primary;
-    this.#primary = cluster?.metadata.annotations?.[TAKE_OVER_ANNOTATION] ?? before;
+    this.#primary = cluster?.metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION] ?? before;
     for (const pod of all) {
       if (pod.metadata.deletionTimestamp !== undefined) await this.#terminate(pod);
       else if (NAMES.includes(pod.metadata.name)) await this.#run(pod, before !== this.#primary);

@@ -50,7 +50,7 @@ t.test("a Cluster's objects", async (t) => {
       }
       await operator.stop();
       const changed = operator.lines.filter(({ msg }) =>
-        msg === "changed by somebody else while it was applied"
+        msg === "the applied object was modified by admission or another writer"
       );
       t.strictSame(changed, [], "what was applied is what is there");
       const versions = await resourceVersions(world, namespace, spec);
@@ -76,7 +76,7 @@ t.test("a Cluster's objects", async (t) => {
     const about = (text: string) =>
       operator.lines.filter(({ msg, name }) => msg === text && name === "main-replicas");
     t.equal(about("applied").length, 1);
-    t.match(about("changed by somebody else while it was applied"), [{
+    t.match(about("the applied object was modified by admission or another writer"), [{
       difference: 'spec.type "NodePort" → "ClusterIP"',
     }]);
     const told = (await world.list(events, namespace)).filter(({ reason }) => reason === "Synced");
@@ -97,7 +97,7 @@ t.test("a Cluster's objects", async (t) => {
     const metrics = { exporterImage: "example.com/exporter:1", serviceMonitor: true };
     await world.create(namespace, { members: 1, metrics });
     const { message } = await world.untilCondition(namespace, "Ready", "False ReconcileFailed");
-    t.match(message, /ServiceMonitor monitored\/main-members: 404 .*; .*install it, or take/);
+    t.match(message, /ServiceMonitor monitored\/main-members: 404 .*; .*install it, or remove/);
     await waitFor("a Pod all the same", SECONDS, async () => {
       return (await world.list(pods, namespace)).length === 1 || "none";
     });

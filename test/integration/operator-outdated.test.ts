@@ -8,7 +8,7 @@ import { clusters } from "../../src/api/group.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { perform } from "../../src/controllers/write/apply.ts";
-import { Overruled } from "../../src/controllers/write/overruled.ts";
+import { AdmissionOverrides } from "../../src/controllers/write/overruled.ts";
 import { RecentWrites } from "../../src/controllers/write/recent-writes.ts";
 import { isConflict } from "../../src/kube/api-error.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
@@ -108,7 +108,7 @@ t.test("Pods that do not start", async (t) => {
       const performer = {
         client: world.client,
         recent: new RecentWrites(systemClock),
-        overruled: new Overruled(systemClock),
+        overruled: new AdmissionOverrides(systemClock),
         log,
       };
       const remove = (object: Pod) =>

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { chmodSync, existsSync, readFileSync } from "node:fs";
 import process from "node:process";
 import t from "tap";
-import { PLACES } from "../../src/api/agent/pod-paths.ts";
+import { POD_PATHS } from "../../src/api/agent/pod-paths.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { scratchServer } from "../../src/controllers/jobs/job-pod.ts";
@@ -28,7 +28,7 @@ t.test("a server that cannot start fails the restore with its own reason", async
   const script = scratchServer(statefulSet.spec.template, ["--more"]).command?.at(-1) ?? "";
   t.notMatch(script, /\$[$(]/, "Kubernetes has nothing to expand");
   const env = { PATH: `${root}:/usr/bin:/bin` };
-  const args = ["-c", script.replaceAll(PLACES.run, root)];
+  const args = ["-c", script.replaceAll(POD_PATHS.run, root)];
   const child = spawn("/bin/sh", args, { cwd: root, env, detached: true });
   t.teardown(() => process.kill(-Number(child.pid), "SIGKILL"));
   let logged = "";

@@ -206,12 +206,12 @@ const refusals: (Line & { name: string; says: RegExp })[] = [
   {
     name: "an unknown agent command",
     args: ["agent", "stop"],
-    says: /"stop": allowed are init, run/,
+    says: /"stop": expected one of init, run/,
   },
   {
     name: "an unknown flag",
     args: ["operator", "--wat=1"],
-    says: /--wat: allowed are --namespace, /,
+    says: /--wat: expected one of --namespace, /,
   },
   { name: "an argument that is no flag", args: ["operator", "x"], says: /argument "x"/ },
   {
@@ -274,7 +274,7 @@ const refusals: (Line & { name: string; says: RegExp })[] = [
     name: "a bad value in the file",
     args: ["operator", IMAGE],
     file: "minResyncPeriod: soon\n",
-    says: /"minResyncPeriod" in .*mysql-operator-config\.yaml is wrong: "soon"/,
+    says: /"minResyncPeriod" in .*mysql-operator-config\.yaml is invalid: "soon"/,
   },
   {
     name: "a file that is no YAML",

@@ -36,14 +36,14 @@ t.test("a wrong command line names the flag", async (t) => {
     ["list", /either --bucket or --folder/],
     ["list --bucket b --folder f", /either --bucket or --folder/],
     ["list --folder f --endpoint e", /need --bucket/],
-    ["list --bucket s3://b/team", /--bucket is wrong: .*--prefix/],
-    ["list --bucket b --endpoint https://id:hunter2@host", /^(?!.*hunter2).*--endpoint is wrong/],
-    ["list --bucket b --prefix ../x", /--prefix is wrong/],
+    ["list --bucket s3://b/team", /--bucket is invalid: .*--prefix/],
+    ["list --bucket b --endpoint https://id:hunter2@host", /^(?!.*hunter2).*--endpoint is invalid/],
+    ["list --bucket b --prefix ../x", /--prefix is invalid/],
     ["list --bucket b --secret-key=hunter2", /^(?!.*hunter2)Unknown flag --secret-key/],
     ["list --bucket b --key-file a --key-file=b", /separate several files with commas/],
-    ["extract --bucket b --output o", /--location is wrong: it is required/],
-    ["extract --bucket b --location l", /--output is wrong: it is required/],
-    ["lsit", /allowed are .*list, extract/],
+    ["extract --bucket b --output o", /--location is invalid: it is required/],
+    ["extract --bucket b --location l", /--output is invalid: it is required/],
+    ["lsit", /expected one of .*list, extract/],
   ];
   for (const [line, message] of rows) {
     t.throws(() => parse(line), { constructor: UsageError, message }, line);

@@ -1,7 +1,7 @@
 // The instance report, through which an agent publishes its instance's state to the operator.
 //
 // The agent writes the report as JSON to INSTANCE_ANNOTATION on its Pod, with a merge patch, and
-// only when the content changes (`isSameReport`). It never reads the report back. It writes the role
+// only when the content changes (`isSameReport`). It never reads it back. It writes the role
 // label in the same way, and is the only writer of both.
 //
 // The operator reads the annotation through its Pod watch and derives the Cluster's status from it.
@@ -84,7 +84,7 @@ const instanceReportSchema = z.object({
   findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived
   lacksBackup: z.boolean().optional(), // there is no backup from which the archive can be replayed
-  archived: recoveryWindowSchema.optional(), // from the primary, once its agent has reached the storage
+  archived: recoveryWindowSchema.optional(), // the recovery window; primary only
   progress: z.string().optional(), // approximate progress of the clone or incremental recovery
   waiting: z.object({ reason: z.enum(waitReasons), message: z.string(), since: z.string() })
     .optional(),

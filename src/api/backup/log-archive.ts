@@ -5,7 +5,7 @@
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup
 //     logs/EPOCH/
 //       alive                       the newest checkpoint; rewritten as the archive grows
-//       gap                         the newest gap; a replay past it needs a backup with its GTID set
+//       gap                         the newest gap; replaying past it needs a backup with its GTIDs
 //       pruned                      the GTID set up to which retention has removed logs
 //       backup                      the newest backup's time, for agents that ignore the catalog
 //       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
@@ -87,8 +87,8 @@ const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 /** The records `gap`, `pruned` and `backup`, and `alive` as release 696730c wrote it. */
 export type Marker = z.infer<typeof markerSchema>;
 /**
- * `gtids` holds every transaction that was acknowledged up to `until`. It is the source's full executed set when `log` had
- * `bytes`, and is stored only after those bytes.
+ * `gtids` holds every transaction that was acknowledged up to `until`. It is the source's executed
+ * set at the time when `log` was `bytes` long, and is stored only after those bytes.
  */
 export type Checkpoint = z.infer<typeof checkpointSchema>;
 export type LogBegin = z.infer<typeof beginSchema>;

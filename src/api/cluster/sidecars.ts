@@ -16,7 +16,7 @@ const ESSENTIAL_CONTAINERS = ["mysql", "agent"];
  * heartbeat is used instead.
  */
 const HEARTBEAT_TIMEOUT_MS = 30_000;
-/** Longer than the kubelet's longest backoff: a crashing sidecar is ready for a moment each time. */
+/** Exceeds the kubelet's longest backoff, because a crash-looping sidecar is briefly ready. */
 const SETTLED_MS = 600_000;
 
 export function hasSidecars({ spec: { containers, initContainers = [] } }: Pod): boolean {

@@ -99,7 +99,7 @@ const nameSchema = (defaultName: string) =>
       `Default: ${defaultName}.`,
   ).default(defaultName);
 
-/** A PersistentVolumeClaim template whose volume is called `defaultName` unless the user names it. */
+/** A PersistentVolumeClaim template whose name defaults to `defaultName`. */
 export const volumeClaimSchema = (defaultName: string, description: string) =>
   z.object({
     apiVersion: z.string().max(64).describe("Ignored; accepted for copied manifests.").optional(),

@@ -45,7 +45,7 @@ type Options = {
   readonly log: Logger;
 };
 
-/** Polls until Backups are served, so that they can be turned on without restarting the operator. */
+/** Polls until Backups are served, so that enabling them needs no operator restart. */
 export class BackupAvailability {
   readonly #options: Options;
   readonly #checked = Promise.withResolvers<void>();

@@ -168,7 +168,7 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   return { state: "running", failure, obstacle };
 }
 
-/** A Job's Pod has one regular container. An injected one that never exits keeps the Job running. */
+/** Detects an injected regular container that never exits and so keeps the Job running. */
 function describeBlockingSidecar({ status }: Pod, container: string): string | undefined {
   const statuses = status?.containerStatuses ?? [];
   const other = statuses.find(({ name, state }) => name !== container && state?.running);

@@ -1,12 +1,12 @@
 // Executes a plan's writes in order, and logs each one with its reason.
 //
-// A failed action does not stop later ones, except those marked `skipAfterFailure`. The first error is
-// reported. Nothing is retried here.
+// A failed action does not stop later ones, except those marked `skipAfterFailure`. The first error
+// is reported. Nothing is retried here.
 
 import { pods } from "../../api/kinds.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { ApiError, isAlreadyExists, isNotFound, isTooMany } from "../../kube/api-error.ts";
+import { ApiError, isAlreadyExists, isNotFound, isTooManyRequests } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import type { KubeRequest } from "../../kube/request.ts";
@@ -41,7 +41,7 @@ export type Action = {
   readonly subresource?: string;
   /** For `patch`: a fallback patch to send if the API server rejects or does not support `body`. */
   readonly refused?: PatchBody;
-  /** For `patch`: identifies it in `AdmissionOverrides`, in case admission changes the `spec` it sends. */
+  /** For `patch`: its key in `AdmissionOverrides`, in case admission changes the sent `spec`. */
   readonly intent?: string;
   /** For `create`: treats AlreadyExists as success. */
   readonly mayExist?: boolean;
@@ -198,7 +198,7 @@ async function evict(
     await client.raw(request, signal);
   } catch (error) {
     // The Pod is gone, or the PodDisruptionBudget blocks the eviction. The next reconcile retries.
-    if (isNotFound(error) || isTooMany(error)) return false;
+    if (isNotFound(error) || isTooManyRequests(error)) return false;
     throw error;
   }
   // The response does not include the Pod, but the next reconcile must see that it is terminating.

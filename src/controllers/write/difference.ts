@@ -23,7 +23,7 @@ const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {
   volumes: ["name"],
 };
 
-/** For example `spec.replicas 1 → 3`; undefined if the live object has everything that is desired. */
+/** For example `spec.replicas 1 → 3`. Undefined if the live object has all desired values. */
 export function firstDifference(desired: object, live: object): string | undefined {
   return compare(desired, live, "");
 }

@@ -1,6 +1,7 @@
 // Remembers the writes that admission changed, such as a webhook that raises a memory request.
 // Repeating such a write has the same result, so it counts as done until the object or the desired
-// state changes. An entry expires, because the webhook may be gone by then. Losing one costs one write.
+// state changes. An entry expires, because the webhook may have been removed. Losing an entry costs
+// one repeated write.
 
 import type { Clock } from "../../base/clock.ts";
 import type { KubeObject } from "../../kube/object.ts";

@@ -13,7 +13,7 @@ import {
 import { ACCESS_KEY, SECRET_KEY } from "../../../fixtures/objectstore/s3-server.ts";
 import {
   replayingDirectory,
-  RESTORED,
+  RESTORED_FILE,
   restoredDirectory,
 } from "../../../src/api/agent/pod-paths.ts";
 import { parseRecoveryPoint } from "../../../src/api/backup/recovery-point.ts";
@@ -116,7 +116,8 @@ export class LocalRestorer {
         const replayed = await replayLogs(options, signal).catch(refused);
         if ("refusal" in replayed) return replayed;
       }
-      const reached = parseRecoveryPoint(await readFile(`${volume}/${RESTORED}`, "utf8"))?.time;
+      const reached = parseRecoveryPoint(await readFile(`${volume}/${RESTORED_FILE}`, "utf8"))
+        ?.time;
       await startOn(restoredDirectory(volume));
       return { contents: await readContents((sql) => server.query(sql)), reached };
     } finally {

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { BlockList } from "node:net";
 import t from "tap";
-import { asBlock } from "../../../src/api/cluster/address-block.ts";
+import { toCidrBlock } from "../../../src/api/cluster/address-block.ts";
 
 t.test("examples", async (t) => {
   const rows = {
@@ -19,7 +19,7 @@ t.test("examples", async (t) => {
     "10.1.2.3/33": "10.1.2.3/33",
     "1::2::3": "1::2::3",
   };
-  for (const [text, block] of Object.entries(rows)) t.equal(asBlock(text), block, text);
+  for (const [text, block] of Object.entries(rows)) t.equal(toCidrBlock(text), block, text);
 });
 
 t.test("a block contains its address, and all its addresses give the same block", async (t) => {
@@ -34,13 +34,13 @@ t.test("a block contains its address, and all its addresses give the same block"
         ? bytes.subarray(0, 4).join(".")
         : bytes.toString("hex", 0, 16).replace(/(.{4})(?!$)/g, "$1:");
     const address = text();
-    const block = asBlock(`${address}/${length}`);
+    const block = toCidrBlock(`${address}/${length}`);
     const list = new BlockList();
     list.addSubnet(block.split("/")[0] ?? "", length, family);
     // The first bit after the prefix.
     bytes.writeUInt8(bytes.readUInt8(length >> 3) ^ 128 >> length % 8, length >> 3);
-    const isRight = list.check(address, family) && asBlock(`${text()}/${length}`) === block &&
-      asBlock(block) === block;
+    const isRight = list.check(address, family) && toCidrBlock(`${text()}/${length}`) === block &&
+      toCidrBlock(block) === block;
     if (!isRight) wrong.push(`${address}/${length}`);
   }
   t.strictSame(wrong, []);

@@ -78,7 +78,7 @@ t.test("parseClusterSpec() names all problems at once, each with a remedy", asyn
     describeIssues(result.issues),
     "spec.version: this version of MySQL is not supported; use 8.0.34 or a newer 8.0, 8.4 or 9.7. " +
       "spec.members: Too big: expected number to be <=9; " +
-      "kubectl explain mysqlcluster.spec.members says what it may be",
+      "see kubectl explain mysqlcluster.spec.members",
   );
 });
 

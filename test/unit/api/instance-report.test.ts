@@ -1,9 +1,9 @@
 import t from "tap";
 import {
   type InstanceReport,
+  isSameReport,
   parseInstanceReport,
   renderInstanceReport,
-  sameMeaning,
 } from "../../../src/api/agent/instance-report.ts";
 
 const online: InstanceReport = {
@@ -69,12 +69,12 @@ t.test("parseInstanceReport() gives undefined for anything else", async (t) => {
   }
 });
 
-t.test("sameMeaning() ignores when it was observed, and nothing else", async (t) => {
-  t.ok(sameMeaning(online, { ...online, observedAt: "2026-02-02T03:04:05Z" }));
-  t.ok(sameMeaning(online, { ...online, members: online.members.toReversed() }));
-  t.ok(sameMeaning(undefined, undefined));
-  t.notOk(sameMeaning(online, undefined));
-  t.notOk(sameMeaning(online, { ...online, role: "secondary" }));
-  t.notOk(sameMeaning(online, { ...online, viewId: "17:4" }));
-  t.notOk(sameMeaning(starting, { ...starting, waiting: undefined }));
+t.test("isSameReport() ignores when it was observed, and nothing else", async (t) => {
+  t.ok(isSameReport(online, { ...online, observedAt: "2026-02-02T03:04:05Z" }));
+  t.ok(isSameReport(online, { ...online, members: online.members.toReversed() }));
+  t.ok(isSameReport(undefined, undefined));
+  t.notOk(isSameReport(online, undefined));
+  t.notOk(isSameReport(online, { ...online, role: "secondary" }));
+  t.notOk(isSameReport(online, { ...online, viewId: "17:4" }));
+  t.notOk(isSameReport(starting, { ...starting, waiting: undefined }));
 });

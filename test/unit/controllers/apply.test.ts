@@ -4,9 +4,9 @@
 import t from "tap";
 import { type Pod, pods, type Service, services } from "../../../src/api/kinds.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
-import { type Action, perform, type Performer } from "../../../src/controllers/write/apply.ts";
+import { type Action, perform, type WriteContext } from "../../../src/controllers/write/apply.ts";
 import { withFingerprint } from "../../../src/controllers/write/fingerprint.ts";
-import { Overruled } from "../../../src/controllers/write/overruled.ts";
+import { AdmissionOverrides } from "../../../src/controllers/write/overruled.ts";
 import { RecentWrites } from "../../../src/controllers/write/recent-writes.ts";
 import { ApiError } from "../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../src/kube/client.ts";
@@ -41,10 +41,10 @@ function start(decreed?: string) {
     server.stored = next;
     return live();
   };
-  const performer: Performer = {
+  const performer: WriteContext = {
     client: { of: () => ({ apply }) } as unknown as KubeClient,
     recent: new RecentWrites(clock),
-    overruled: new Overruled(clock),
+    overruled: new AdmissionOverrides(clock),
     log,
   };
   const pass = async (object: Service) => {
@@ -92,13 +92,13 @@ t.test("a write that lasts is repeated as often as somebody undoes it", async (t
 t.test("nothing is removed that was not read from the API server", async (t) => {
   const { clock } = start();
   const asked: unknown[] = [];
-  const performer: Performer = {
+  const performer: WriteContext = {
     client: {
       of: () => ({ delete: async (...request: unknown[]) => asked.push(request) > 0 }),
       raw: async (request: unknown) => asked.push(request),
     } as unknown as KubeClient,
     recent: new RecentWrites(clock),
-    overruled: new Overruled(clock),
+    overruled: new AdmissionOverrides(clock),
     log,
   };
   const made: Pod = {
@@ -113,7 +113,7 @@ t.test("nothing is removed that was not read from the API server", async (t) => 
       const action = { type, resource: pods, object, reason: "test" };
       const { done, failure } = await perform([action], performer, never);
       t.strictSame(done, []);
-      t.match(failure?.error, /was not read/);
+      t.match(failure?.error, /has no UID or resourceVersion/);
     }
   }
   t.strictSame(asked, []);
@@ -130,9 +130,9 @@ t.test("what Kubernetes cannot change in place is noted, other failures are not"
       if (subresource === "itself") return object;
       throw new ApiError("cannot patch", httpStatus, { status: {}, retryAfterMs: undefined });
     };
-    const performer: Performer = {
+    const performer: WriteContext = {
       client: { of: () => ({ patch }) } as unknown as KubeClient,
-      ...{ recent: new RecentWrites(clock), overruled: new Overruled(clock), log },
+      ...{ recent: new RecentWrites(clock), overruled: new AdmissionOverrides(clock), log },
     };
     const action: Action = {
       ...{ type: "patch", resource: pods, object, subresource: "resize", reason: "differs" },

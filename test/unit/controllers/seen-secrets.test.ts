@@ -30,8 +30,8 @@ t.test("a Secret that was there is not asked for again for a while", async (t) =
     }),
   } as unknown as KubeClient;
   const seen = new SeenSecrets(clock, 10 * MINUTE);
-  const get = (name: string, mustBeNew = false) =>
-    seen.get(client, { namespace: "db", name, mustBeNew }, never);
+  const get = (name: string, bypassCache = false) =>
+    seen.get(client, { namespace: "db", name, bypassCache }, never);
 
   const first = await get("main");
   t.match(first, { metadata: { uid: "u", labels: { a: "b" } }, data: { password: "" } });

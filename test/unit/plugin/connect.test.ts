@@ -10,7 +10,7 @@ t.test("connect reads root's password as the agents do", (t) => {
     const kubectl = {
       get: (kind: string) => kind === "secret" ? secret : cluster,
       run: (_args: string[], input: string) => (sent = input, "/run/login\n"),
-      hand: () => 0,
+      runInteractive: () => 0,
     } as unknown as Kubectl;
     const options = { replica: false, follow: false, schedule: undefined };
     t.equal(COMMANDS["connect"]?.run(kubectl, ["main"], options).code, 0);

@@ -35,14 +35,14 @@ t.test("a Cluster in trouble", (t) => {
     renderStatus(cluster as never, extras),
     `db/main: 1 of 2 members is ONLINE
 
-MEMBER  STATE    ROLE     VERSION  LAG  IT SAYS
+MEMBER  STATE    ROLE     VERSION  LAG  MESSAGE
 main-0  Online   primary  9.7.4    0 s
 main-1  Offline                         it waits for a person
 
 Degraded  Diverged  main-1 has rows of its own
 
 A plan waits for approval: Reclone
-  main-1  Reclone  only it has u:1-2
+  main-1  Reclone  the group would lack u:1-2
   kubectl mysql plan approve main abc    (sets mysql.oracle.com/approve-plan)
 
 2026-01-02T03:04:05Z  Diverged  look
@@ -56,7 +56,7 @@ Lag not shown: no right
 t.test("a Cluster that nobody has seen", (t) => {
   t.equal(
     renderStatus({ metadata } as never, none),
-    "db/main: no operator has seen it yet\n",
+    "db/main: not reconciled yet\n",
   );
   t.end();
 });

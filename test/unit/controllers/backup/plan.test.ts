@@ -66,7 +66,7 @@ t.test("planBackup()", async (t) => {
   ][] = [
     ["nothing is in the way", snapshot(), {
       reason: "Running",
-      message: /^Job nightly-backup copies a member$/,
+      message: /^Job nightly-backup is taking the backup$/,
       create: "nightly-backup",
     }],
     ["the Cluster is not there", snapshot({ cluster: undefined }), {
@@ -83,18 +83,21 @@ t.test("planBackup()", async (t) => {
     }],
     ["a dump", snapshot({ backup: aDump() }), {
       reason: "Running",
-      message: /copies a member$/,
+      message: /is taking the backup$/,
       create: "nightly-backup",
     }],
     [
       "a dump of the server's own tables",
       snapshot({ backup: aDump("mysql") }),
-      { reason: "InvalidSpec", message: /databases\[0\].name: .*server's own; .*Make another/ },
+      {
+        reason: "InvalidSpec",
+        message: /databases\[0\].name: .*system databases cannot be dumped; .*Create another/,
+      },
     ],
     [
       "an encrypted dump",
       snapshot({ backup: aDump("a", { encryptionKeySecret: { name: "k" } }) }),
-      { reason: "InvalidSpec", message: /a dump is not encrypted/ },
+      { reason: "InvalidSpec", message: /dumps cannot be encrypted/ },
     ],
     [
       "a dump without a view that nobody can read",
@@ -105,27 +108,27 @@ t.test("planBackup()", async (t) => {
     ],
     ["its Job runs", ran("running", [aTry("backup", 1)]), {
       reason: "Running",
-      message: /copies a member$/,
+      message: /is taking the backup$/,
     }],
     ["its Job tries again", ran("running", [aTry("backup", 2), failed]), {
       reason: "Retrying",
-      message: /tries again: cannot list bucket b: 403$/,
+      message: /retrying after the error: cannot list bucket b: 403$/,
     }],
     ["no node has room for its Pod", ran("running", [unscheduled("0/3 nodes")]), {
       reason: "Running",
-      message: /and waits: its Pod cannot be scheduled: Unschedulable: 0\/3 nodes/,
+      message: /blocked: its Pod cannot be scheduled: Unschedulable: 0\/3 nodes/,
     }],
     [
       "its volume is about to be made",
       ran("running", [unscheduled("waiting for ephemeral volume controller")]),
       {
         reason: "Running",
-        message: /copies a member$/,
+        message: /is taking the backup$/,
       },
     ],
     ["its Job has given up", ran("failed", [failed]), {
       reason: "JobFailed",
-      message: /has given up: cannot list bucket b: 403\. Put that right/,
+      message: /has failed: cannot list bucket b: 403\. Fix the cause/,
     }],
     [
       "its Job was too slow, and its Pods are gone",

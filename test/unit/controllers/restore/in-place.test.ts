@@ -5,11 +5,11 @@ import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
 import { archiveRoot } from "../../../../src/api/backup/log-archive.ts";
-import { PLACES } from "../../../../src/api/agent/pod-paths.ts";
+import { POD_PATHS } from "../../../../src/api/agent/pod-paths.ts";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
 import {
+  activeRestore,
   endRestore,
-  restoreUnderWay,
 } from "../../../../src/controllers/cluster/operations/restore/in-place.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
@@ -41,33 +41,39 @@ t.test("a Cluster begins anew, step by step", async (t) => {
       given({
         statefulSet: { ...statefulSet, spec: { ...statefulSet.spec, volumeClaimTemplates: [] } },
       }),
-      ...["Refused", /no volumes: make a new Cluster/, ""] as const,
+      ...["Refused", /no volumes: create a new Cluster/, ""] as const,
     ],
     [
       "the storage's Secret is missing: nobody is stopped for that",
       given({ missing: ["Secret x"] }),
       ...["ReferenceMissing", /Secret x/, ""] as const,
     ],
-    ["the members are to stop", given({}), "Running", /main stop$/, "annotation"],
+    [
+      "the members are to stop",
+      given({}),
+      "Running",
+      /^Stopping the members of .*main$/,
+      "annotation",
+    ],
     [
       "another Restore is under way",
       given({ cluster: aClusterWith({ annotations: { "mysql.oracle.com/restore": "other" } }) }),
-      ...["ClusterNotReady", /is kept for Restore other/, ""] as const,
+      ...["ClusterNotReady", /is in use by Restore other/, ""] as const,
     ],
     [
       "they stop",
       given({ cluster: waits, statefulSet: stopped, members: [member] }),
-      ...["Running", /main stop$/, ""] as const,
+      ...["Running", /^Stopping the members of .*main$/, ""] as const,
     ],
     [
       "none is there, and the StatefulSet would still make one",
       given({ cluster: waits }),
-      ...["Running", /main stop$/, ""] as const,
+      ...["Running", /^Stopping the members of .*main$/, ""] as const,
     ],
     [
       "none is there",
       given({ cluster: waits, statefulSet: stopped }),
-      ...["Running", /^Job back-load brings the data/, "Job"] as const,
+      ...["Running", /^Job back-load is restoring the data/, "Job"] as const,
     ],
     [
       "the Job fails",
@@ -80,22 +86,22 @@ t.test("a Cluster begins anew, step by step", async (t) => {
     [
       "somebody has let the members start meanwhile",
       given({ jobs: [aCopy("complete")] }),
-      ...["JobFailed", /do not wait any more.*keeps the data/, ""] as const,
+      ...["JobFailed", /no longer held stopped.*keeps the data/, ""] as const,
     ],
     [
       "the data is there, and so is a member",
       given({ cluster: waits, jobs: [aCopy("complete")], members: [member] }),
-      ...["Running", /a member still runs/, ""] as const,
+      ...["Running", /waiting for all members to stop/, ""] as const,
     ],
     [
       "the data is there",
       given({ cluster: waits, jobs: [aCopy("complete")] }),
-      ...["Running", /members begin with it/, "status"] as const,
+      ...["Running", /members are starting/, "status"] as const,
     ],
     [
       "there is no group yet",
       given({ cluster: begun({}, holds("Available")), jobs: [aCopy("complete")] }),
-      ...["Running", /members begin with it/, ""] as const,
+      ...["Running", /members are starting/, ""] as const,
     ],
     [
       "it takes writes again",
@@ -192,7 +198,7 @@ t.test("the replay gets the key of the archive", async (t) => {
     const pod = planRestore(facts, Date.parse(MADE)).create?.spec.template?.spec;
     t.ok(pod, name);
     const mount = pod?.containers[0]?.volumeMounts?.find((one) =>
-      one.mountPath === PLACES.archiveKey
+      one.mountPath === POD_PATHS.archiveKey
     );
     t.equal(
       pod?.volumes?.find((one) => one.name === mount?.name)?.secret?.secretName,
@@ -209,7 +215,7 @@ t.test("a stored time that does not exist is refused before the members stop", a
   t.match(message, "spec.until.time 2026-02-30T10:00:00Z: this date or time does not exist");
 });
 
-t.test("restoreUnderWay(), and the end of it", async (t) => {
+t.test("activeRestore(), and the end of it", async (t) => {
   const rows: [string, Cluster, Restore | undefined, boolean][] = [
     ["it is under way", waits, aRestore(), true],
     ["it was deleted", waits, undefined, false],
@@ -217,7 +223,7 @@ t.test("restoreUnderWay(), and the end of it", async (t) => {
     ["the data is there", { ...begun(), metadata: waits.metadata }, aRestore(), false],
   ];
   for (const [name, cluster, restoring, expected] of rows) {
-    t.equal(restoreUnderWay({ cluster, restoring }) !== undefined, expected, name);
+    t.equal(activeRestore({ cluster, restoring }) !== undefined, expected, name);
     const [end] = endRestore({ cluster, restoring });
     t.strictSame(
       end?.body,

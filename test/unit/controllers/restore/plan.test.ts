@@ -2,7 +2,7 @@
 
 import t from "tap";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
-import { isOver } from "../../../../src/controllers/jobs/job-controller.ts";
+import { isFinished } from "../../../../src/controllers/jobs/job-controller.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
 import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";
@@ -12,7 +12,7 @@ import { aBackup, aRestore, holds, MADE, snapshot } from "./builders.ts";
 t.test("planRestore()", async (t) => {
   const minutes = 60_000;
   const rows: [string, RestoreSnapshot, string, RegExp, number?][] = [
-    ["nothing is in the way", snapshot(), "Running", /^Job back-load loads the dump$/],
+    ["nothing is in the way", snapshot(), "Running", /^Job back-load is loading the dump$/],
     ["no Backup", snapshot({ backup: undefined }), "BackupNotReady", /db\/nightly does not exist/],
     [
       "the Backup is under way",
@@ -24,13 +24,13 @@ t.test("planRestore()", async (t) => {
       "the Backup has failed",
       snapshot({ backup: aBackup(holds("Failed")) }),
       "Refused",
-      /has failed.*Take another/,
+      /has failed.*Use another/,
     ],
     [
       "a moment is asked of a dump",
       snapshot({ restore: aRestore({ until: { time: MADE } }) }),
       "Refused",
-      /is a dump, and ends where it was made: take out spec\.until/,
+      /is a dump, which does not support point-in-time recovery: remove spec\.until/,
     ],
     ["no Cluster", snapshot({ cluster: undefined }), "ClusterNotReady", /db\/main does not exist/],
     [
@@ -44,9 +44,9 @@ t.test("planRestore()", async (t) => {
       "the original operator has begun it",
       snapshot({ restore: aRestore({ scheduledMember: "main-0" }) }),
       "Refused",
-      /Another operator has begun it/,
+      /another operator started this Restore/,
     ],
-    ["nobody expects it any more", snapshot(), "Refused", /within an hour.*make another/, 61],
+    ["nobody expects it any more", snapshot(), "Refused", /within an hour.*create another/, 61],
     [
       "it waited too long",
       snapshot({ cluster: undefined }),
@@ -54,8 +54,19 @@ t.test("planRestore()", async (t) => {
       /within an hour.*main does not exist/,
       61,
     ],
-    ["a long load", snapshot({ jobs: [aJob("back-load")] }), "Running", /loads the dump$/, 600],
-    ["all is loaded", snapshot({ jobs: [aJob("back-load", "complete")] }), "Loaded", /All of/],
+    [
+      "a long load",
+      snapshot({ jobs: [aJob("back-load")] }),
+      "Running",
+      /is loading the dump$/,
+      600,
+    ],
+    [
+      "all is loaded",
+      snapshot({ jobs: [aJob("back-load", "complete")] }),
+      "Loaded",
+      /fully loaded/,
+    ],
     [
       "the load fails",
       snapshot({
@@ -63,13 +74,13 @@ t.test("planRestore()", async (t) => {
         pods: [aTry("load", 1, [1, "ERROR 1146 at line 3"])],
       }),
       "JobFailed",
-      /ERROR 1146 at line 3\. Put that right, and make another/,
+      /ERROR 1146 at line 3\. Fix the cause and create another/,
     ],
     [
       "somebody deletes its Job",
       snapshot({ restore: aRestore({}, { timeStarted: MADE }) }),
       "JobFailed",
-      /how much was restored is not known/,
+      /unknown how much was restored/,
     ],
   ];
   for (const [name, given, reason, message, after = 1] of rows) {
@@ -95,7 +106,7 @@ t.test("a dump is loaded once: its Job tries nothing again, and stays", async (t
   });
 });
 
-t.test("isOver()", async (t) => {
+t.test("isFinished()", async (t) => {
   const deleted = aRestore();
   deleted.metadata.deletionTimestamp = MADE;
   const rows: [string, Restore, boolean][] = [
@@ -105,7 +116,7 @@ t.test("isOver()", async (t) => {
     ["running", aRestore({}, holds("Running")), false],
     ["deleted", deleted, true],
   ];
-  for (const [name, restore, expected] of rows) t.equal(isOver(restore), expected, name);
+  for (const [name, restore, expected] of rows) t.equal(isFinished(restore), expected, name);
 });
 
 t.test("the Job gets the hash that the Backup recorded", async (t) => {

@@ -37,7 +37,7 @@ t.test("no retry is announced after a permanent failure", async (t) => {
   for (const [code, isRetried] of [[1, true], [3, false]] as const) {
     const pods = [aTry(RESTORE_CONTAINER, 1, [code, "no"])];
     const { message } = planRestore(given({ cluster: waits, jobs: [create as Job], pods }), 0);
-    t.equal(message.includes("tries again"), isRetried, `exit code ${code}`);
+    t.equal(message.includes("retrying"), isRetried, `exit code ${code}`);
   }
 });
 
@@ -99,7 +99,7 @@ t.test("Restored needs a Cluster on the restored data, and a wait names its caus
     [
       { cluster: begun({ at: MADE }, { ...holds("Available"), instances }) },
       "Running",
-      /begin with it/,
+      /members are starting/,
     ],
     [{ restore: aRestore({}, { restoredTo: { time: MADE } }) }, "JobFailed", /a later Restore/],
     [
@@ -133,7 +133,7 @@ t.test("with Delete the other members start once the first one runs on the backu
     });
     const live = liveObjects(waits).map((one) => one.kind === "StatefulSet" ? stopped : one);
     const pods = [aPod(0, { report: { hasData } })];
-    const { settled } = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);
-    t.equal(settled?.statefulSet.spec.replicas, replicas, name);
+    const { effective } = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);
+    t.equal(effective?.statefulSet.spec.replicas, replicas, name);
   }
 });

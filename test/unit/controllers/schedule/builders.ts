@@ -88,7 +88,7 @@ export function pass(given: Given) {
   const snapshot: ScheduleSnapshot = {
     ...{ schedule, parsed: parseScheduleSpec(schedule.spec), backups: [], jobs: [], pods: [] },
     ...{ cluster, clusters: [cluster], restores: [], allBackups: changes.backups ?? [] },
-    ...{ seesRestores: true, statefulSet, ...changes },
+    ...{ areRestoresSynced: true, statefulSet, ...changes },
   };
   const plan = planSchedule(snapshot, now);
   const status = deriveScheduleStatus(snapshot, plan, now);

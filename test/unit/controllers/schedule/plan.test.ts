@@ -201,9 +201,9 @@ t.test("planSchedule() and what the status says", async (t) => {
 
 t.test("the first backup is made at once, under the time of the schedule's own creation", async (t) => {
   const schedule = aSchedule({});
-  const { actions, begun } = pass({ schedule }).plan;
+  const { actions, handled } = pass({ schedule }).plan;
   t.match(actions, [{ object: { metadata: { name: "nightly-20260101100000" } } }]);
-  t.strictSame(begun, { lastBackup: "2026-01-01T10:00:00Z" });
+  t.strictSame(handled, { lastBackup: "2026-01-01T10:00:00Z" });
 });
 
 t.test("the status has the newest backup, the next time, and what the last drill found", async (t) => {

@@ -88,7 +88,7 @@ t.test("a backup stays while any watched namespace restores it", async (t) => {
       restores: [elsewhere(aRestore("Running"))],
       allBackups: [...backups, elsewhere(oldest)],
     }, true],
-    ["Restores have not been listed", { seesRestores: false }, true],
+    ["Restores have not been listed", { areRestoresSynced: false }, true],
     ["that Cluster has started", { clusters: starting(at(location), bootstrapped()) }, false],
     ["only the name is the same", { restores: [elsewhere(aRestore("Running"))] }, false],
   ];

@@ -5,7 +5,7 @@ import t from "tap";
 import type { Backup } from "../../../../src/api/backup/backup.ts";
 import { isTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
-import { OUT_OF_TURN_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
+import { EXTRA_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { findExpired } from "../../../../src/controllers/schedule/retention.ts";
 import { Chance } from "../../../model/chance.ts";
 
@@ -29,7 +29,7 @@ function aBackup(name: string, days: number, state: State = "Complete"): Backup 
 
 function outOfTurn(days: number): Backup {
   const backup = aBackup("extra", days);
-  const annotations = { [OUT_OF_TURN_ANNOTATION]: "g-0" };
+  const annotations = { [EXTRA_BACKUP_ANNOTATION]: "g-0" };
   return { ...backup, metadata: { ...backup.metadata, annotations } };
 }
 

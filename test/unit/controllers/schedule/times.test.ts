@@ -2,13 +2,13 @@
 
 import t from "tap";
 import { formatTime } from "../../../../src/base/clock.ts";
-import { readTimes } from "../../../../src/controllers/schedule/times.ts";
+import { parseSchedule } from "../../../../src/controllers/schedule/times.ts";
 
 const at = (text: string): number => Date.parse(text);
 const since = at("2026-01-01T00:00:30Z");
 const shown = (time: number | undefined) => time === undefined ? "none" : formatTime(time);
 
-t.test("readTimes() finds the last and the next time", async (t) => {
+t.test("parseSchedule() finds the last and the next time", async (t) => {
   const rows: [string, string, string, string, string][] = [
     ["0 3 * * *", "UTC", "2026-01-02T02:59:59Z", "2026-01-01T03:00:00Z", "2026-01-02T03:00:00Z"],
     ["0 3 * * *", "UTC", "2026-01-02T03:00:00Z", "2026-01-02T03:00:00Z", "2026-01-03T03:00:00Z"],
@@ -40,8 +40,8 @@ t.test("readTimes() finds the last and the next time", async (t) => {
     ["0 0 30 2 *", "UTC", "2026-01-01T00:00:00Z", "none", "none"],
   ];
   for (const [text, timeZone, now, last, next] of rows) {
-    const times = readTimes(text, { timeZone, since });
-    t.equal(shown(times.lastUntil(at(now))), last, `${text} ${timeZone} before ${now}`);
+    const times = parseSchedule(text, { timeZone, since });
+    t.equal(shown(times.lastDue(at(now))), last, `${text} ${timeZone} before ${now}`);
     t.equal(shown(times.nextAfter(at(now))), next, `${text} ${timeZone} after ${now}`);
   }
 });
@@ -50,12 +50,12 @@ t.test("what is no schedule is refused with what would be one", async (t) => {
   const rows: [string, string, RegExp][] = [
     ["0 0 0 * * *", "UTC", /has 6 fields; minute, hour/],
     ["daily", "UTC", /has 1 fields/],
-    ["61 * * * *", "UTC", /"61 \* \* \* \*" in the time zone UTC is no schedule/],
+    ["61 * * * *", "UTC", /"61 \* \* \* \*" in the time zone UTC is not a valid schedule/],
     ["@every 5", "UTC", /needs a duration of a minute or more/],
     ["@every 5s", "UTC", /needs a duration of a minute or more/],
-    ["0 0 * * *", "Europe/Nowhere", /time zone Europe\/Nowhere is no schedule/],
+    ["0 0 * * *", "Europe/Nowhere", /time zone Europe\/Nowhere is not a valid schedule/],
   ];
   for (const [text, timeZone, message] of rows) {
-    t.throws(() => readTimes(text, { timeZone, since }), { message }, text);
+    t.throws(() => parseSchedule(text, { timeZone, since }), { message }, text);
   }
 });
