@@ -1,11 +1,10 @@
-# The operator and the agent in one image: a runtime, src, the production packages, and of MySQL the
-# two client programs that the agent runs. The final stage starts from nothing and holds no shell and
-# no package manager.
+# One image for the operator and the agent. It contains the runtime, src, the production packages
+# and the MySQL client programs. It is built from scratch and has no shell and no package manager.
 #
 #   docker build -f deploy/Dockerfile -t REGISTRY/mysql-operator:0.1.0 .
-#   --build-arg MYSQL_IMAGE=...   where mysqladmin and mysqlsh come from: of the newest server series in use, 9.0 or newer
-#   --platform linux/amd64        for nodes of another architecture than this machine's; also linux/arm64
-#   --build-arg RUNTIME=deno      the same on Deno
+#   --build-arg MYSQL_IMAGE=...   source of the MySQL clients: the newest server series in use, 9.0 or newer
+#   --platform linux/amd64        builds for another architecture; linux/arm64 works too
+#   --build-arg RUNTIME=deno      uses Deno instead of Node.js
 ARG NODE_IMAGE=docker.io/library/node:26-slim
 ARG DENO_IMAGE=docker.io/denoland/deno:bin-2.9.6
 ARG MYSQL_IMAGE=docker.io/library/mysql:9.7.4
@@ -19,7 +18,7 @@ RUN npm ci --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund \
  && rm -rf node_modules/node-runtime node_modules/.bin node_modules/@types node_modules/undici-types
 
 FROM ${NODE_IMAGE} AS runtime-node
-# libatomic comes along: MySQL images may lack it, and nothing but the C library is below it.
+# Copies libatomic too: MySQL images may lack it, and it depends only on the C library.
 RUN mkdir -p /runtime/usr/local/bin /runtime/usr/local/lib \
  && cp "$(command -v node)" /runtime/usr/local/bin/node \
  && ldd /runtime/usr/local/bin/node | awk '/libatomic/ { print $3 }' | xargs -r cp -L -t /runtime/usr/local/lib
@@ -31,7 +30,7 @@ COPY --from=deno /deno /runtime/usr/local/bin/deno
 
 FROM runtime-${RUNTIME} AS runtime
 
-# One C library serves all programs: the MySQL image's own, which its programs were built for.
+# All programs use the C library of the MySQL image, because the MySQL clients were built for it.
 FROM ${MYSQL_IMAGE} AS files
 USER 0
 COPY --from=runtime /runtime /files
@@ -53,18 +52,24 @@ COPY src /app/src
 USER 27:27
 WORKDIR /tmp
 ENV PATH=/usr/local/bin:/usr/bin HOME=/tmp LD_LIBRARY_PATH=/usr/local/lib
-# The Shell starts from what was collected, or there is no image. Left to itself it would create ~/.mysqlsh and a log file there.
+# Fails the build if MySQL Shell cannot start from the collected files. The two settings keep it
+# from creating ~/.mysqlsh and a log file in the image.
 ARG MYSQLSH_USER_CONFIG_HOME=/dev
 RUN ["/usr/bin/mysqlsh", "--log-file=/dev/null", "--version"]
 
-# Without the cache every start would strip the types from every file again: half a second of CPU. One file that it lacks
-# costs 13 MB for the stripper.
+# The RUN step fills the compile cache. Without it, every start would spend half a second of CPU on
+# stripping types, and a single uncached file would load the type stripper (13 MB).
 FROM program AS program-node
-# The flags keep the heap near what is in use; V8's optimising compiler would take 5 MB and save no time. Node.js 22 does not
-# know --memory-saver-mode: with it the build ends here. malloc uses zlib's buffers again, and gives larger ones back at once.
-ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=300000 MALLOC_TRIM_THRESHOLD_=1000000
-RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--heap-growing-percent=15", "--no-incremental-marking", "--no-opt", "--import=/app/src/run-operator.ts", "--import=/app/src/run-agent.ts", "--import=/app/src/run-backup.ts", "--import=/app/src/run-offline.ts", "/app/src/main.ts", "--version"]
-ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--heap-growing-percent=15", "--no-incremental-marking", "--no-opt", "/app/src/main.ts"]
+# Memory settings, each with its measured gain. RUN and ENTRYPOINT need the same flags, or V8
+# rejects the cache. The benchmarks read the settings from this file.
+#   --max-semi-space-size=1                     17 MB less while parsing a large list
+#   --memory-saver-mode with MALLOC_ARENA_MAX   a third less memory with 1,000 Clusters
+#   --no-opt                                    5 MB less, at the same speed
+# The agent role also disables V8's other compilers (src/main.ts). Node.js 22 does not know
+# --memory-saver-mode, so NODE_IMAGE must be newer.
+ENV NODE_COMPILE_CACHE=/var/cache/node MALLOC_ARENA_MAX=1
+RUN ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "--import=/app/src/run-operator.ts", "--import=/app/src/run-agent.ts", "--import=/app/src/run-backup.ts", "--import=/app/src/run-offline.ts", "/app/src/main.ts", "--version"]
+ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=1", "--memory-saver-mode", "--no-opt", "/app/src/main.ts"]
 
 FROM program AS program-deno
 ENV DENO_DIR=/tmp/deno DENO_NO_UPDATE_CHECK=1

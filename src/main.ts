@@ -1,11 +1,15 @@
-// The one entry point: command line → role, signals → abort, outcome → exit code.
+// The entry point: parses the command line, runs the chosen role, turns signals into an abort and
+// the outcome into an exit code.
 //
-// Exit codes: 0 done or stopped as asked, 1 failed (start it again), 2 the command line is wrong (starting
-// again does not help), 3 a backup command was refused (a retry does not help either).
-// A role is loaded only when it is asked for: the operator never loads mysql2.
+// Exit codes:
+//   0  finished, or stopped by a signal
+//   1  failed; a restart may help
+//   2  invalid command line
+//   3  a backup command failed permanently; a retry does not help
+//
+// Each role is imported on demand, so the operator never loads mysql2.
 
 import { readFileSync } from "node:fs";
-import module from "node:module";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { PERMANENT_FAILURE } from "./api/agent/pod-paths.ts";
@@ -16,14 +20,15 @@ import { type Command, type OfflineCommand, parseCommandLine, UsageError } from 
 
 const FAILED = 1;
 const USAGE = 2;
-/** For handles that a finished role has left open. */
+/** After this long the process exits even if a finished role has left handles open. */
 const EXIT_GRACE_MS = 250;
 
 exitWhenIdle(await main());
 
 /**
  * process.exit() waits for V8's background compilers, and deadlocks if one of them is waiting for a
- * garbage collection (seen with Node.js 26). So the event loop ends the process, or first lets them finish.
+ * garbage collection (seen with Node.js 26). So the process normally ends when its event loop is
+ * empty, and process.exit() is called only after the compilers have had time to finish.
  */
 function exitWhenIdle(code: number): void {
   process.exitCode = code;
@@ -52,7 +57,7 @@ async function main(): Promise<number> {
   const write = (line: string) => void process.stderr.write(`${line}\n`);
   const log = createLogger({ level, format, write, clock: systemClock });
   if (command.type === "backupList" || command.type === "backupExtract") {
-    return await runForUser(command, log);
+    return await runOfflineCommand(command, log);
   }
   try {
     await run(command, log, abortOnSignals(log));
@@ -64,12 +69,12 @@ async function main(): Promise<number> {
 }
 
 /** Prints the result on stdout, and progress and a failure's cause on stderr. */
-async function runForUser(command: OfflineCommand, log: Logger): Promise<number> {
+async function runOfflineCommand(command: OfflineCommand, log: Logger): Promise<number> {
   const { runOffline } = await import("./run-offline.ts");
   try {
     const text = await runOffline(command, { log, clock: systemClock }, abortOnSignals(log));
     process.stdout.on("error", () => {}); // a reader such as `head` may close the pipe early
-    // The exit would cut off what a slow reader has not taken yet.
+    // Wait for the write: exiting earlier would truncate the output for a slow reader.
     const error = await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
     return error ? FAILED : 0;
   } catch (error) {
@@ -81,28 +86,27 @@ async function runForUser(command: OfflineCommand, log: Logger): Promise<number>
 type Role = Exclude<Command, { type: "print" } | OfflineCommand>;
 
 async function run(command: Role, log: Logger, signal: AbortSignal): Promise<void> {
-  endOnBugs(log);
+  exitOnUncaughtErrors(log);
   const clock = systemClock;
   const env = process.env;
   if (command.type === "operator") {
     const { runOperator } = await import("./run-operator.ts");
-    module.flushCompileCache?.(); // frees what was read from it, before the stores fill; Deno has none
     return await runOperator(command.config, { log, clock, env }, signal);
   }
   if (command.type === "backup") {
     const { runBackup } = await import("./run-backup.ts");
     return await runBackup(command.verb, { ...command.config, env }, { log, clock }, signal);
   }
-  // An agent does little, but beside every mysqld: V8's compilers would cost it 12 MB, most of it for the import.
+  // An agent needs little CPU, but runs in every MySQL Pod. Without V8's compilers it uses 12 MB
+  // less. The settings for all roles are in deploy/Dockerfile.
   disableCompilers();
-  setFlagsFromString("--no-parallel-scavenge"); // for so little garbage it costs more to wake a thread
   const { runAgent, runAgentInit } = await import("./run-agent.ts");
   const config = { ...command.config, env };
   if (command.type === "agentInit") return await runAgentInit(config, { log, clock });
   await runAgent(config, { log, clock }, signal);
 }
 
-/** The first SIGTERM or SIGINT asks for an orderly end, the second one ends at once. */
+/** The first SIGTERM or SIGINT starts a graceful shutdown. The second one exits at once. */
 function abortOnSignals(log: Logger): AbortSignal {
   const controller = new AbortController();
   for (const name of ["SIGTERM", "SIGINT"] as const) {
@@ -115,8 +119,8 @@ function abortOnSignals(log: Logger): AbortSignal {
   return controller.signal;
 }
 
-/** What nobody caught is a bug; the state of the process is unknown, so it ends and starts anew. */
-function endOnBugs(log: Logger): void {
+/** An uncaught error is a bug and leaves the process in an unknown state, so it exits. */
+function exitOnUncaughtErrors(log: Logger): void {
   for (const name of ["uncaughtException", "unhandledRejection"] as const) {
     process.on(name, (error: unknown) => {
       const stack = error instanceof Error ? error.stack : undefined;

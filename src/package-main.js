@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// The commands of the installed package, by the name that it is called by. Node.js takes the types out of our files only where
-// they lie outside node_modules; here it is told to. In a checkout, src/main.ts is the program.
+// The entry point of the installed npm package. It picks the operator or the kubectl plugin by the
+// name it was called with. Node.js does not strip types from files under node_modules, so a load
+// hook does that here. In a checkout, run src/main.ts instead.
 
 import { readFileSync } from "node:fs";
 import { registerHooks, stripTypeScriptTypes } from "node:module";
@@ -8,16 +9,16 @@ import { basename } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 
-const own = new URL(".", import.meta.url).href;
+const sourceRoot = new URL(".", import.meta.url).href;
 
-// It would say of each run that it is an experiment.
+// Suppresses the ExperimentalWarning that stripTypeScriptTypes would print on every run.
 const { emitWarning } = process;
 process.emitWarning = (warning, ...rest) => {
   if (!String(warning).includes("stripTypeScriptTypes")) emitWarning(warning, ...rest);
 };
 registerHooks({
   load(url, context, next) {
-    if (!url.startsWith(own) || !url.endsWith(".ts")) return next(url, context);
+    if (!url.startsWith(sourceRoot) || !url.endsWith(".ts")) return next(url, context);
     const source = stripTypeScriptTypes(readFileSync(fileURLToPath(url), "utf8"));
     return { format: "module", source, shortCircuit: true };
   },

@@ -1,5 +1,6 @@
-// `backup create`, `restore` and the others, put together. What came of it is the termination message of the container, where
-// the operator reads it: the program needs no rights in Kubernetes.
+// Wires up `backup create`, `backup restore` and the other commands that run in Jobs. The result is
+// written to the container's termination message, where the operator reads it, so these Jobs need
+// no Kubernetes permissions.
 
 import { readFile, writeFile } from "node:fs/promises";
 import { readPassword } from "./agent/init/init.ts";
@@ -9,9 +10,9 @@ import { renderBackupResult } from "./api/backup/backup.ts";
 import {
   dataDirectoryOn,
   replayingDirectory,
-  RESTORED,
-  SCRATCH_ENDED,
-  SCRATCH_ERRORS,
+  RESTORED_FILE,
+  SCRATCH_ERRORS_FILE,
+  SCRATCH_EXIT_FILE,
 } from "./api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "./api/backup/recovery-point.ts";
 import { PREVIOUS_DATA_DELETED } from "./api/backup/restore.ts";
@@ -42,7 +43,7 @@ const MAX_ERROR_LENGTH = 2_000;
 
 const VERBS = { check, create, restore, replay, remove, dump, load };
 
-/** @throws with what stood in the way, which is also written to the result's file */
+/** @throws the cause of a failure, after writing it to the result file */
 export async function runBackup(
   verb: keyof typeof VERBS,
   options: BackupOptions,
@@ -66,12 +67,12 @@ export async function runBackup(
   }
 }
 
-/** With mysqld's own reason, if the server beside this program has logged an error and failed. */
+/** Returns mysqld's own error if the temporary server in this Pod has logged one and exited. */
 async function serverFailure({ runDirectory }: BackupOptions): Promise<Error | undefined> {
   const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
-  const code = (await read(SCRATCH_ENDED)).trim();
+  const code = (await read(SCRATCH_EXIT_FILE)).trim();
   // InnoDB logs the operating system's error first, and the file that it concerns two lines later.
-  const errors = (await read(SCRATCH_ERRORS)).split("\n").slice(0, 3);
+  const errors = (await read(SCRATCH_ERRORS_FILE)).split("\n").slice(0, 3);
   const cause = errors.map(causeOf).join(" ").trim().replace(/\.$/, "");
   if (code === "" || code === "0" || cause === "") return undefined;
   const message = `mysqld cannot run on the backup's data and exited with code ${code}: ${cause}`;
@@ -83,7 +84,7 @@ async function check(options: BackupOptions & Deps, signal: AbortSignal): Promis
   await checkStorage({ ...options, attempt: attemptOf(options) }, signal);
 }
 
-/** Each Pod is a try of its own. */
+/** Each Pod of a Job is a separate attempt, identified by its uid. */
 const attemptOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
 
 async function restore(
@@ -95,7 +96,7 @@ async function restore(
   return options.until === "" && target === undefined ? await restoredPoint(options) : "";
 }
 
-/** From the files that the members have too. */
+/** Reads the server version and options from the same configuration files that the members use. */
 async function readTargetServer(options: BackupOptions): Promise<TargetServer> {
   const settings = await readFile(`${options.configDirectory}/cluster.json`, "utf8");
   return {
@@ -104,9 +105,9 @@ async function readTargetServer(options: BackupOptions): Promise<TargetServer> {
   };
 }
 
-/** From the volume's record. */
+/** Reads the recovery point from the restore marker file on the volume. */
 async function restoredPoint({ volumeDirectory }: BackupOptions): Promise<string> {
-  const point = parseRecoveryPoint(await readFile(`${volumeDirectory}/${RESTORED}`, "utf8"));
+  const point = parseRecoveryPoint(await readFile(`${volumeDirectory}/${RESTORED_FILE}`, "utf8"));
   return point === undefined ? "" : renderRecoveryPoint(point);
 }
 
@@ -117,24 +118,28 @@ async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promi
 }
 
 async function dump(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  return renderBackupResult(await dumpDatabases(await withPrograms(options), signal));
+  return renderBackupResult(await dumpDatabases(await withClientOptionFile(options), signal));
 }
 
 async function load(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
-  await loadDump(await withPrograms(options), signal);
+  await loadDump(await withClientOptionFile(options), signal);
 }
 
 async function remove(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
   await removeBackup({ ...options, ...await groupOf(options) }, signal);
 }
 
-/** With what mysqldump and mysql need: the file lies in memory. */
-async function withPrograms(options: BackupOptions & Deps) {
+/**
+ * Adds an option file with the login for mysqldump and mysql. It is written to a memory-backed
+ * volume.
+ */
+async function withClientOptionFile(options: BackupOptions & Deps) {
   const group = await groupOf(options);
   const { ca, password, user } = group.login;
   const optionFile = `${options.runDirectory}/root.cnf`;
   const text = renderOptionFile({
-    ...{ user, password: password.reveal() },
+    user,
+    password: password.reveal(),
     ...(ca !== undefined && { caFile: caFile(options) }),
   });
   await writeFile(optionFile, text, { mode: 0o600 });
@@ -167,7 +172,7 @@ async function create(options: BackupOptions & Deps, signal: AbortSignal): Promi
   return renderBackupResult(result);
 }
 
-/** The one beside this program, whose container says when it has ended. */
+/** The temporary mysqld in this Pod. Its container writes the exit code to a file when it exits. */
 async function scratchServer(options: BackupOptions & Deps): Promise<ScratchServer> {
   const { clock, port, runDirectory } = options;
   return {
@@ -175,7 +180,7 @@ async function scratchServer(options: BackupOptions & Deps): Promise<ScratchServ
     server: { host: "127.0.0.1", port },
     login: await rootLogin(options),
     exitCode: () =>
-      readFile(`${runDirectory}/${SCRATCH_ENDED}`, "utf8")
+      readFile(`${runDirectory}/${SCRATCH_EXIT_FILE}`, "utf8")
         .then((code) => code.trim(), () => undefined),
   };
 }

@@ -1,7 +1,7 @@
-// `backup list` and `backup extract`, put together. They need no Kubernetes and no MySQL server,
-// and only read from the storage.
+// Wires up `backup list` and `backup extract`. They need neither Kubernetes nor a MySQL server, and
+// only read from the backup storage.
 
-import { openAccess } from "./backup/offline/access.ts";
+import { openOfflineStorage } from "./backup/offline/access.ts";
 import { extractBackup } from "./backup/offline/extract.ts";
 import { renderExtraction } from "./backup/offline/instructions.ts";
 import { readInventory } from "./backup/offline/inventory.ts";
@@ -14,14 +14,14 @@ import { REPLAY_SETTINGS } from "./controllers/jobs/restore-job.ts";
 
 type Deps = { readonly log: Logger; readonly clock: Clock };
 
-/** Returns the text for standard output. @throws with the cause, in terms of the flags */
+/** Returns the text for standard output. @throws an error whose advice refers to the flags */
 export async function runOffline(
   command: OfflineCommand,
   deps: Deps,
   signal: AbortSignal,
 ): Promise<string> {
   const { json, prefix } = command.config;
-  const access = await openAccess({ ...command.config, ...deps });
+  const access = await openOfflineStorage({ ...command.config, ...deps });
   try {
     if (command.type === "backupList") {
       const inventory = await readInventory({ ...access, ...deps, prefix }, signal);
@@ -37,7 +37,10 @@ export async function runOffline(
   }
 }
 
-/** The remedies of the shared code name fields of the resources, which do not exist here. */
+/**
+ * Error messages of the shared backup code refer to fields of the resources. These replacements
+ * make them refer to the command-line flags instead.
+ */
 export const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/name the archive's Secret as until\.encryptionKeySecret/, "add its key to --key-file"],
   [/in the credentials' Secret/, "in --credentials"],
@@ -46,7 +49,7 @@ export const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/as caBundle/, "as --ca-file"],
   [/ from this Pod/, ""],
   [/get, put, delete and list objects/, "get and list objects"],
-  [/ask for a larger one in volumeClaimTemplate/, "choose another --output"],
+  [/request a larger volume in volumeClaimTemplate/, "choose another --output"],
   [/user 27 may not write there/, "permission is denied"],
   [/leave out until/, "leave out --until"],
 ];

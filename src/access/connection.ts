@@ -1,5 +1,6 @@
-// The way to the API server, kept up to date: files are read again after some seconds, because the kubelet
-// and certificate tools rotate them in place; a credential plugin runs again before what it gave ends.
+// Builds the connection to the API server and keeps its credentials current. Credential files are
+// reread every few seconds, because the kubelet and certificate tools rotate them in place. A
+// credential plugin is run again before its credential expires.
 
 import { readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -8,15 +9,15 @@ import type { Logger } from "../base/log.ts";
 import { Secret } from "../base/secret.ts";
 import type { Connection, Credentials } from "../kube/dispatcher.ts";
 import { runExecPlugin, type RunProgram, type UserCredential } from "./exec-plugin.ts";
-import { findAccess, type Whereabouts } from "./find-access.ts";
+import { findAccess, type LookupOptions } from "./find-access.ts";
 import type { ServerAccess, TextSource } from "./kubeconfig.ts";
 import { chooseProxy, openTunnel } from "./proxy.ts";
 import { Renewable } from "./renewable.ts";
 
-const READ_AGAIN_MS = 10_000;
-const PLUGIN_REST_MS = 5_000;
+const REREAD_INTERVAL_MS = 10_000;
+const PLUGIN_MIN_INTERVAL_MS = 5_000;
 
-export type AccessOptions = Whereabouts & {
+export type AccessOptions = LookupOptions & {
   /** Replaces the server's address. */
   master?: string | undefined;
   clock: Clock;
@@ -25,11 +26,11 @@ export type AccessOptions = Whereabouts & {
   run?: RunProgram;
 };
 
-/** The connection to the API server. Throws when none is found or something in it cannot be honoured. */
+/** Throws if no API server is configured, or if the configuration is invalid or unsupported. */
 export async function loadConnection(options: AccessOptions): Promise<Connection> {
   const access = await findAccess(options);
   if (!options.master) return connectionOf(access, options);
-  // The kubeconfig's name for the certificate belongs to the kubeconfig's server.
+  // The kubeconfig's tls-server-name applies only to the kubeconfig's own server.
   return connectionOf({ ...access, server: options.master, serverName: undefined }, options);
 }
 
@@ -41,7 +42,9 @@ function connectionOf(access: ServerAccess, options: AccessOptions): Connection 
     throw new Error(`API server address ${JSON.stringify(server)} is not an http(s) URL`);
   }
   if (insecure) {
-    log.warn("the API server's certificate is not verified; give the kubeconfig its authority");
+    log.warn(
+      "the API server's certificate is not verified; set certificate-authority in the kubeconfig",
+    );
   }
   // Credentials are only ever sent over TLS.
   const credentials = credentialsOf(url.protocol === "https:" ? access : { insecure }, options);
@@ -73,16 +76,25 @@ function credentialsOf(access: Sources, options: AccessOptions): Renewable<Crede
     const text = await readToken(access, last);
     const { token: pluginToken, ...pluginCert } = fromPlugin ?? {};
     const tls = {
-      ...{ insecure, serverName, ca: ca && await read(ca) },
-      ...{ cert: clientCert && await read(clientCert), key: clientKey && await read(clientKey) },
+      insecure,
+      serverName,
+      ca: ca && await read(ca),
+      cert: clientCert && await read(clientCert),
+      key: clientKey && await read(clientKey),
       ...pluginCert,
     };
-    last = unlessSame(last, { tls, token: text === undefined ? pluginToken : new Secret(text) });
-    return { value: last, validMs: READ_AGAIN_MS };
+    last = reuseUnchanged(last, {
+      tls,
+      token: text === undefined ? pluginToken : new Secret(text),
+    });
+    return { value: last, validMs: REREAD_INTERVAL_MS };
   }, options);
 }
 
-/** A token beside a file counts until the file has been read once. */
+/**
+ * If the kubeconfig has both token and tokenFile, the inline token is a fallback for the first
+ * read.
+ */
 async function readToken(
   { token, spareToken }: Sources,
   last: Credentials,
@@ -111,12 +123,14 @@ function pluginOf(
       return await runExecPlugin({ ...exec, ...cluster }, env, { run, clock: deps.clock });
     },
     deps,
-    PLUGIN_REST_MS,
+    PLUGIN_MIN_INTERVAL_MS,
   );
 }
 
-/** The old objects as far as they say the same: who uses them sees at once whether anything has changed. */
-function unlessSame(old: Credentials, now: Credentials): Credentials {
+/**
+ * Reuses the old objects where nothing changed, so that callers can detect a change by identity.
+ */
+function reuseUnchanged(old: Credentials, now: Credentials): Credentials {
   if (!isDeepStrictEqual(old.tls, now.tls)) return now;
   const same = old.token?.reveal() === now.token?.reveal();
   return same ? old : { ...now, tls: old.tls };

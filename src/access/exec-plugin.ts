@@ -1,13 +1,14 @@
-// Credential plugins of a kubeconfig (users[].user.exec): another program prints a token or a client
-// certificate. Knows the protocol client.authentication.k8s.io; starts no program itself.
+// Kubeconfig credential plugins (users[].user.exec): external programs that print a token or a
+// client certificate. This file implements the client.authentication.k8s.io protocol; the caller
+// supplies the function that starts the process.
 
 import { z } from "zod";
 import { type Clock, parseTime } from "../base/clock.ts";
 import { parseJson } from "../base/json.ts";
 import { Secret } from "../base/secret.ts";
-import type { Made } from "./renewable.ts";
+import type { Expiring } from "./renewable.ts";
 
-/** Runs a program to its end, as mysql/exec.ts does. */
+/** Runs a program and waits for it to exit. Implemented by mysql/exec.ts. */
 export type RunProgram = (
   request: {
     file: string;
@@ -28,16 +29,16 @@ export type ExecPlugin = {
   args: readonly string[];
   env: Readonly<Record<string, string>>;
   installHint?: string | undefined;
-  /** What it is told of the cluster, if it wants to know. */
+  /** The cluster details for the plugin, if provideClusterInfo is set. */
   cluster?: Readonly<Record<string, unknown>> | undefined;
 };
 
 export type UserCredential = { token?: Secret | undefined; cert?: string; key?: string };
 
 const TIMEOUT_MS = 60_000;
-// Renewed so long before the end, or at half of a short life.
-const MARGIN_MS = 60_000;
-const SHORTEST_MS = 1_000;
+// A credential is renewed this long before it expires, or at half of its lifetime if that is later.
+const RENEW_MARGIN_MS = 60_000;
+const MIN_VALID_MS = 1_000;
 
 const text = z.string().nullish();
 const credentialSchema = z.looseObject({
@@ -51,12 +52,12 @@ const credentialSchema = z.looseObject({
   }),
 });
 
-/** Runs the plugin once. The environment is ours with what the plugin's entry adds. */
+/** Runs the plugin once, with this process's environment plus the variables from the kubeconfig. */
 export async function runExecPlugin(
   plugin: ExecPlugin,
   env: Readonly<Record<string, string | undefined>>,
   { run, clock }: { run: RunProgram; clock: Clock },
-): Promise<Made<UserCredential>> {
+): Promise<Expiring<UserCredential>> {
   const given = Object.entries({ ...env, ...plugin.env }).filter(([, value]) =>
     value !== undefined
   );
@@ -70,15 +71,15 @@ export async function runExecPlugin(
   const what = `credential plugin ${plugin.command}`;
   if (result.code !== 0) {
     const hint = plugin.installHint ? `; ${plugin.installHint.trim()}` : "";
-    throw new Error(`${what} failed: ${howItEnded(result)}${hint}`, { cause: result.error });
+    throw new Error(`${what} failed: ${describeExit(result)}${hint}`, { cause: result.error });
   }
   const { expiresAt, ...value } = parseExecCredential(result.stdout, plugin, what);
   const leftMs = expiresAt === undefined ? Infinity : expiresAt - clock.now();
-  const validMs = Math.max(leftMs - Math.min(MARGIN_MS, leftMs / 2), SHORTEST_MS);
+  const validMs = Math.max(leftMs - Math.min(RENEW_MARGIN_MS, leftMs / 2), MIN_VALID_MS);
   return { value, validMs };
 }
 
-/** Pure: what the plugin finds in KUBERNETES_EXEC_INFO. There is never a terminal to ask at. */
+/** Pure: the value of KUBERNETES_EXEC_INFO. The plugin never runs interactively. */
 export function renderExecInfo({ apiVersion, cluster }: ExecPlugin): string {
   return JSON.stringify({
     apiVersion,
@@ -87,37 +88,39 @@ export function renderExecInfo({ apiVersion, cluster }: ExecPlugin): string {
   });
 }
 
-/** Pure: what the plugin printed. Errors never show it: it holds the credential. */
+/** Pure: parses the plugin's output. Errors never quote it, because it holds the credential. */
 export function parseExecCredential(
   stdout: string,
   { apiVersion }: Pick<ExecPlugin, "apiVersion">,
   what: string,
 ): UserCredential & { expiresAt: number | undefined } {
   const answer = parseJson(stdout);
-  if (answer === undefined) throw new Error(`${what}: its answer is not JSON`);
+  if (answer === undefined) throw new Error(`${what}: its output is not JSON`);
   const parsed = credentialSchema.safeParse(answer);
   if (!parsed.success) {
     const issue = parsed.error.issues[0];
-    throw new Error(`${what}: its answer is no ExecCredential: ${issue?.path.join(".")}`);
+    throw new Error(`${what}: its output is not a valid ExecCredential: ${issue?.path.join(".")}`);
   }
   const { apiVersion: answered, status } = parsed.data;
   if (answered !== apiVersion) {
-    throw new Error(`${what} answered in ${answered}, and the kubeconfig says ${apiVersion}`);
+    throw new Error(
+      `${what} returned apiVersion ${answered}, but the kubeconfig says ${apiVersion}`,
+    );
   }
   const { token, clientCertificateData: cert, clientKeyData: key } = status;
   if (!cert !== !key) throw new Error(`${what} gave a certificate or a key without the other`);
   if (!token && !cert) throw new Error(`${what} gave neither a token nor a client certificate`);
   const expiresAt = parseTime(status.expirationTimestamp ?? undefined);
   if (status.expirationTimestamp && expiresAt === undefined) {
-    throw new Error(`${what}: its expirationTimestamp is no time`);
+    throw new Error(`${what}: its expirationTimestamp is not a valid time`);
   }
   const pair = cert && key ? { cert, key } : {};
   return { token: token ? new Secret(token) : undefined, ...pair, expiresAt };
 }
 
-function howItEnded({ code, stderr, timedOut, error }: Awaited<ReturnType<RunProgram>>): string {
+function describeExit({ code, stderr, timedOut, error }: Awaited<ReturnType<RunProgram>>): string {
   if (error) return "it could not be started";
-  if (timedOut) return `it did not end within ${TIMEOUT_MS} ms`;
-  const said = stderr.trim().slice(-1000);
-  return `it ended with code ${code}${said ? `: ${said}` : ""}`;
+  if (timedOut) return `it did not exit within ${TIMEOUT_MS} ms`;
+  const output = stderr.trim().slice(-1000);
+  return `it exited with code ${code}${output ? `: ${output}` : ""}`;
 }

@@ -1,15 +1,14 @@
-// Where to look for the API server, in which order. Knows files and variables; what is in a kubeconfig is
-// the business of kubeconfig.ts.
+// Finds the API server's address and credentials in a kubeconfig or the Pod's service account.
 
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { decodeText } from "../base/text.ts";
-import type { ServerAccess } from "./kubeconfig.ts";
+import { parseKubeconfig, type ServerAccess } from "./kubeconfig.ts";
 
 const SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-export type Whereabouts = {
+export type LookupOptions = {
   kubeconfig?: string | undefined;
   env: Readonly<Record<string, string | undefined>>;
   serviceAccountDir?: string;
@@ -19,7 +18,7 @@ export type Whereabouts = {
  * Finds the API server: kubeconfig (explicit; must exist), else $KUBECONFIG, else the Pod's service
  * account, else ~/.kube/config.
  */
-export async function findAccess(options: Whereabouts): Promise<ServerAccess> {
+export async function findAccess(options: LookupOptions): Promise<ServerAccess> {
   const { env, kubeconfig } = options;
   if (kubeconfig) return await fromKubeconfigs([kubeconfig]);
   if (env.KUBECONFIG) {
@@ -43,17 +42,16 @@ async function fromKubeconfigs(paths: string[], { mustExist = true } = {}): Prom
   if (files.length === 0) {
     throw new Error(`none of the files in $KUBECONFIG exists: ${paths.join(", ")}`);
   }
-  const { parseKubeconfig } = await import("./kubeconfig.ts"); // no Pod needs it, nor the YAML parser
   return parseKubeconfig(files);
 }
 
 async function inCluster(
-  env: Whereabouts["env"],
+  env: LookupOptions["env"],
   dir = SERVICE_ACCOUNT_DIR,
 ): Promise<ServerAccess> {
   const host = env.KUBERNETES_SERVICE_HOST ?? "";
   const authority = host.includes(":") ? `[${host}]` : host; // IPv6
-  const file = await readFile(join(dir, "namespace"), "utf8").catch(() => ""); // optional: see the default
+  const file = await readFile(join(dir, "namespace"), "utf8").catch(() => ""); // the file is optional
   return {
     server: `https://${authority}:${env.KUBERNETES_SERVICE_PORT ?? "443"}`,
     namespace: env.POD_NAMESPACE || file.trim() || "default",

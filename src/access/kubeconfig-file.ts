@@ -1,13 +1,13 @@
-// Pure: the texts of kubeconfig files → the entries that the current context names. The first file that
-// defines a name wins. Knows the shape of the files; knows nothing of what the fields are good for.
+// Pure: parses and merges kubeconfig files, and returns the entries of the current context. The
+// first file that defines a name wins. kubeconfig.ts interprets the fields.
 
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
 
 export type ConfigFile = { path: string; directory: string; text: string };
 
-/** An entry's fields, and where its relative paths begin. */
-export type Found<F> = { name: string; fields: F; directory: string };
+/** An entry's fields, and the directory that its relative paths are resolved against. */
+export type NamedEntry<F> = { name: string; fields: F; directory: string };
 export type ClusterFields = z.infer<typeof clusterSchema>;
 export type UserFields = z.infer<typeof userSchema>;
 export type ContextFields = z.infer<typeof contextSchema>;
@@ -68,20 +68,20 @@ const fileSchema = z.looseObject({
 });
 
 export type CurrentContext = {
-  cluster: Found<ClusterFields>;
-  user: Found<UserFields> | undefined;
+  cluster: NamedEntry<ClusterFields>;
+  user: NamedEntry<UserFields> | undefined;
   namespace: string;
 };
 
-/** What the current context of these files consists of. Throws what is wrong where. */
+/** Returns the cluster, user and namespace of the current context. Errors name the faulty file. */
 export function readCurrentContext(files: readonly ConfigFile[]): CurrentContext {
   const parsed = files.map((file) => ({ directory: file.directory, config: parseFile(file) }));
   const where = `kubeconfig ${files.map((file) => file.path).join(", ")}`;
   type Lists = { clusters: ClusterFields; users: UserFields; contexts: ContextFields };
-  const find = <K extends keyof Lists>(kind: K, name: string): Found<Lists[K]> => {
+  const find = <K extends keyof Lists>(kind: K, name: string): NamedEntry<Lists[K]> => {
     for (const { config, directory } of parsed) {
       const entry = config[kind]?.find((candidate) => candidate.name === name);
-      if (entry) return { ...entry, directory } as Found<Lists[K]>;
+      if (entry) return { ...entry, directory } as NamedEntry<Lists[K]>;
     }
     throw new Error(`${where} has no entry ${name} in ${kind}`);
   };
@@ -101,7 +101,7 @@ export function readCurrentContext(files: readonly ConfigFile[]): CurrentContext
 function parseFile(file: ConfigFile): z.infer<typeof fileSchema> {
   let document: unknown;
   try {
-    // As kubectl takes them: the first document, and of a key that stands there twice the last.
+    // Like kubectl: only the first document is read, and the last of duplicate keys wins.
     const [first] = parseAllDocuments(file.text, { uniqueKeys: false });
     if (first?.errors[0] !== undefined) throw first.errors[0];
     document = first?.toJS();

@@ -1,5 +1,5 @@
-// Pure: kubeconfig texts → where the server is and where each credential is found. Reads no file but the
-// texts it is given. What cannot be honoured is refused by name, with what to do instead.
+// Pure: derives the server address and the credential sources from kubeconfig texts. An unsupported
+// setting is rejected with its name and an alternative.
 
 import { resolve } from "node:path";
 import { Secret } from "../base/secret.ts";
@@ -7,7 +7,7 @@ import type { ExecPlugin } from "./exec-plugin.ts";
 import {
   type ClusterFields,
   type ConfigFile,
-  type Found,
+  type NamedEntry,
   readCurrentContext,
   type UserFields,
 } from "./kubeconfig-file.ts";
@@ -22,10 +22,10 @@ export type ServerAccess = {
   clientCert?: TextSource | undefined;
   clientKey?: TextSource | undefined;
   token?: TextSource | undefined;
-  /** Counts until the file of `token` can be read. */
+  /** The inline token, used if the token file cannot be read at first. */
   spareToken?: Secret | undefined;
   exec?: ExecPlugin | undefined;
-  /** Of every request: whom to act for, and that nothing is to be compressed. */
+  /** Headers for every request: impersonation, and disable-compression. */
   headers?: Record<string, string | string[]> | undefined;
   /** A Secret, because it may hold a password. */
   proxyUrl?: Secret | undefined;
@@ -34,7 +34,7 @@ export type ServerAccess = {
   insecure: boolean;
 };
 
-/** The access that the current context of these files describes. Throws what is wrong where. */
+/** Returns the access settings of the current context. Errors name the faulty entry. */
 export function parseKubeconfig(files: readonly ConfigFile[]): ServerAccess {
   const { cluster, user, namespace } = readCurrentContext(files);
   const access = { ...clusterAccess(cluster), ...(user && userAccess(user, cluster)), namespace };
@@ -42,7 +42,7 @@ export function parseKubeconfig(files: readonly ConfigFile[]): ServerAccess {
   return { ...access, headers: { ...access.headers, "accept-encoding": "identity" } };
 }
 
-function clusterAccess(cluster: Found<ClusterFields>): Omit<ServerAccess, "namespace"> {
+function clusterAccess(cluster: NamedEntry<ClusterFields>): Omit<ServerAccess, "namespace"> {
   const { server, "proxy-url": proxyUrl, "tls-server-name": serverName } = cluster.fields;
   const what = `cluster ${cluster.name} of the kubeconfig`;
   if (!server) throw new Error(`${what} has no server`);
@@ -55,7 +55,10 @@ function clusterAccess(cluster: Found<ClusterFields>): Omit<ServerAccess, "names
   return { server, insecure, ca, serverName: serverName || undefined, proxyUrl: secret };
 }
 
-function userAccess(user: Found<UserFields>, cluster: Found<ClusterFields>): Partial<ServerAccess> {
+function userAccess(
+  user: NamedEntry<UserFields>,
+  cluster: NamedEntry<ClusterFields>,
+): Partial<ServerAccess> {
   const what = `user ${user.name} of the kubeconfig`;
   const unsupported = ["auth-provider", "username"].find((field) => user.fields[field] ?? false);
   if (unsupported) {
@@ -68,7 +71,7 @@ function userAccess(user: Found<UserFields>, cluster: Found<ClusterFields>): Par
     throw new Error(`${what} needs both a client certificate and its key, or neither`);
   }
   const token = tokenSource(user);
-  // What is given outright wins, as with kubectl: the plugin is not asked.
+  // As in kubectl, an explicit token or certificate takes precedence over the plugin.
   const exec = token || clientCert ? undefined : execPlugin(user, cluster);
   const { tokenFile, token: inline } = user.fields;
   const spareToken = tokenFile && inline ? new Secret(inline) : undefined;
@@ -76,7 +79,7 @@ function userAccess(user: Found<UserFields>, cluster: Found<ClusterFields>): Par
   return { clientCert, clientKey, token, spareToken, exec, headers };
 }
 
-function tokenSource({ fields, directory }: Found<UserFields>): TextSource | undefined {
+function tokenSource({ fields, directory }: NamedEntry<UserFields>): TextSource | undefined {
   if (fields.tokenFile) return { file: resolve(directory, fields.tokenFile) };
   return fields.token ? { inline: new Secret(fields.token) } : undefined;
 }
@@ -85,8 +88,8 @@ const EXEC_API = "client.authentication.k8s.io/";
 const EXEC_EXTENSION = "client.authentication.k8s.io/exec";
 
 function execPlugin(
-  user: Found<UserFields>,
-  cluster: Found<ClusterFields>,
+  user: NamedEntry<UserFields>,
+  cluster: NamedEntry<ClusterFields>,
 ): ExecPlugin | undefined {
   const { exec } = user.fields;
   if (!exec) return undefined;
@@ -111,8 +114,8 @@ function execPlugin(
   };
 }
 
-/** ExecCredential's spec.cluster. A CA file is named by its content, which only the caller can read. */
-function clusterInfo({ fields }: Found<ClusterFields>): Record<string, unknown> {
+/** Builds spec.cluster of the ExecCredential. The caller adds the content of a CA file. */
+function clusterInfo({ fields }: NamedEntry<ClusterFields>): Record<string, unknown> {
   const own = fields.extensions?.find(({ name }) => name === EXEC_EXTENSION);
   return {
     server: fields.server,
@@ -125,7 +128,7 @@ function clusterInfo({ fields }: Found<ClusterFields>): Record<string, unknown> 
   };
 }
 
-/** Whom to act for, as request headers; undefined when for nobody else. */
+/** The impersonation headers, or undefined if the user does not impersonate another. */
 function impersonation(fields: UserFields, what: string): ServerAccess["headers"] | undefined {
   const { as: user, "as-uid": uid, "as-groups": groups, "as-user-extra": extra } = fields;
   const more = Object.entries(extra ?? {});
@@ -139,13 +142,13 @@ function impersonation(fields: UserFields, what: string): ServerAccess["headers"
     ...(uid ? { "impersonate-uid": uid } : {}),
     ...(groups?.length ? { "impersonate-group": several(groups) } : {}),
     ...Object.fromEntries(
-      more.map(([key, values]) => [`impersonate-extra-${header(key)}`, several(values)]),
+      more.map(([key, values]) => [`impersonate-extra-${encodeHeaderKey(key)}`, several(values)]),
     ),
   };
 }
 
-/** A key as part of a header's name: lower case, what a name cannot hold percent-encoded. */
-function header(key: string): string {
+/** Encodes a key for use in a header name: lower case, with invalid characters percent-encoded. */
+function encodeHeaderKey(key: string): string {
   return encodeURIComponent(key.toLowerCase())
     .replace(/[()@,;:\\"/[\]?={}]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`);
 }
@@ -153,9 +156,10 @@ function header(key: string): string {
 // Inline data wins over a file, as in kubectl. An absolute path stays as it is.
 function source(
   name: "certificate-authority" | "client-certificate" | "client-key",
-  { fields, directory }: Found<Record<string, unknown>>,
+  { fields, directory }: NamedEntry<Record<string, unknown>>,
 ): TextSource | undefined {
-  const [data, file] = [fields[`${name}-data`], fields[name]] as (string | null | undefined)[];
+  const data = fields[`${name}-data`] as string | null | undefined;
+  const file = fields[name] as string | null | undefined;
   if (data) return { inline: new Secret(Buffer.from(data, "base64").toString("utf8")) };
   return file ? { file: resolve(directory, file) } : undefined;
 }

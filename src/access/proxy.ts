@@ -1,15 +1,16 @@
-// Whether the API server is reached through a proxy, and the way through it: an HTTP CONNECT tunnel, in
-// which TLS with the server and HTTP/2 are spoken as if it were not there.
+// Chooses the proxy for the API server and opens an HTTP CONNECT tunnel through it. TLS and HTTP/2
+// run end to end inside the tunnel.
 
 import { BlockList, connect as connectTcp, isIP, type Socket } from "node:net";
-import process from "node:process";
+import tls from "node:tls";
 import type { Clock } from "../base/clock.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 /**
- * The proxy for this server: the kubeconfig's, else the environment's (HTTPS_PROXY or HTTP_PROXY by the
- * server's scheme, unless NO_PROXY names the server or it is this machine). Throws for other kinds of proxy.
+ * Returns the kubeconfig's proxy, or else HTTPS_PROXY or HTTP_PROXY according to the server's
+ * scheme. The variables do not apply to loopback or to servers in NO_PROXY. Throws if the proxy is
+ * not http(s).
  */
 export function chooseProxy(server: URL, from: { proxyUrl?: string; env: Env }): URL | undefined {
   if (from.proxyUrl) return parseProxy(from.proxyUrl, "proxy-url of the kubeconfig");
@@ -21,7 +22,7 @@ export function chooseProxy(server: URL, from: { proxyUrl?: string; env: Env }):
   return parseProxy(value.includes("://") ? value : `http://${value}`, name);
 }
 
-// The value is not shown: it may hold a password.
+// Errors do not quote the value, because it may hold a password.
 function parseProxy(value: string, where: string): URL {
   const url = URL.canParse(value) ? new URL(value) : undefined;
   if (url?.protocol === "http:" || url?.protocol === "https:") return url;
@@ -31,7 +32,10 @@ function parseProxy(value: string, where: string): URL {
 
 const LOOPBACK = ["localhost", "127.0.0.0/8", "::1/128"];
 
-/** Entries are names (with all names below them), addresses and CIDR ranges, each with or without a port, or *. */
+/**
+ * A NO_PROXY entry is a domain (with its subdomains), an address, a CIDR range or *. It may have a
+ * port.
+ */
 function isExempt(server: URL, noProxy: string): boolean {
   const host = server.hostname.replace(/^\[|\]$/g, "");
   const port = server.port || (server.protocol === "https:" ? "443" : "80");
@@ -57,10 +61,10 @@ function matches(host: string, entry: string): boolean {
   return list.check(host, family(host));
 }
 
-const TUNNEL_MS = 10_000;
-const LONGEST_ANSWER = 16_384;
+const TUNNEL_TIMEOUT_MS = 10_000;
+const MAX_HEAD_BYTES = 16_384;
 
-/** A byte stream to the server through the proxy. `ca` may have signed the proxy's certificate too. */
+/** Opens a tunnel to the server. The cluster's `ca` is trusted for the proxy's certificate too. */
 export function openTunnel(
   proxy: URL,
   server: URL,
@@ -68,7 +72,7 @@ export function openTunnel(
 ): Promise<Socket> {
   const port = server.port || (server.protocol === "https:" ? "443" : "80");
   const target = `${server.hostname}:${port}`;
-  const socket = reach(proxy, ca);
+  const socket = connectToProxy(proxy, ca);
   return new Promise<Socket>((resolve, reject) => {
     const fail = (why: string, cause?: Error): void => {
       cancel();
@@ -76,7 +80,10 @@ export function openTunnel(
       const what = `cannot reach ${target} through the proxy ${proxy.protocol}//${proxy.host}`;
       reject(new Error(`${what}: ${why}`, cause ? { cause } : {}));
     };
-    const cancel = clock.setTimer(TUNNEL_MS, () => fail(`no answer within ${TUNNEL_MS} ms`));
+    const cancel = clock.setTimer(
+      TUNNEL_TIMEOUT_MS,
+      () => fail(`no answer within ${TUNNEL_TIMEOUT_MS} ms`),
+    );
     socket.on("error", (cause) => fail("no connection", cause));
     socket.on("close", () => fail("it closed the connection"));
     socket.write(renderConnect(proxy, target));
@@ -92,12 +99,11 @@ export function openTunnel(
   });
 }
 
-function reach(proxy: URL, ca: string | undefined): Socket {
+function connectToProxy(proxy: URL, ca: string | undefined): Socket {
   const host = proxy.hostname.replace(/^\[|\]$/g, "");
   const port = Number(proxy.port || (proxy.protocol === "https:" ? 443 : 80));
   if (proxy.protocol === "http:") return connectTcp({ host, port });
   const servername = isIP(host) === 0 ? host : "";
-  const tls = process.getBuiltinModule("node:tls"); // not imported, for the reason in kube/dispatcher.ts
   const trusted = ca ? { ca: [...tls.rootCertificates, ca] } : {};
   return tls.connect({ host, port, servername, ...trusted });
 }
@@ -109,13 +115,13 @@ function renderConnect(proxy: URL, target: string): string {
   return `CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${authorization}\r\n`;
 }
 
-/** Calls back once with everything up to the empty line, and with what came after it. */
+/** Reads the HTTP response head, and calls `done` with it and with any bytes that follow it. */
 function readHead(socket: Socket, done: (head: string, rest: Buffer) => void): void {
   let seen = Buffer.alloc(0);
   const onData = (chunk: Buffer): void => {
     seen = Buffer.concat([seen, chunk]);
     const end = seen.indexOf("\r\n\r\n");
-    if (end < 0 && seen.length < LONGEST_ANSWER) return;
+    if (end < 0 && seen.length < MAX_HEAD_BYTES) return;
     socket.off("data", onData);
     done(seen.toString("latin1", 0, Math.max(end, 0)), seen.subarray(end + 4));
   };

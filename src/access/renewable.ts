@@ -1,69 +1,73 @@
-// A value that gets old: made again when its time is over or when somebody has refused it, by one making
-// for however many ask. A making that fails leaves the value known before: it may still do.
+// A cached credential that is reloaded when it expires or is rejected. Concurrent callers share one
+// reload. If a reload fails, the previous value stays in use, because it may still be valid.
 
 import type { Clock } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 
-export type Made<T> = { value: T; validMs: number };
+export type Expiring<T> = { value: T; validMs: number };
 
 const RETRY_MS = 10_000;
 
 export class Renewable<T extends object> {
-  readonly #make: (refused: boolean) => Promise<Made<T>>;
+  readonly #load: (refused: boolean) => Promise<Expiring<T>>;
   readonly #deps: { clock: Clock; log: Logger };
-  readonly #restMs: number;
+  readonly #minIntervalMs: number;
   #value: T | undefined;
-  #madeAt = -Infinity;
+  #loadedAt = -Infinity;
   #validUntil = -Infinity;
-  #making: Promise<T> | undefined;
-  #complaint = "";
+  #loading: Promise<T> | undefined;
+  #lastError = "";
 
-  /** A refused value younger than restMs is not made again: its successor would be refused as well. */
+  /**
+   * A rejected value younger than minIntervalMs is not reloaded: a new one would be rejected too.
+   */
   constructor(
-    make: (refused: boolean) => Promise<Made<T>>,
+    load: (refused: boolean) => Promise<Expiring<T>>,
     deps: { clock: Clock; log: Logger },
-    restMs = 0,
+    minIntervalMs = 0,
   ) {
-    this.#make = make;
+    this.#load = load;
     this.#deps = deps;
-    this.#restMs = restMs;
+    this.#minIntervalMs = minIntervalMs;
   }
 
-  /** The value, made now when it is old. @throws what the making throws while there never was a value. */
+  /**
+   * Returns the value, reloading it if it has expired. @throws only if no load has ever succeeded
+   */
   async current(): Promise<T> {
     const fresh = this.#deps.clock.monotonic() < this.#validUntil;
     return this.#value !== undefined && fresh ? this.#value : await this.#renew(false);
   }
 
-  /** The successor of `used`, which was refused; `used` again when there is none. */
+  /** Returns a replacement for the rejected value `used`, or `used` itself if there is none. */
   async renew(used: T): Promise<T> {
-    const rested = this.#deps.clock.monotonic() - this.#madeAt >= this.#restMs;
-    return used === this.#value && rested ? await this.#renew(true) : this.#value ?? used;
+    const mayReload = this.#deps.clock.monotonic() - this.#loadedAt >= this.#minIntervalMs;
+    return used === this.#value && mayReload ? await this.#renew(true) : this.#value ?? used;
   }
 
   #renew(refused: boolean): Promise<T> {
-    this.#making ??= this.#makeNow(refused).finally(() => {
-      this.#making = undefined;
+    this.#loading ??= this.#reload(refused).finally(() => {
+      this.#loading = undefined;
     });
-    return this.#making;
+    return this.#loading;
   }
 
-  async #makeNow(refused: boolean): Promise<T> {
+  async #reload(refused: boolean): Promise<T> {
     const { clock, log } = this.#deps;
     try {
-      const { value, validMs } = await this.#make(refused);
+      const { value, validMs } = await this.#load(refused);
       this.#value = value;
-      this.#madeAt = clock.monotonic();
-      this.#validUntil = this.#madeAt + validMs;
-      this.#complaint = "";
+      this.#loadedAt = clock.monotonic();
+      this.#validUntil = this.#loadedAt + validMs;
+      this.#lastError = "";
       return value;
     } catch (error) {
       if (this.#value === undefined) throw error;
       this.#validUntil = clock.monotonic() + RETRY_MS;
-      const complaint = describeError(error);
-      if (complaint !== this.#complaint) log.warn("credentials not renewed", { err: complaint });
-      this.#complaint = complaint; // said once
+      const lastError = describeError(error);
+      if (lastError !== this.#lastError) log.warn("credentials not renewed", { err: lastError });
+      this.#lastError = lastError; // log a repeated error only once
       return this.#value;
     }
   }

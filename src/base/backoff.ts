@@ -1,7 +1,7 @@
-// Pure: how long to wait before attempt n. Randomness is a parameter; who counts attempts and when the
-// count starts again is the caller's business.
+// Pure: exponential backoff with jitter. The caller counts the attempts and supplies the
+// randomness.
 
-/** baseMs doubles with every attempt up to maxMs; jitter 0.5 adds up to half of that again. */
+/** The delay starts at baseMs and doubles up to maxMs. A jitter of 0.5 adds up to 50 %. */
 export type BackoffOptions = { baseMs: number; maxMs: number; jitter: number };
 
 /** Delay in milliseconds before retry number `attempt` (0 is the first), never above maxMs × (1 + jitter). */

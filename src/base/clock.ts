@@ -1,10 +1,10 @@
-// The only file that touches time, timers and randomness. Everything else takes a Clock (loops) or a
-// plain number (pure functions), so that tests decide what time it is. Wall-clock times are milliseconds
-// since 1970 and end in At; durations end in Ms; monotonic() is for measuring, never for showing.
+// The only file that uses the system's time, timers and Math.random. All other code takes a Clock
+// or a plain number, so that tests control time. Names that end in At are points in time, and names
+// that end in Ms are durations. Wall-clock times are milliseconds since 1970.
 
 import timers from "node:timers";
 
-/** Time, timers and randomness as one injectable port. */
+/** Time, timers and randomness behind one injectable interface. */
 export interface Clock {
   /** Wall clock, milliseconds since 1970. May jump. */
   now(): number;
@@ -14,31 +14,31 @@ export interface Clock {
   random(): number;
   /** Resolves after ms; rejects with signal.reason as soon as the signal is aborted. */
   sleep(ms: number, signal: AbortSignal): Promise<void>;
-  /** The same for loops that look again and again: they wake together, so this may end sooner. */
+  /** Like sleep(), but ends at the next multiple of ms, so that polling loops wake up together. */
   rest(ms: number, signal: AbortSignal): Promise<void>;
   /** Calls run once after ms and keeps the process alive until then. Returns the cancel function. */
   setTimer(ms: number, run: () => void): () => void;
 }
 
 // setTimeout fires at once for anything longer than 31 bits.
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 function setTimer(ms: number, run: () => void): () => void {
   let handle: ReturnType<typeof setTimeout>;
   const arm = (leftMs: number): void => {
-    const stepMs = Math.min(Math.max(leftMs, 0), LONGEST_TIMER_MS);
+    const stepMs = Math.min(Math.max(leftMs, 0), MAX_TIMER_MS);
     handle = setTimeout(() => leftMs > stepMs ? arm(leftMs - stepMs) : run(), stepMs);
   };
   arm(ms);
   return () => clearTimeout(handle);
 }
 
-/** Runs only if something else keeps the process alive for that long. */
+/** A timer that does not keep the process alive. */
 export function setBackgroundTimer(ms: number, run: () => void): void {
   timers.setTimeout(run, ms).unref();
 }
 
-/** sleep() for any clock that has timers. */
+/** Implements sleep() on top of a clock's setTimer(). */
 export function sleepWith(
   timer: Clock["setTimer"],
   ms: number,
@@ -58,39 +58,41 @@ export function sleepWith(
   });
 }
 
-/** A timer may be so much too early. */
-const EARLY_MS = 20;
+/** A timer can fire this much too early. */
+const TIMER_TOLERANCE_MS = 20;
 
-/** How long to rest until the next beat: a process that wakes once for all of its loops needs less processor time. */
-export function untilBeat(nowMs: number, everyMs: number): number {
+/** The time until the next multiple of everyMs. One wake-up for all loops saves CPU time. */
+export function msUntilNextTick(nowMs: number, everyMs: number): number {
   const left = everyMs - nowMs % everyMs;
-  return left < EARLY_MS ? left + everyMs : left;
+  return left < TIMER_TOLERANCE_MS ? left + everyMs : left;
 }
 
-/** The real time. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
   random: () => Math.random(),
   sleep: (ms, signal) => sleepWith(setTimer, ms, signal),
-  rest: (ms, signal) => sleepWith(setTimer, untilBeat(performance.now(), ms), signal),
+  rest: (ms, signal) => sleepWith(setTimer, msUntilNextTick(performance.now(), ms), signal),
   setTimer,
 };
 
-/** A signal that follows its parent, if it has one, and is also aborted, with a TimeoutError, after ms. */
+/** A signal that aborts with its parent, or with a TimeoutError when the time is up. */
 export interface Deadline {
   readonly signal: AbortSignal;
   /** True once the time is up (and not when only the parent was aborted). */
   readonly expired: boolean;
-  /** From now on, ms are left. */
+  /** Restarts the timeout with `ms` from now. */
   restart(ms: number): void;
-  /** The time no longer counts; the signal still follows its parent. */
+  /** Cancels the timeout. The signal still aborts with its parent. */
   disarm(): void;
   /** Must be called when the work is done: releases the timer and the parent. */
   clear(): void;
 }
 
-/** Starts a deadline. Written by hand because AbortSignal.any keeps every child of a long-lived parent. */
+/**
+ * Starts a deadline. AbortSignal.any() is avoided because it leaks the children of a long-lived
+ * parent.
+ */
 export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): Deadline {
   const controller = new AbortController();
   const follow = (): void => controller.abort(parent?.reason);
@@ -121,18 +123,19 @@ export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): D
   };
 }
 
-// The wall clock is also set, but by small steps.
-const LARGEST_STEP_MS = 2_000;
+// A larger jump of the wall clock counts as a suspend. NTP corrections are smaller.
+const MAX_CLOCK_STEP_MS = 2_000;
 
 /**
- * Starts to measure; what it returns gives the milliseconds since then, Infinity when the machine seems to
- * have been suspended meanwhile, because the monotonic clock stands still then.
+ * Returns a function that gives the elapsed milliseconds. It gives Infinity if the machine seems to
+ * have been suspended, because the monotonic clock stops during a suspend.
  */
 export function stopwatch(clock: Clock): () => number {
-  const [startedAt, wallAt] = [clock.monotonic(), clock.now()];
+  const startedAt = clock.monotonic();
+  const wallAt = clock.now();
   return () => {
     const ms = clock.monotonic() - startedAt;
-    return clock.now() - wallAt - ms < LARGEST_STEP_MS ? ms : Infinity;
+    return clock.now() - wallAt - ms < MAX_CLOCK_STEP_MS ? ms : Infinity;
   };
 }
 
@@ -144,7 +147,7 @@ export function untilAborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** The promise's outcome, or the signal's reason if that comes first. */
+/** Settles like the promise, or rejects with the signal's reason if that is aborted first. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(signal.reason);

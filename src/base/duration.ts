@@ -1,4 +1,4 @@
-// Durations as Go writes them, which is how Kubernetes and the original operator do: 1h30m, 500ms.
+// Parses durations in Go's notation, such as 1h30m or 500ms, as Kubernetes uses them.
 
 const UNIT_MS: Readonly<Record<string, number>> = {
   ms: 1,
@@ -7,7 +7,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   h: 3_600_000,
 };
 
-/** In milliseconds; undefined if it is none. */
+/** Returns undefined if the text is not a valid duration. */
 export function parseDurationMs(text: string): number | undefined {
   if (text === "0") return 0;
   if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) return undefined;

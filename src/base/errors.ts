@@ -1,19 +1,20 @@
-// Errors by what the caller does next. Match by class or `code`, never by message. Waiting is not an
-// error; an abort is passed on untouched. Messages name the object, what was tried and what was seen.
+// Error classes and helpers. Errors are classified by how the caller should react: match them by
+// class or `code`, never by message. An abort is rethrown unchanged. A message names the object,
+// the operation and the observed result.
 
 import { redact } from "./secret.ts";
 
-/** Trying again cannot help until somebody changes something: drop, tell the user. */
+/** A failure that no retry can fix: the user must change something first. */
 export class TerminalError extends Error {
   override readonly name = "TerminalError";
   readonly code = "TERMINAL";
 }
 
-/** One line: the message and its causes, without credentials. */
+/** Formats an error and its causes as one line, with credentials redacted. */
 export function describeError(error: unknown): string {
   const parts: string[] = [];
   let current = error;
-  // Chains are short; the limit only guards against a cause that points back.
+  // The depth limit guards against a circular chain of causes.
   for (let depth = 0; current !== undefined && current !== null && depth < 8; depth++) {
     if (!(current instanceof Error)) {
       parts.push(typeof current === "object" ? safeJson(current) : String(current));
@@ -35,16 +36,16 @@ function safeJson(value: object): string {
   try {
     return JSON.stringify(value) ?? String(value);
   } catch {
-    return Object.prototype.toString.call(value); // circular: the shape is all we can say
+    return Object.prototype.toString.call(value); // the object is circular
   }
 }
 
-/** Whether nobody meant it to be thrown: whatever is has a code, or is an abort. */
+/** True for a programming error. Expected errors have a `code` or are aborts. */
 export function isBug(error: unknown): boolean {
   return !(error instanceof Error && ("code" in error || isAbort(error)));
 }
 
-/** For a log line: what was seen, and where if it is a bug. */
+/** Log fields for an error: its description, and its stack if it is a programming error. */
 export function errorFields(error: unknown): { err: string; stack?: string | undefined } {
   const bug = isBug(error) && error instanceof Error;
   return { err: describeError(error), ...(bug && { stack: error.stack }) };
@@ -55,7 +56,7 @@ export function assertNever(value: never): never {
   throw new Error(`unexpected value: ${JSON.stringify(value)}`);
 }
 
-/** Whether this is somebody's cancellation (AbortController.abort() without a reason, or abortReason()). */
+/** True for a cancellation: AbortController.abort() without a reason, or with abortReason(). */
 export function isAbort(error: unknown): boolean {
   return error instanceof Error && error.name === "AbortError";
 }

@@ -1,13 +1,13 @@
-// One way to name something by what it says.
+// Content hashes.
 
 import { hash } from "node:crypto";
 
-/** Hexadecimal. */
+/** The SHA-256 of the data, in hexadecimal. */
 export function sha256(data: string | Buffer): string {
   return hash("sha256", data, "hex");
 }
 
-/** 16 digits of it: no two texts that are alike by chance share them. */
+/** The first 16 hex digits of the SHA-256, enough to rule out accidental collisions. */
 export function shortHash(text: string): string {
   return sha256(text).slice(0, 16);
 }

@@ -1,6 +1,8 @@
-// Pure: JSON that others wrote, and values of JSON.
+// Pure: parses untrusted JSON and compares JSON values.
 
-/** What the text says; undefined when it is no JSON. The parser's message would quote it, perhaps a secret. */
+/**
+ * Returns undefined for invalid JSON. The parser's error is dropped because it may quote a secret.
+ */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -9,17 +11,17 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Whether two values are the same as JSON: the order of fields does not count, and undefined is no field. */
+/** Deep equality as JSON: key order is ignored, and an undefined field equals a missing one. */
 export function sameJson(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (Array.isArray(a)) {
     return Array.isArray(b) && a.length === b.length && a.every((item, n) => sameJson(item, b[n]));
   }
-  if (!isFields(a) || !isFields(b)) return false;
+  if (!isRecord(a) || !isRecord(b)) return false;
   return Object.keys(a).every((name) => sameJson(a[name], b[name])) &&
     Object.keys(b).every((name) => name in a || b[name] === undefined);
 }
 
-function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,42 +1,42 @@
-// Bytes in any portions → whole lines. An unterminated tail is never given out: a clean end of an HTTP/2
-// stream does not prove that the last line is complete, and a watch that goes on gets it again.
+// Splits a byte stream into lines. An unterminated last line is never returned: even after a clean
+// end of an HTTP/2 stream it may be truncated, and the resumed watch delivers it again.
 
-const LINE_END = 10;
-const RETURN = 13;
+const LINE_FEED = 10;
+const CARRIAGE_RETURN = 13;
 
-/** Cuts a stream into lines. Looks at every byte once, however long the lines are. */
+/** Scans each byte only once, however long the lines are. */
 export class LineDecoder {
-  readonly #longest: number;
-  // The beginning of a line whose end has not come yet.
-  #rest: Buffer[] = [];
-  #restBytes = 0;
+  readonly #maxLineBytes: number;
+  // The chunks of the current, still incomplete line.
+  #pending: Buffer[] = [];
+  #pendingBytes = 0;
 
-  /** Memory must not grow without a limit: a line that comes to `longest` bytes is cut there. */
-  constructor(longest = 32 << 20) {
-    this.#longest = longest;
+  /** A line is cut off when it reaches `maxLineBytes`, which bounds memory use. */
+  constructor(maxLineBytes = 32 << 20) {
+    this.#maxLineBytes = maxLineBytes;
   }
 
-  /** The lines that this chunk completes, without line ends and empty ones. They may share its memory. */
+  /** Returns the non-empty lines that this chunk completes. They may be views into the chunk. */
   push(chunk: Uint8Array): Buffer[] {
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
     const lines: Buffer[] = [];
     let start = 0;
-    for (let end; (end = bytes.indexOf(LINE_END, start)) !== -1; start = end + 1) {
+    for (let end; (end = bytes.indexOf(LINE_FEED, start)) !== -1; start = end + 1) {
       const line = this.#complete(bytes.subarray(start, end));
-      if (line.length > 1 || (line.length === 1 && line[0] !== RETURN)) lines.push(line);
+      if (line.length > 1 || (line.length === 1 && line[0] !== CARRIAGE_RETURN)) lines.push(line);
     }
     if (start === bytes.length) return lines;
-    this.#rest.push(Buffer.from(bytes.subarray(start))); // a copy: the chunk may not last
-    this.#restBytes += bytes.length - start;
-    if (this.#restBytes >= this.#longest) lines.push(this.#complete(Buffer.of()));
+    this.#pending.push(Buffer.from(bytes.subarray(start))); // copied, because the caller may reuse the chunk
+    this.#pendingBytes += bytes.length - start;
+    if (this.#pendingBytes >= this.#maxLineBytes) lines.push(this.#complete(Buffer.of()));
     return lines;
   }
 
   #complete(end: Buffer): Buffer {
-    if (this.#restBytes === 0) return end;
-    const line = Buffer.concat([...this.#rest, end]);
-    this.#rest = [];
-    this.#restBytes = 0;
+    if (this.#pendingBytes === 0) return end;
+    const line = Buffer.concat([...this.#pending, end]);
+    this.#pending = [];
+    this.#pendingBytes = 0;
     return line;
   }
 }

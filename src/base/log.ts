@@ -1,6 +1,6 @@
-// Structured logging: a constant lower-case message, data in fields, one line per record. Knows nothing
-// of where lines go. Secrets cannot pass: wrapped ones print [redacted], fields with a credential's name
-// are cut, and texts go through redact().
+// Structured logging: one line per record, with a constant lower-case message and the data in
+// fields. Credentials are redacted in three ways: a Secret prints as [redacted], so does a field
+// with a credential's name, and all strings go through redact().
 
 import { type Clock, formatMicroTime } from "./clock.ts";
 import { describeError } from "./errors.ts";
@@ -9,7 +9,10 @@ import { isSecretName, redact } from "./secret.ts";
 export type Fields = Record<string, unknown>;
 export type Level = "debug" | "info" | "warn" | "error";
 
-/** debug: passes and no-ops; info: the world changed; warn: degraded but handled; error: look at it. */
+/**
+ * debug: routine steps. info: something changed. warn: a problem that is handled. error: a problem
+ * that needs attention.
+ */
 export interface Logger {
   debug(msg: string, fields?: Fields): void;
   info(msg: string, fields?: Fields): void;
@@ -22,20 +25,20 @@ export interface Logger {
 export interface LoggerOptions {
   level: Level;
   format: "json" | "text";
-  /** Gets whole lines without the newline. */
+  /** Receives each line, without the newline. */
   write: (line: string) => void;
   clock: Clock;
 }
 
 /**
- * For what is told once: whether a text was not asked about before. Texts hold names, so that there is no end of
- * them: after the first `most` all are news again.
+ * Returns a function that is true the first time it sees a text, for logging a message only once.
+ * To bound memory, it forgets all texts when it has seen `capacity` of them.
  */
-export function newsOf(most = 1000): (text: string) => boolean {
+export function firstTimeFilter(capacity = 1000): (text: string) => boolean {
   const known = new Set<string>();
   return (text) => {
     if (known.has(text)) return false;
-    if (known.size >= most) known.clear();
+    if (known.size >= capacity) known.clear();
     known.add(text);
     return true;
   };

@@ -1,27 +1,26 @@
-// Counters, gauges and histograms with the Prometheus text format. A registry is made by the composition
-// root and passed down; there is no global one. Registering a name again gives the same metric back, so
-// that every controller may ask for the shared ones.
+// Counters, gauges and histograms in the Prometheus text format. There is no global registry: each
+// program creates one and passes it down. Registering a name again returns the same metric, so that
+// controllers can share metrics.
 
 export type Labels = Record<string, string>;
 
-/** Only goes up. */
 export type Counter = Pick<Metric, "inc">;
-/** Goes up and down. */
 export type Gauge = Pick<Metric, "set" | "clear">;
-/** Counts observations by how large they are. */
 export type Histogram = Pick<Metric, "observe">;
 
 type Kind = "counter" | "gauge" | "histogram";
 type Shape = { help: string; labelNames: readonly string[]; buckets?: readonly number[] };
 
-/** Upper limits in seconds that suit reconciles and requests. */
+/** The default histogram buckets, in seconds, for reconciles and requests. */
 export const SECONDS_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
 
 class Metric {
   readonly kind: Kind;
   readonly #name: string;
   readonly #shape: Shape;
-  /** By labels as they are rendered: the value, or of a histogram the count of each bucket and then the sum. */
+  /**
+   * Keyed by the rendered labels. Holds the value, or a histogram's bucket counts and then its sum.
+   */
   readonly #series = new Map<string, number[]>();
 
   constructor(kind: Kind, name: string, shape: Shape) {
@@ -102,11 +101,14 @@ export class MetricRegistry {
     return this.#register("histogram", name, { help, labelNames, buckets: [...buckets, Infinity] });
   }
 
-  /** Metrics of one series each, with these labels: functions that count one more, set or observe. */
+  /**
+   * Registers metrics with these fixed labels. Each method returns a function that updates its
+   * metric.
+   */
   labelled(labels: Labels) {
     const names = Object.keys(labels);
     return {
-      /** Begins at 0, so that a dashboard sees the first one. */
+      /** The series starts at 0, so that rate() sees the first increment. */
       counter: (name: string, help: string): () => void => {
         const counter = this.counter(name, help, names);
         counter.inc(labels, 0);
@@ -123,7 +125,10 @@ export class MetricRegistry {
     };
   }
 
-  /** Calls collect before every render(), for values that are computed when asked for. `computed` is emptied after it. */
+  /**
+   * Calls `collect` before each render(), for values computed at scrape time. The gauge `computed`
+   * is cleared after each render() to free its memory.
+   */
   beforeRender(collect: () => void, computed?: Gauge): void {
     this.#collectors.push({ collect, computed });
   }

@@ -1,9 +1,9 @@
 // Runs several requests at once and yields their results in order.
 
 export type PrefetchOptions<T> = {
-  /** Loads in flight may weigh this much together; one always runs. */
+  /** The maximum total weight of the loads in flight. At least one load always runs. */
   readonly limit: number;
-  /** Default: 1. */
+  /** The weight of an item, such as its size. Defaults to 1. */
   readonly weigh?: (item: T) => number;
 };
 
@@ -22,7 +22,7 @@ export async function* prefetch<T, R>(
       yield await first.result;
     }
     const result = load(item);
-    result.catch(() => {}); // thrown when its turn comes, if the caller reads that far
+    result.catch(() => {}); // rethrown when this result is awaited below
     running.push({ result, weight });
     total += weight;
   }

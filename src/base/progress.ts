@@ -1,4 +1,4 @@
-// Progress of long work, as a log line at most every ten seconds.
+// Logs the progress of a long operation, at most every ten seconds.
 
 import type { Clock } from "./clock.ts";
 import type { Logger } from "./log.ts";

@@ -1,6 +1,6 @@
-// A value that must not be printed, and the last line of defence for text that may contain one.
-// Passwords and tokens travel as Secret from where they are read to where they are sent; reveal() is
-// the only way out, so a search for it finds every place that handles the plain text.
+// A wrapper for values that must never be printed, and redaction of text that may contain one.
+// Passwords and tokens are passed around as Secret. reveal() is the only access to the plain text,
+// so searching for it finds all code that handles one.
 
 const REDACTED = "[redacted]";
 const inspect = Symbol.for("nodejs.util.inspect.custom");
@@ -47,7 +47,7 @@ const PATTERNS: readonly [RegExp, string][] = [
   [/-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|$)/g, REDACTED],
 ];
 
-/** Text without what looks like a credential. */
+/** Replaces everything that looks like a credential with [redacted]. */
 export function redact(text: string): string {
   return PATTERNS.reduce(
     (result, [pattern, replacement]) => result.replace(pattern, replacement),

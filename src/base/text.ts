@@ -1,12 +1,13 @@
-// Text as editors save it: in UTF-8, or in UTF-16 with or without the mark in front. A letter that is neither becomes U+FFFD.
+// Decodes a text file in UTF-8 or UTF-16, with or without a byte order mark. Invalid bytes become
+// U+FFFD.
 
 export function decodeText(bytes: Uint8Array): string {
   const [first, second] = bytes;
-  const is = (a: number, b: number) => first === a && second === b;
-  // Without a mark, every second byte of a file in English is zero.
-  const encoding = is(0xff, 0xfe) || first && second === 0
+  const startsWith = (a: number, b: number) => first === a && second === b;
+  // UTF-16 without a byte order mark startsWith recognised by the zero byte of its first ASCII character.
+  const encoding = startsWith(0xff, 0xfe) || first && second === 0
     ? "utf-16le"
-    : is(0xfe, 0xff) || first === 0 && second
+    : startsWith(0xfe, 0xff) || first === 0 && second
     ? "utf-16be"
     : "utf-8";
   return new TextDecoder(encoding).decode(bytes);

@@ -1,10 +1,9 @@
-// Pure but for its count: how often something may happen in the long run, and how often at once. Who
-// measures the time is the caller's business.
+// A token bucket rate limiter. The caller supplies the time.
 
 export type TokenBucketOptions = {
-  /** How many tokens there are at first, and at most. */
+  /** The initial and maximum number of tokens. */
   burst: number;
-  /** A new token comes every so many milliseconds. */
+  /** The interval at which tokens are added. */
   everyMs: number;
 };
 
@@ -13,7 +12,7 @@ export class TokenBucket {
   #tokens: number;
   #countedAt: number;
 
-  /** Full at `now`; all times on one monotonic clock. */
+  /** The bucket starts full. All times must come from the same monotonic clock. */
   constructor(options: TokenBucketOptions, now: number) {
     this.#options = options;
     this.#tokens = options.burst;
@@ -28,7 +27,7 @@ export class TokenBucket {
     return true;
   }
 
-  /** Takes a token, also one that is yet to come: the milliseconds until it is there. */
+  /** Reserves a token and returns the milliseconds until it is available. */
   reserveMs(now: number): number {
     this.#refill(now);
     this.#tokens -= 1;

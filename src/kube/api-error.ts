@@ -1,24 +1,24 @@
-// The API server's refusals, kept as it said them. Classified by reason first and HTTP code second,
-// because one code covers several (409 is Conflict and AlreadyExists).
+// Error responses of the API server. They are classified by reason rather than by HTTP status,
+// because one status covers several reasons (409 is both Conflict and AlreadyExists).
 
 import { parseJson } from "../base/json.ts";
 import type { Status } from "./object.ts";
 
-type Answer = { status: Status; retryAfterMs?: number | undefined };
+type ErrorResponse = { status: Status; retryAfterMs?: number | undefined };
 
-/** An answer that is not 2xx. The message names the request, the code and what the server said. */
+/** A response other than 2xx. The message has the request, the status and the server's message. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
   readonly code = "KUBE_API";
   readonly httpStatus: number;
   readonly reason: string;
   readonly status: Status;
-  readonly retryAfterMs: number | undefined; // how long the server asked us to stay away
+  readonly retryAfterMs: number | undefined; // the delay that the server asks for before a retry
 
-  constructor(what: string, httpStatus: number, { status, retryAfterMs }: Answer) {
+  constructor(what: string, httpStatus: number, { status, retryAfterMs }: ErrorResponse) {
     const reason = status.reason || REASONS[httpStatus] || "Unknown";
-    const said = fieldOwners(status) || status.message;
-    super(`${what}: ${httpStatus} ${reason}${said ? `: ${said}` : ""}`);
+    const detail = fieldOwners(status) || status.message;
+    super(`${what}: ${httpStatus} ${reason}${detail ? `: ${detail}` : ""}`);
     this.httpStatus = httpStatus;
     this.reason = reason;
     this.status = status;
@@ -27,16 +27,16 @@ export class ApiError extends Error {
   }
 }
 
-/** What a conflict of server-side apply is about: whose fields these are. Empty for anything else. */
+/** For a server-side apply conflict, names the manager of each field. Otherwise returns "". */
 function fieldOwners({ details }: Status): string {
   const causes = details?.causes?.filter(({ reason }) => reason === "FieldManagerConflict") ?? [];
-  // conflict with "kubectl-edit" using apps/v1
+  // A cause's message looks like: conflict with "kubectl-edit" using apps/v1
   return causes.map(({ field, message }) =>
     `${field} is owned by ${message?.replace(/^conflict with /, "")}`
   ).join(", ");
 }
 
-// For answers without a Status: what proxies and load balancers say for the server.
+// Reasons for responses without a Status body, such as those of proxies and load balancers.
 const REASONS: Record<number, string> = {
   401: "Unauthorized",
   403: "Forbidden",
@@ -45,12 +45,12 @@ const REASONS: Record<number, string> = {
   503: "ServiceUnavailable",
 };
 
-const LONGEST_TEXT = 2048;
+const MAX_MESSAGE_LENGTH = 2048;
 
-/** A Status from an error's body, whatever that is: a proxy may answer HTML, an old server plain text. */
+/** Parses an error body. Anything but a Status, such as a proxy's HTML, becomes the message. */
 export function parseStatus(body: string): Status {
   const parsed = parseJson(body) as Status | null | undefined;
-  return parsed?.kind === "Status" ? parsed : { message: body.slice(0, LONGEST_TEXT).trim() };
+  return parsed?.kind === "Status" ? parsed : { message: body.slice(0, MAX_MESSAGE_LENGTH).trim() };
 }
 
 const is = (error: unknown, reason: string): error is ApiError =>
@@ -58,11 +58,13 @@ const is = (error: unknown, reason: string): error is ApiError =>
 export const isConflict = (error: unknown): boolean => is(error, "Conflict");
 export const isAlreadyExists = (error: unknown): boolean => is(error, "AlreadyExists");
 export const isForbidden = (error: unknown): boolean => is(error, "Forbidden");
-/** Later: the server has too much to do, or a PodDisruptionBudget allows no eviction now. */
-export const isTooMany = (error: unknown): boolean => is(error, "TooManyRequests");
-/** The object is not there. Not true when the whole resource is unknown (a missing CRD): that names no object. */
+/** True if the server is overloaded, or a PodDisruptionBudget currently forbids an eviction. */
+export const isTooManyRequests = (error: unknown): boolean => is(error, "TooManyRequests");
+/**
+ * True if the object does not exist. False if the kind itself is unknown, as with a missing CRD.
+ */
 export const isNotFound = (error: unknown): boolean =>
   is(error, "NotFound") && error.status.details?.name !== undefined;
-/** This Kubernetes has no such kind: it says so with a page, not with a Status. */
+/** True if the API server does not serve this kind: its 404 then names no object. */
 export const isUnknownKind = (error: unknown): boolean =>
   error instanceof ApiError && error.httpStatus === 404 && !isNotFound(error);

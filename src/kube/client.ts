@@ -1,5 +1,6 @@
-// Sends requests, reads answers and turns refusals into ApiError, all within a limit that also covers waiting
-// for a connection. Repeats only what is safe: what was never sent, what the server asks for, and reads.
+// The API client: sends requests, parses responses and turns error responses into ApiError. One
+// timeout covers connecting and all retries. A request is retried only when that is safe: it was
+// never sent, it is a read, or the server asked for a retry.
 
 import { backoffDelay } from "../base/backoff.ts";
 import { parseTime } from "../base/clock.ts";
@@ -8,22 +9,22 @@ import { ApiError, parseStatus } from "./api-error.ts";
 import type { Connection } from "./dispatcher.ts";
 import type { KubeObject } from "./object.ts";
 import { Objects } from "./objects.ts";
-import { type KubeRequest, nameOf } from "./request.ts";
+import { describeRequest, type KubeRequest } from "./request.ts";
 import type { ResourceType } from "./resource.ts";
 import { Transport, TransportError } from "./transport.ts";
 import type { Lane, TransportOptions, TransportResponse } from "./transport.ts";
 
-const LIMIT_MS = 30_000;
-const ATTEMPTS = 4;
+const TIMEOUT_MS = 30_000;
+const MAX_ATTEMPTS = 4;
 const RETRY = { baseMs: 100, maxMs: 1000, jitter: 0.5 };
-const LONGEST_RETRY_AFTER_MS = 300_000;
+const MAX_RETRY_AFTER_MS = 300_000;
 
 export type ClientOptions = TransportOptions & {
-  /** For everything but watches. */
+  /** The connection pool for all requests except watches. */
   lane?: Lane;
-  /** How long a request may take to the end of its answer, or a watch to the beginning. */
+  /** The timeout for a complete response, or for the response headers of a watch. */
   limitMs?: number;
-  /** Asked right before everything that is not a GET is sent; a throw keeps it from being sent. */
+  /** Called right before each write is sent. It can throw to prevent the write. */
   beforeWrite?: () => void;
 };
 
@@ -39,12 +40,12 @@ export class KubeClient {
     this.#options = options;
   }
 
-  /** The same client with its plain requests on another lane. */
+  /** A client that sends its requests, except watches, over another connection pool. */
   onLane(lane: Lane): KubeClient {
     return new KubeClient(this.#transport, { ...this.#options, lane });
   }
 
-  /** The same client for writes that only some may do, e.g. who leads at that very moment. */
+  /** A client that calls `beforeWrite` before each write, for example to check leadership. */
   withGuard(beforeWrite: () => void): KubeClient {
     return new KubeClient(this.#transport, { ...this.#options, beforeWrite });
   }
@@ -53,11 +54,13 @@ export class KubeClient {
     return new Objects(this, type);
   }
 
-  /** Opens a long answer on the watch lane; resolves when its headers are there. */
+  /**
+   * Opens a streaming response on the watch connections. Resolves when the headers have arrived.
+   */
   async openStream(request: KubeRequest, signal: AbortSignal): Promise<AsyncGenerator<Uint8Array>> {
-    const { limitMs = LIMIT_MS } = this.#options;
+    const { limitMs = TIMEOUT_MS } = this.#options;
     const response = await this.#transport.send(request, { lane: "watch", signal, limitMs });
-    if (response.status !== 200) throw await this.#refusal(request, response);
+    if (response.status !== 200) throw await this.#toApiError(request, response);
     return response.chunks();
   }
 
@@ -65,9 +68,11 @@ export class KubeClient {
     await this.#transport.close();
   }
 
-  /** Any request; the parsed JSON of its answer (a text when it is none, as of /readyz). */
+  /**
+   * Sends any request. Returns the parsed JSON, or the text of a non-JSON response such as /readyz.
+   */
   async raw<T = unknown>(request: KubeRequest, signal: AbortSignal): Promise<T> {
-    const { clock, log, lane = "request", limitMs = LIMIT_MS } = this.#options;
+    const { clock, log, lane = "request", limitMs = TIMEOUT_MS } = this.#options;
     const endsAt = clock.monotonic() + limitMs;
     for (let attempt = 1;; attempt++) {
       try {
@@ -76,10 +81,16 @@ export class KubeClient {
         return await this.#read<T>(request, await this.#transport.send(request, how));
       } catch (error) {
         const waitMs = this.#retryDelay(request, error, attempt);
-        // No waiting for what would come too late: this error says more than the limit.
+        // If the retry would start after the deadline, throw this error: it says more than a
+        // timeout.
         const inTime = waitMs !== undefined && clock.monotonic() + waitMs < endsAt;
         if (!inTime || signal.aborted) throw error;
-        log.debug("request repeated", { what: nameOf(request), attempt, waitMs, err: error });
+        log.debug("retrying request", {
+          what: describeRequest(request),
+          attempt,
+          waitMs,
+          err: error,
+        });
         await clock.sleep(waitMs, signal);
       }
     }
@@ -87,28 +98,28 @@ export class KubeClient {
 
   async #read<T>(request: KubeRequest, response: TransportResponse): Promise<T> {
     if (response.status < 200 || response.status > 299) {
-      throw await this.#refusal(request, response);
+      throw await this.#toApiError(request, response);
     }
     const text = await response.text();
     if (!response.header("content-type")?.includes("json")) return text as T;
     const answer = parseJson(text);
     if (answer !== undefined) return answer as T;
-    // A lost connection may look like the end of the body.
+    // A lost connection can look like a normal end of the body.
     const seen = `the answer was cut off after ${text.length} characters`;
-    throw new TransportError(`cannot ${nameOf(request)}: ${seen}`);
+    throw new TransportError(`cannot ${describeRequest(request)}: ${seen}`);
   }
 
-  async #refusal(request: KubeRequest, response: TransportResponse): Promise<ApiError> {
-    return new ApiError(`cannot ${nameOf(request)}`, response.status, {
+  async #toApiError(request: KubeRequest, response: TransportResponse): Promise<ApiError> {
+    return new ApiError(`cannot ${describeRequest(request)}`, response.status, {
       status: parseStatus(await response.text()),
       retryAfterMs: parseRetryAfter(response.header("retry-after"), this.#options.clock.now()),
     });
   }
 
-  // A server that names a delay has not carried the request out. What was never sent, and what only reads,
-  // may always be repeated.
+  // Returns the delay before a retry, or undefined if there must be none. A server that sends
+  // Retry-After has not executed the request. Reads and unsent requests are always safe to retry.
   #retryDelay({ method }: KubeRequest, error: unknown, attempt: number): number | undefined {
-    if (attempt >= ATTEMPTS) return undefined;
+    if (attempt >= MAX_ATTEMPTS) return undefined;
     if (error instanceof ApiError) {
       return error.httpStatus === 429 || error.httpStatus >= 500 ? error.retryAfterMs : undefined;
     }
@@ -117,8 +128,8 @@ export class KubeClient {
   }
 }
 
-/** Seconds, or the time of day when to come back. */
+/** Converts a Retry-After header, in seconds or as a date, to milliseconds from now. */
 function parseRetryAfter(value: string | undefined, now: number): number | undefined {
   const at = /^\d+$/.test(value ?? "") ? now + Number(value) * 1000 : parseTime(value);
-  return at === undefined ? undefined : Math.min(Math.max(at - now, 0), LONGEST_RETRY_AFTER_MS);
+  return at === undefined ? undefined : Math.min(Math.max(at - now, 0), MAX_RETRY_AFTER_MS);
 }

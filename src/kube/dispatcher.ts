@@ -1,13 +1,10 @@
-// How undici connects: TLS and its credentials, HTTP/2 settings, and noticing when a peer is dead. Knows
-// nothing of requests.
+// Configures undici's connections to the API server: TLS, HTTP/2 and the detection of a dead peer.
 
 import type { Socket } from "node:net";
-import process from "node:process";
 import type { Duplex } from "node:stream";
-import type { TLSSocket } from "node:tls";
-import type { buildConnector as Connecting } from "undici";
+import nodeTls, { type TLSSocket } from "node:tls";
+import { Agent, buildConnector } from "undici";
 import type { Clock } from "../base/clock.ts";
-import { Agent, buildConnector } from "../base/http-agent.ts";
 import type { Secret } from "../base/secret.ts";
 
 export type TlsMaterial = {
@@ -20,56 +17,69 @@ export type TlsMaterial = {
 
 export type Credentials = { readonly tls: TlsMaterial; readonly token?: Secret | undefined };
 
-/** Where an API server is, how it is reached and what proves who is at either end: src/access finds these things. */
+/** The address of an API server and the credentials for it, as found by src/access. */
 export interface Connection {
   readonly server: string; // https://host:port, possibly with a base path
-  readonly namespace: string; // the one meant when none is named
-  /** Sent with every request, in place of its own of the same name. */
+  readonly namespace: string; // the default namespace
+  /** Added to every request. They override request headers of the same name. */
   readonly headers?: Readonly<Record<string, string | string[]>> | undefined;
-  /** Opens a byte stream to the server where that is not plain TCP: through a proxy. */
+  /** Opens a tunnel to the server. Set only if a proxy is used. */
   readonly dial?: () => Promise<Duplex>;
   /**
-   * What is valid now; asked for every request. As long as nothing has changed it is the same object, and
-   * its `tls` as long as that has not: another one means other connections.
+   * Returns the current credentials; called for every request. Unchanged credentials are the same
+   * object, and so is an unchanged `tls`. A different `tls` object causes new connections.
    */
   credentials(): Promise<Credentials>;
-  /** Called when the server refused `used`: newer ones, or the same object when there are none. */
+  /**
+   * Called after the server rejected `used`. Returns newer credentials, or `used` if there are
+   * none.
+   */
   renew(used: Credentials): Promise<Credentials>;
 }
 
-/** A peer is asked for a sign of life every pingMs and given up after deadMs without one. */
-type Patience = { clock: Clock; pingMs: number; deadMs: number };
+/** The server is pinged every pingMs. The connection is closed after deadMs without any data. */
+type PingOptions = { clock: Clock; pingMs: number; deadMs: number };
 
-const LOOKS = 10; // how often within deadMs
+/** How often a connection is checked for received data within deadMs. */
+const IDLE_CHECKS = 10;
 
-/** There was no connection, so nothing was sent. */
+/** The connection could not be established, so the request was not sent. */
 export class NotConnectedError extends Error {
   override readonly name = "NotConnectedError";
 }
 
-/** As many connections to the API server as its requests need, all made with this material. */
-export function openAgent(connection: Connection, tls: TlsMaterial, patience: Patience): Agent {
-  const { clock, deadMs, pingMs } = patience;
-  // undici 8.12.4 joins the values of a repeated header by commas on HTTP/2: two groups would become one.
+/** Creates an undici Agent, a pool of connections to the API server with these TLS settings. */
+export function openAgent(
+  connection: Connection,
+  tls: TlsMaterial,
+  pingOptions: PingOptions,
+): Agent {
+  const { clock, deadMs, pingMs } = pingOptions;
+  // On HTTP/2, undici 8.12.4 joins repeated headers with commas, which would merge two
+  // Impersonate-Group headers into one group. Such connections use HTTP/1.1.
   const allowH2 = !Object.values(connection.headers ?? {}).some(Array.isArray);
   const connect = connector(connection, tls, allowH2);
-  // An Agent, because it gives up a pool whose connection the server wants to end: its Client would keep
-  // new requests waiting for the running ones. No limit on connections: when a session's streams are used
-  // up, undici opens another one; with a limit, requests would wait behind watches without an error.
+  // An Agent replaces a connection after GOAWAY, whereas a Client would make new requests wait for
+  // the running ones. The number of connections is unlimited: when a connection has no free stream,
+  // undici opens another. With a limit, requests would silently queue behind watches.
   return new Agent({
     allowH2,
-    // Every request has a deadline of its own, and watches are quiet for minutes.
+    // Every request has its own deadline, and a watch can be idle for minutes.
     headersTimeout: 0,
     bodyTimeout: 0,
     keepAliveTimeout: 60_000,
-    // Only this top-level option is honoured. The defaults give a few MB/s at 10 ms round trip.
+    // undici honours this option only at the top level. The default windows allow only a few MB/s
+    // at a round-trip time of 10 ms.
     initialWindowSize: 8 << 20,
     h2Options: { pingInterval: pingMs, connectionWindowSize: 16 << 20 },
-    connect: (to: Connecting.Options, callback: Connecting.Callback) =>
+    connect: (to: buildConnector.Options, callback: buildConnector.Callback) =>
       connect(to, (...[cause, socket]) => {
-        // Wrapped: after some errors of its own undici keeps the request waiting without an end.
+        // Wrap the error: for some of its own error types, undici leaves the request pending
+        // forever.
         if (cause) return callback(new NotConnectedError("no connection", { cause }), null);
-        if ((socket as TLSSocket).alpnProtocol === "h2") endWhenSilent(socket, clock, deadMs);
+        if ((socket as TLSSocket).alpnProtocol === "h2") {
+          destroyWhenUnresponsive(socket, clock, deadMs);
+        }
         callback(null, socket);
       }),
   });
@@ -79,10 +89,10 @@ function connector(
   { dial }: Connection,
   { serverName, insecure, ...material }: TlsMaterial,
   allowH2: boolean,
-): Connecting.connector {
+): buildConnector.connector {
   const direct = buildConnector({
     ...material,
-    ca: material.ca ?? systemAuthorities(),
+    ca: material.ca ?? loadSystemCas(),
     servername: serverName,
     rejectUnauthorized: !insecure,
     allowH2,
@@ -101,30 +111,36 @@ function connector(
   };
 }
 
-let authorities: string[] | undefined;
+let systemCas: string[] | undefined;
 
-/** Those of the machine, a company's own among them, beside the runtime's; undefined where it cannot tell. */
-function systemAuthorities(): string[] | undefined {
-  const tls = process.getBuiltinModule("node:tls"); // an import would read the root certificates at every start
-  // Deno has no such function and asks DENO_TLS_CA_STORE.
-  if (typeof tls.getCACertificates !== "function") return undefined;
-  return authorities ??= [...tls.getCACertificates("default"), ...tls.getCACertificates("system")];
+/**
+ * The runtime's CA certificates plus the operating system's. Undefined if they cannot be listed.
+ */
+function loadSystemCas(): string[] | undefined {
+  // Deno lacks this function and uses DENO_TLS_CA_STORE instead.
+  if (typeof nodeTls.getCACertificates !== "function") return undefined;
+  return systemCas ??= [
+    ...nodeTls.getCACertificates("default"),
+    ...nodeTls.getCACertificates("system"),
+  ];
 }
 
 /**
- * Destroys the socket when nothing has come for deadMs. For HTTP/2, where undici sends PINGs but never notices that no
- * answer comes, and unanswered PINGs also keep TCP's keepalive from noticing: a dead peer would be silent for a quarter
- * of an hour. Looks are counted, not time: of a process that was suspended nobody has been silent.
+ * Destroys an HTTP/2 socket that has received nothing for deadMs. undici sends PINGs but ignores
+ * missing replies, and the unacknowledged PINGs also suppress TCP keepalive, so a dead peer would
+ * go unnoticed for 15 minutes. It counts checks instead of elapsed time, so that suspending this
+ * process does not close healthy connections.
  */
-function endWhenSilent(socket: Socket, clock: Clock, deadMs: number): void {
-  let [bytes, silentLooks] = [-1, 0];
+function destroyWhenUnresponsive(socket: Socket, clock: Clock, deadMs: number): void {
+  let bytes = -1;
+  let idleChecks = 0;
   let cancel = (): void => {};
-  const look = (): void => {
-    silentLooks = socket.bytesRead === bytes ? silentLooks + 1 : 0;
+  const check = (): void => {
+    idleChecks = socket.bytesRead === bytes ? idleChecks + 1 : 0;
     bytes = socket.bytesRead;
-    if (silentLooks < LOOKS) cancel = clock.setTimer(deadMs / LOOKS, look);
+    if (idleChecks < IDLE_CHECKS) cancel = clock.setTimer(deadMs / IDLE_CHECKS, check);
     else socket.destroy(new Error(`the peer did not answer a ping for ${deadMs} ms`));
   };
   socket.once("close", () => cancel());
-  look();
+  check();
 }

@@ -1,35 +1,18 @@
-// A body in gzip, of one member or of many, as the bytes that it stands for. Inflates no more than its reader takes.
+// Decompresses a gzip response body as a stream, no faster than its reader consumes it.
 
-import process from "node:process";
 import { pipeline, type Readable } from "node:stream";
-import type { Clock } from "../base/clock.ts";
+import { createGunzip } from "node:zlib";
 
-// The API server sends 4 kB at a time, and each portion goes to zlib's thread and back: few large ones cost less.
-const [ENOUGH_BYTES, GATHER_MS] = [48 << 10, 25];
+/** Each output chunk costs a round trip to zlib's thread, so large chunks are cheaper. */
 const CHUNK_BYTES = 256 << 10;
 
 /**
- * A chunk lasts until the next one is asked for. Throws where the body fails, is no gzip or ends within a member. Leaving it
- * early ends the body.
+ * Yields the decompressed bytes of one or more gzip members. Throws if the body fails, is not gzip
+ * or is truncated. Leaving the loop early closes the body.
  */
-export async function* inflate(body: Readable, clock: Clock): AsyncGenerator<Uint8Array> {
-  const zlib = process.getBuiltinModule("node:zlib"); // no agent needs it
-  const inflated = zlib.createGunzip({ chunkSize: CHUNK_BYTES });
+export async function* inflate(body: Readable): AsyncGenerator<Uint8Array> {
+  const inflated = createGunzip({ chunkSize: CHUNK_BYTES });
   inflated.once("close", () => body.destroy());
-  pipeline(gather(body, clock), inflated, () => {}); // the reader gets the error
-  for await (const chunk of inflated as AsyncIterable<Uint8Array<ArrayBuffer>>) {
-    yield chunk;
-    // zlib has filled this memory and goes on in another. Left to the garbage collector, dozens of MB would pile up.
-    const end = chunk.byteOffset + chunk.length;
-    if (end === CHUNK_BYTES && end === chunk.buffer.byteLength) chunk.buffer.transfer(0);
-  }
-}
-
-async function* gather(body: Readable, clock: Clock): AsyncGenerator<Buffer> {
-  for await (const first of body as AsyncIterable<Buffer>) {
-    if (first.length + body.readableLength < ENOUGH_BYTES) {
-      await new Promise<void>((resolve) => clock.setTimer(GATHER_MS, resolve));
-    }
-    yield Buffer.concat([first, body.read(body.readableLength) ?? Buffer.of()]);
-  }
+  pipeline(body, inflated, () => {}); // errors reach the reader through `inflated`
+  yield* inflated as AsyncIterable<Uint8Array>;
 }

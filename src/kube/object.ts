@@ -1,6 +1,6 @@
-// The wire shapes that the client itself reads or writes. Objects from the server hold more than their type
-// says; server-side apply sends only what we own, so nothing is lost by that. The kinds that we make and
-// watch are vocabulary: src/api/kinds.ts.
+// The API types that the client itself reads or writes. Objects from the server have more fields
+// than their types list. No field is lost by that, because server-side apply sends only the fields
+// that we own. The other built-in kinds are in src/api/kinds.ts.
 
 export type Identity = { apiVersion: string; kind: string; name: string; uid: string };
 export type OwnerReference = Identity & { controller?: boolean; blockOwnerDeletion?: boolean };
@@ -22,7 +22,7 @@ export interface ObjectMeta {
 
 export type KubeObject = { apiVersion: string; kind: string; metadata: ObjectMeta };
 
-/** What the server says about a request that failed (and about some deletions). */
+/** The body of an error response, and of the response to some deletions. */
 export interface Status {
   kind?: "Status";
   code?: number;

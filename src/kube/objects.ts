@@ -1,14 +1,14 @@
-// The objects of one kind, with a method for each verb of the API: client.of(pods).get(…) gives a Pod. What
-// is asked is said here, how it is sent and repeated in client.ts.
+// Typed API verbs for one kind: client.of(pods).get(…) returns a Pod. This file builds the
+// requests; client.ts sends and retries them.
 
 import { isNotFound } from "./api-error.ts";
 import type { KubeObject } from "./object.ts";
-import { accept, defined, type KubeRequest, type Selection } from "./request.ts";
+import { acceptHeader, buildQuery, type KubeRequest, type Selection } from "./request.ts";
 import { apiVersion, describeRef, type ObjectRef, resourcePath } from "./resource.ts";
 import type { ResourceType, Target } from "./resource.ts";
 import { TransportError } from "./transport.ts";
 
-/** A page if there is a limit; its successor by the token that came with it. */
+/** With `limit`, one page is returned. Pass its `continueToken` to get the next page. */
 export type ListOptions = Selection & {
   limit?: number | undefined;
   continueToken?: string | undefined;
@@ -26,16 +26,16 @@ type WireList<T> = {
 export type WriteOptions = {
   subresource?: string;
   fieldManager?: string;
-  dryRun?: boolean; // everything is checked and answered as if it were done, and nothing is done
+  dryRun?: boolean; // the server validates and answers as usual, but stores nothing
 };
-/** `force` (unless false) takes fields over from other managers, as a controller must. */
+/** `force` defaults to true: a controller must take over conflicting fields from other managers. */
 export type ApplyOptions = WriteOptions & { fieldManager: string; force?: boolean };
 /** A merge patch (null deletes), or JSON patch operations. */
 export type PatchOptions = WriteOptions & { body: unknown; contentType?: "merge" | "json" };
-/** Preconditions: only this very object, only in this version. */
+/** Preconditions: the object is deleted only if it has this uid and resourceVersion. */
 export type DeleteOptions = { uid?: string; resourceVersion?: string };
 
-/** What sends a request and gives the parsed answer: the client. */
+/** The part of KubeClient that this file uses. */
 export type Requester = {
   raw<R = unknown>(request: KubeRequest, signal: AbortSignal): Promise<R>;
 };
@@ -49,13 +49,13 @@ export class Objects<T extends KubeObject> {
     this.#type = type;
   }
 
-  /** The object, or undefined when it is not there. */
+  /** Returns the object, or undefined if it does not exist. */
   async get(target: Target, signal: AbortSignal): Promise<T | undefined> {
-    const request = { ...this.#request("GET", "get", target), headers: accept(this.#type) };
-    return await this.#client.raw<T>(request, signal).catch(absent(undefined));
+    const request = { ...this.#request("GET", "get", target), headers: acceptHeader(this.#type) };
+    return await this.#client.raw<T>(request, signal).catch(ifNotFound(undefined));
   }
 
-  /** The newest state of everything selected, or a page of it. Many objects are better watched. */
+  /** Lists the selected objects with a consistent read. For many objects, prefer a watch. */
   async list(
     { namespace, labelSelector, fieldSelector, limit, continueToken }: ListOptions,
     signal: AbortSignal,
@@ -65,52 +65,56 @@ export class Objects<T extends KubeObject> {
       what: `list ${plural}`,
       method: "GET",
       path: resourcePath(this.#type, { namespace }),
-      query: defined({ labelSelector, fieldSelector, limit, continue: continueToken }),
-      headers: accept(this.#type, "List"),
+      query: buildQuery({ labelSelector, fieldSelector, limit, continue: continueToken }),
+      headers: acceptHeader(this.#type, "List"),
     }, signal);
     const { resourceVersion, continue: more } = list.metadata ?? {};
     const isWrong = metadataOnly && list.kind !== "PartialObjectMetadataList";
     if (!resourceVersion || list.kind === "Table" || isWrong) {
       throw new TransportError(`cannot list ${plural}: the answer is not a list`);
     }
-    // Items of a list come without these two.
-    const missing = { apiVersion: apiVersion(this.#type), kind };
-    const items = (list.items ?? []).map((item) => ({ ...item, ...missing }));
+    // List items lack apiVersion and kind.
+    const typeMeta = { apiVersion: apiVersion(this.#type), kind };
+    const items = (list.items ?? []).map((item) => ({ ...item, ...typeMeta }));
     return { items, resourceVersion, continueToken: more || undefined };
   }
 
   async create(object: T, signal: AbortSignal): Promise<T> {
     const request = this.#request("POST", "create", object.metadata);
     const path = resourcePath(this.#type, { namespace: object.metadata.namespace });
-    return await this.#client.raw({ ...request, path, ...written("json", object) }, signal);
+    return await this.#client.raw({ ...request, path, ...buildWrite("json", object) }, signal);
   }
 
-  /** Server-side apply: makes exactly the given fields ours. JSON is YAML, and every server takes this type. */
+  /** Server-side apply. The body is JSON sent as apply-patch+yaml, which every server accepts. */
   async apply(object: T, options: ApplyOptions, signal: AbortSignal): Promise<T> {
     const request = this.#request("PATCH", "apply", { ...object.metadata, ...options });
-    const content = written("apply-patch+yaml", object, { force: true, ...options });
+    const content = buildWrite("apply-patch+yaml", object, { force: true, ...options });
     return await this.#client.raw({ ...request, ...content }, signal);
   }
 
-  /** With metadata.resourceVersion (or uid) in the body it is conditional. */
+  /** The patch is conditional if its body has metadata.resourceVersion or metadata.uid. */
   async patch(ref: ObjectRef, options: PatchOptions, signal: AbortSignal): Promise<T> {
     const request = this.#request("PATCH", "patch", { ...ref, ...options });
-    const content = written(`${options.contentType ?? "merge"}-patch+json`, options.body, options);
+    const content = buildWrite(
+      `${options.contentType ?? "merge"}-patch+json`,
+      options.body,
+      options,
+    );
     return await this.#client.raw({ ...request, ...content }, signal);
   }
 
-  /** PUT of the whole object; a Conflict when it has changed since it was read. */
+  /** Replaces the object (PUT). Fails with Conflict if it has changed since it was read. */
   async replace(object: T, options: WriteOptions, signal: AbortSignal): Promise<T> {
     const request = this.#request("PUT", "replace", { ...object.metadata, ...options });
-    return await this.#client.raw({ ...request, ...written("json", object, options) }, signal);
+    return await this.#client.raw({ ...request, ...buildWrite("json", object, options) }, signal);
   }
 
-  /** False when it was not there. */
+  /** Returns false if the object did not exist. */
   async delete(ref: ObjectRef, options: DeleteOptions, signal: AbortSignal): Promise<boolean> {
     const body = { kind: "DeleteOptions", apiVersion: "v1", preconditions: options };
-    const content = { ...written("json", body), query: {} };
+    const content = { ...buildWrite("json", body), query: {} };
     const request = { ...this.#request("DELETE", "delete", ref), ...content };
-    return await this.#client.raw(request, signal).then(() => true, absent(false));
+    return await this.#client.raw(request, signal).then(() => true, ifNotFound(false));
   }
 
   #request(method: KubeRequest["method"], verb: string, target: Target): KubeRequest {
@@ -119,22 +123,22 @@ export class Objects<T extends KubeObject> {
   }
 }
 
-/** Strict: a field that the server does not know is an error and not dropped in silence. */
-function written(
+/** With strict field validation, an unknown field is an error instead of being dropped silently. */
+function buildWrite(
   contentType: string,
   body: unknown,
   { fieldManager, force, dryRun }: WriteOptions & { force?: boolean } = {},
 ): Pick<KubeRequest, "query" | "headers" | "body"> {
   const how = { fieldManager, force, dryRun: dryRun ? "All" : undefined };
   return {
-    query: defined({ ...how, fieldValidation: "Strict" }),
+    query: buildQuery({ ...how, fieldValidation: "Strict" }),
     headers: { "content-type": `application/${contentType}` },
     body: JSON.stringify(body),
   };
 }
 
-/** For catch(): this value when the object is not there. */
-const absent = <V>(value: V) => (error: unknown): V => {
+/** A catch() handler that returns `value` for NotFound and rethrows any other error. */
+const ifNotFound = <V>(value: V) => (error: unknown): V => {
   if (isNotFound(error)) return value;
   throw error;
 };

@@ -1,5 +1,4 @@
-// Pure: a request to the API server as a value, and what lists and watches ask for. Knows nothing of
-// connections, credentials, retries or answers.
+// Pure: the request type, and the query parameters and headers of lists and watches.
 
 import { resourcePath, type ResourceType } from "./resource.ts";
 
@@ -9,7 +8,7 @@ export type KubeRequest = {
   query: Record<string, string>;
   headers: Record<string, string>;
   body?: string;
-  what?: string; // what is tried, for messages: "get ConfigMap db/main"
+  what?: string; // describes the request in messages: "get ConfigMap db/main"
 };
 
 export type Selection = {
@@ -18,11 +17,12 @@ export type Selection = {
   fieldSelector?: string | undefined;
 };
 
-export const nameOf = ({ what, method, path }: KubeRequest): string => what ?? `${method} ${path}`;
+export const describeRequest = ({ what, method, path }: KubeRequest): string =>
+  what ?? `${method} ${path}`;
 
 /**
- * A watch from a resourceVersion, or without one a streaming list: the whole state as ADDED events, then
- * a bookmark marked k8s.io/initial-events-end, then changes.
+ * Builds a watch request. Without a resourceVersion it is a streaming list: the server sends all
+ * existing objects as ADDED events, then a bookmark marked k8s.io/initial-events-end, then changes.
  */
 export function buildWatch(
   type: ResourceType,
@@ -33,17 +33,17 @@ export function buildWatch(
   const always = { watch: 1, allowWatchBookmarks: true, labelSelector, fieldSelector };
   const initial = { sendInitialEvents: true, resourceVersionMatch: "NotOlderThan" };
   const begin = from.resourceVersion === undefined ? initial : {};
-  const query = defined({ ...always, ...from, ...begin });
-  return { what: `watch ${path}`, method: "GET", path, query, headers: accept(type) };
+  const query = buildQuery({ ...always, ...from, ...begin });
+  return { what: `watch ${path}`, method: "GET", path, query, headers: acceptHeader(type) };
 }
 
-/** Metadata only, where that is wanted. */
-export function accept(type: ResourceType, list: "List" | "" = ""): Record<string, string> {
+/** The Accept header that asks for metadata only, if the type is metadataOnly. */
+export function acceptHeader(type: ResourceType, list: "List" | "" = ""): Record<string, string> {
   if (!type.metadataOnly) return {};
   return { accept: `application/json;as=PartialObjectMetadata${list};g=meta.k8s.io;v=v1` };
 }
 
-export function defined(query: Record<string, unknown>): Record<string, string> {
+export function buildQuery(query: Record<string, unknown>): Record<string, string> {
   const given = Object.entries(query).filter(([, value]) => value !== undefined);
   return Object.fromEntries(given.map(([name, value]) => [name, String(value)]));
 }

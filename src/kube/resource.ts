@@ -1,5 +1,5 @@
-// Pure: which kinds there are and where they live in the API. A ResourceType is a value that carries the
-// type of its objects: client.of(pods).get(…) gives a Pod. Our own kinds are described the same way.
+// Pure: describes resource kinds and builds their API paths. A ResourceType also carries the
+// TypeScript type of its objects, so client.of(pods).get(…) returns a Pod.
 
 import type { KubeObject, Lease } from "./object.ts";
 
@@ -9,15 +9,15 @@ export interface ResourceType<T extends KubeObject = KubeObject> {
   readonly kind: string;
   readonly plural: string;
   readonly namespaced: boolean;
-  readonly metadataOnly?: boolean; // of each object only apiVersion, kind and metadata are asked for
+  readonly metadataOnly?: boolean; // requests only apiVersion, kind and metadata
   readonly object?: T; // never set: only ties the type of the objects to the value
 }
 
 export type ObjectRef = { namespace?: string | undefined; name: string };
-/** An object, or a part of it that has a path of its own: status, scale. */
+/** An object or one of its subresources, such as status or scale. */
 export type Target = ObjectRef & { subresource?: string | undefined };
 
-/** A kind of the API, e.g. ("apps/v1", "StatefulSet", "statefulsets"). */
+/** Describes a kind, for example ("apps/v1", "StatefulSet", "statefulsets"). */
 export function resourceType<T extends KubeObject>(
   apiVersion: string,
   kind: string,
@@ -28,24 +28,24 @@ export function resourceType<T extends KubeObject>(
   return { group, version, kind, plural, namespaced };
 }
 
-/** The same kind, of which get, list and watch give only the metadata. */
+/** The same kind, with get, list and watch returning only metadata. */
 export const metadataOnly = (type: ResourceType): ResourceType => ({ ...type, metadataOnly: true });
 
 export const leases = resourceType<Lease>("coordination.k8s.io/v1", "Lease", "leases");
 
-/** "v1" or "apps/v1", as an object's apiVersion field has it. */
+/** The value of an object's apiVersion field, such as "v1" or "apps/v1". */
 export const apiVersion = ({ group, version }: ResourceType): string =>
   group === "" ? version : `${group}/${version}`;
 
-/** "StatefulSet db/main": how messages name an object. */
+/** Names an object in messages, such as "StatefulSet db/main". */
 export function describeRef(type: ResourceType, ref: Partial<ObjectRef>): string {
   const path = [ref.namespace, ref.name].filter((part) => part !== undefined).join("/");
   return `${type.kind} ${path}`.trim();
 }
 
 /**
- * Path of a collection (no name), of an object or of a part of it. Throws when a namespaced object has no
- * namespace, or a part could leave its place in the path.
+ * The path of a collection (no name), an object or a subresource. Throws if a namespaced object
+ * lacks its namespace, or if a segment would allow path traversal.
  */
 export function resourcePath(type: ResourceType, target: Partial<Target> = {}): string {
   const { namespace, name, subresource } = target;
@@ -68,8 +68,9 @@ function pathSegment(text: string): string {
 const INTEGER = /^[1-9][0-9]*$/;
 
 /**
- * Of resource versions: opaque, but those of one kind can be ordered when both are well-formed integers. An order may
- * only serve to leave out what is old. Below 0: a is older than b. 0: the same. Above 0: newer, or nobody can say.
+ * Compares two resourceVersions of one kind. They are opaque, but can be ordered if both are
+ * integers. Returns a negative number if a is older, 0 if both are equal, and a positive number if
+ * a is newer or the order is unknown. Use it only to discard stale data.
  */
 export function versionOrder(a: string | undefined, b: string | undefined): number {
   if (a === b && a !== undefined) return 0;

@@ -1,24 +1,27 @@
-// The latest known state of the watched objects. One writer follows a watch, or one watch per namespace;
-// readers see a whole state at any time: a new list is collected aside and swapped in at once, and what it
-// lacks is reported as gone. An object that cannot be read keeps its last good state and is marked. What a
-// watch has deferred is parsed for who reads the object; changes and indexes have metadata only.
-// Objects in a store are shared: nobody may change them.
+// The cache of watched objects, fed by one watch or by one watch per namespace.
+//
+// Readers always see a consistent state: a relist is collected separately and swapped in at once,
+// and objects unsynced from it are reported as deleted. A malformed object keeps its last valid
+// version and is marked as unreadable. Deferred fields (lazy-json.ts) are parsed when the object is
+// read, so change notifications and index functions see only its metadata.
+//
+// Cached objects are shared and must not be modified.
 
 import { describeError } from "../base/errors.ts";
+import { copyDeferred, parseDeferred } from "./lazy-json.ts";
 import type { KubeObject } from "./object.ts";
 import { versionOrder } from "./resource.ts";
-import { readRest } from "./watch-input.ts";
 import type { ObjectEvent, WatcherEvent } from "./watcher.ts";
 
-/** What a reader sees. Keys are "namespace/name", or "name" for objects without a namespace. */
+/** The read-only view. Keys are "namespace/name", or "name" for cluster-scoped objects. */
 export type Store<T extends KubeObject> = Pick<
   StoreWriter<T>,
   "get" | "list" | "byIndex" | "unreadable" | "synced"
 >;
 
 /**
- * before only: gone; after only: new; both: changed. With `unreadable` (why), `after` may be no more than
- * the object's metadata, as far as they are sound.
+ * Only `before` is set for a deletion, only `after` for a creation, and both for an update. If
+ * `unreadable` gives a reason, `after` may hold nothing but the valid part of the metadata.
  */
 export type StoreChange<T> = {
   key: string;
@@ -27,164 +30,159 @@ export type StoreChange<T> = {
   unreadable?: string | undefined;
 };
 
-// Written as a method, so that the indexes of Pods are indexes of objects.
+// The method syntax makes the parameter bivariant, so Indexes<Pod> is assignable to
+// Indexes<KubeObject>.
 export type Indexes<T> = Record<string, { of(object: T): readonly string[] }["of"]>;
 
 export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-// places: under which the good state is found. rest: what it lacks.
-type Known<T extends KubeObject> = {
-  good?: T | undefined;
+type Entry<T extends KubeObject> = {
+  /** The last valid version. */
+  valid?: T | undefined;
+  /** The unparsed spec and status of `valid`. */
   rest?: Buffer | undefined;
-  places: string[];
+  indexKeys: string[];
   newest: T;
   unreadable?: string;
 };
 
 export class StoreWriter<T extends KubeObject> {
-  readonly #known = new Map<string, Known<T>>();
+  readonly #entry = new Map<string, Entry<T>>();
   readonly #indexes: Indexes<T>;
-  readonly #indexed = new Map<string, Set<string>>(); // "index\0value" → keys, never none
-  /** By namespace ("" for all of them), while its new whole state is being collected. */
+  readonly #indexed = new Map<string, Set<string>>(); // "index\0value" → object keys; no set is empty
+  /** The relists in progress, by namespace ("" for all namespaces). */
   readonly #incoming = new Map<string, Map<string, ObjectEvent<T>>>();
-  readonly #missing: Set<string>; // namespaces of which no whole state has come yet
-  #lastRead: { known: Known<T>; whole: T } | undefined;
+  readonly #unsynced: Set<string>; // namespaces whose first list has not completed
+  #lastRead: { entry: Entry<T>; parsed: T } | undefined;
 
-  /** With namespaces, each of them has a watch of its own that tells of nothing else. */
+  /** Each of `namespaces` must be fed by a watch on that namespace alone. */
   constructor(indexes: Indexes<T> = {}, namespaces: readonly string[] = [""]) {
     this.#indexes = indexes;
-    this.#missing = new Set(namespaces);
+    this.#unsynced = new Set(namespaces);
   }
 
-  /** True once the first whole state is there; stays true. */
+  /** True from the moment when the first list of every namespace is withDeferred. */
   get synced(): boolean {
-    return this.#missing.size === 0;
+    return this.#unsynced.size === 0;
   }
 
   get(key: string): T | undefined {
-    const known = this.#known.get(key);
-    return known && this.#complete(known);
+    const entry = this.#entry.get(key);
+    return entry && this.#withDeferred(entry);
   }
 
   list(): readonly T[] {
-    return [...this.#known.values()].flatMap((known) => this.#complete(known) ?? []);
+    return [...this.#entry.values()].flatMap((entry) => this.#withDeferred(entry) ?? []);
   }
 
-  /** The objects for which the index function of this name gives `value`. */
+  /** The objects for which the named index function returns `value`. */
   byIndex(index: string, value: string): readonly T[] {
     if (!Object.hasOwn(this.#indexes, index)) throw new Error(`the store has no index ${index}`);
     const keys = this.#indexed.get(`${index}\0${value}`) ?? [];
     return [...keys].flatMap((key) => this.get(key) ?? []);
   }
 
-  /** Why the object's newest state cannot be read. What the others give is older, or nothing. */
+  /**
+   * Why the newest version is unreadable, if it is. get() then returns an older one or undefined.
+   */
   unreadable(key: string): string | undefined {
     this.get(key);
-    return this.#known.get(key)?.unreadable;
+    return this.#entry.get(key)?.unreadable;
   }
 
-  /** Takes in one event of a namespace's watch, and says what it changed for readers. */
+  /** Applies one event of a namespace's watch and returns the changes that readers can now see. */
   handle(event: WatcherEvent<T>, namespace = ""): StoreChange<T>[] {
     const incoming = this.#incoming.get(namespace);
     if (event.type === "initDone") return this.#swap(namespace, incoming ?? new Map());
     if (event.type === "init") this.#incoming.set(namespace, new Map());
     else if (!incoming) return this.#set(keyOf(event.object), event);
     else if (event.type === "delete") incoming.delete(keyOf(event.object));
-    else incoming.set(keyOf(event.object), { ...event, rest: owned(event.rest) });
+    else incoming.set(keyOf(event.object), { ...event, rest: copyDeferred(event.rest) });
     return [];
   }
 
-  // What is parsed takes several times the memory of its text, so only the last one is kept. A WeakRef to each would keep all
-  // until the next full garbage collection. There is no earlier state to fall back on: whoever deferred the parse trusts the
-  // server's own encoder.
-  #complete(known: Known<T>): T | undefined {
-    const { good, rest } = known;
-    if (rest === undefined || good === undefined) return good;
-    if (this.#lastRead?.known === known) return this.#lastRead.whole;
+  // Parses the deferred fields. Only the last parsed object is cached, because a parsed object
+  // takes several times the memory of its text, and WeakRefs would keep all of them until a full
+  // garbage collection. If the parse fails, there is no older version to fall back on: deferring
+  // relies on the API server to send valid JSON.
+  #withDeferred(entry: Entry<T>): T | undefined {
+    const { valid, rest } = entry;
+    if (rest === undefined || valid === undefined) return valid;
+    if (this.#lastRead?.entry === entry) return this.#lastRead.parsed;
     try {
-      this.#lastRead = { known, whole: { ...good, ...readRest(rest) } };
-      return this.#lastRead.whole;
+      this.#lastRead = { entry, parsed: { ...valid, ...parseDeferred(rest) } };
+      return this.#lastRead.parsed;
     } catch (error) {
-      known.good = known.rest = undefined;
-      known.unreadable = describeError(error);
+      entry.valid = entry.rest = undefined;
+      entry.unreadable = describeError(error);
       return undefined;
     }
   }
 
   #swap(namespace: string, incoming: Map<string, ObjectEvent<T>>): StoreChange<T>[] {
     this.#incoming.delete(namespace);
-    this.#missing.delete(namespace);
+    this.#unsynced.delete(namespace);
     const prefix = namespace === "" ? "" : `${namespace}/`;
-    const old = [...this.#known.keys()].filter((key) => key.startsWith(prefix));
+    const old = [...this.#entry.keys()].filter((key) => key.startsWith(prefix));
     return [...old.filter((key) => !incoming.has(key)), ...incoming.keys()]
       .flatMap((key) => this.#set(key, incoming.get(key)));
   }
 
   #set(key: string, event: ObjectEvent<T> | undefined): StoreChange<T>[] {
-    const known = this.#known.get(key);
-    const before = known?.good ?? known?.newest;
+    const entry = this.#entry.get(key);
+    const before = entry?.valid ?? entry?.newest;
     if (event?.type !== "apply") {
-      this.#replace(key, known, undefined);
+      this.#replace(key, entry, undefined);
       return before ? [{ key, before }] : [];
     }
     const { uid } = event.object.metadata;
-    const isOther = (before?.metadata.uid ?? uid) !== (uid ?? before?.metadata.uid);
-    const next = this.#judge(event, isOther ? undefined : known);
+    const isRecreated = (before?.metadata.uid ?? uid) !== (uid ?? before?.metadata.uid);
+    const next = this.#buildEntry(event, isRecreated ? undefined : entry);
     const { newest: after, unreadable } = next;
     const { resourceVersion } = after.metadata;
-    const isSame = versionOrder(resourceVersion, known?.newest.metadata.resourceVersion) === 0;
-    if (isSame && !isOther && unreadable === known?.unreadable) return [];
-    this.#replace(key, known, next);
-    // Another object of the same name: whoever cares for the first has to see it go.
-    if (before && isOther) return [{ key, before }, { key, after, unreadable }];
+    const isSame = versionOrder(resourceVersion, entry?.newest.metadata.resourceVersion) === 0;
+    if (isSame && !isRecreated && unreadable === entry?.unreadable) return [];
+    this.#replace(key, entry, next);
+    // The object was recreated under the same name: report a deletion and a creation.
+    if (before && isRecreated) return [{ key, before }, { key, after, unreadable }];
     return [{ key, before, after, unreadable }];
   }
 
-  // Of an object that cannot be read, or that an index function fails on, the last good state stays.
-  #judge({ object, rest, unreadable: why }: ObjectEvent<T>, last: Known<T> | undefined): Known<T> {
+  // Keeps the last valid version if the object is unreadable or an index function throws.
+  #buildEntry(
+    { object, rest, unreadable: why }: ObjectEvent<T>,
+    last: Entry<T> | undefined,
+  ): Entry<T> {
     try {
       if (why === undefined) {
-        const places = this.#places(object);
-        return { newest: object, good: object, rest: owned(rest, last?.rest), places };
+        const indexKeys = this.#indexKeys(object);
+        return { newest: object, valid: object, rest: copyDeferred(rest, last?.rest), indexKeys };
       }
     } catch (error) {
       why = `an index fails on it: ${describeError(error)}`;
     }
-    return { places: [], ...last, newest: object, unreadable: why };
+    return { indexKeys: [], ...last, newest: object, unreadable: why };
   }
 
-  #places(object: T): string[] {
+  #indexKeys(object: T): string[] {
     return Object.entries(this.#indexes).flatMap(([index, valuesOf]) =>
       valuesOf(object).map((value) => `${index}\0${value}`)
-    ).slice(); // flatMap leaves room for 17
+    ).slice(); // flatMap allocates spare capacity, which the copy drops
   }
 
-  #replace(key: string, known: Known<T> | undefined, next: Known<T> | undefined): void {
-    for (const place of known?.places ?? []) {
-      const keys = this.#indexed.get(place);
+  #replace(key: string, entry: Entry<T> | undefined, next: Entry<T> | undefined): void {
+    for (const indexKey of entry?.indexKeys ?? []) {
+      const keys = this.#indexed.get(indexKey);
       keys?.delete(key);
-      if (keys?.size === 0) this.#indexed.delete(place);
+      if (keys?.size === 0) this.#indexed.delete(indexKey);
     }
-    for (const place of next?.places ?? []) {
-      const keys = this.#indexed.get(place) ?? new Set();
-      this.#indexed.set(place, keys.add(key));
+    for (const indexKey of next?.indexKeys ?? []) {
+      const keys = this.#indexed.get(indexKey) ?? new Set();
+      this.#indexed.set(indexKey, keys.add(key));
     }
-    if (next) this.#known.set(key, next);
-    else this.#known.delete(key);
+    if (next) this.#entry.set(key, next);
+    else this.#entry.delete(key);
   }
-}
-
-/**
- * A copy in memory of its own: a view would keep all that came with it. Where the last version's memory is large
- * enough it is used again: of objects that change all the time there would be nothing but garbage.
- */
-function owned(rest: Buffer | undefined, memory?: Buffer): Buffer | undefined {
-  if (!rest || rest.length === rest.buffer.byteLength) return rest; // it is one
-  const copy = memory && memory.buffer.byteLength >= rest.length
-    ? Buffer.from(memory.buffer, 0, rest.length)
-    : Buffer.allocUnsafeSlow(rest.length);
-  rest.copy(copy);
-  return copy;
 }

@@ -1,24 +1,30 @@
-// Sends a KubeRequest over HTTP/2 (HTTP/1.1 where ALPN says so) and gives the answer's status, headers and
-// bytes. Adds what every request carries, takes refused credentials anew, counts. Knows nothing of objects.
-// A clean end of a body never proves that it is complete (node reports some resets and losses as an end).
+// Sends a KubeRequest over HTTP/2, or HTTP/1.1 if ALPN selects it, and returns the raw response. It
+// adds the common headers, renews rejected credentials and records request metrics.
+//
+// A clean end of a body does not prove that the body is complete: Node.js reports some stream
+// resets and lost connections as a normal end.
 
 import diagnostics from "node:diagnostics_channel";
 import type { ClientHttp2Stream } from "node:http2";
-import type { Dispatcher } from "undici";
+import type { Agent, Dispatcher } from "undici";
 import { type Clock, nextTurn, startDeadline, unlessAborted } from "../base/clock.ts";
 import { abortReason, describeError } from "../base/errors.ts";
-import type { Agent } from "../base/http-agent.ts";
-import { type Logger, newsOf } from "../base/log.ts";
+import { firstTimeFilter, type Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { Connection, Credentials, TlsMaterial } from "./dispatcher.ts";
 import { NotConnectedError, openAgent } from "./dispatcher.ts";
 import { inflate } from "./inflate.ts";
-import { type KubeRequest, nameOf } from "./request.ts";
+import { describeRequest, type KubeRequest } from "./request.ts";
 
-/** Lanes have connections of their own: watches must not hold up requests, nor both the Lease. */
+/**
+ * Names a connection pool. With separate pools, watches cannot delay other requests, and neither
+ * can delay a Lease renewal.
+ */
 export type Lane = "watch" | "request" | "lease";
 
-/** No (complete) answer came. Unless `unsent`, nobody knows whether the server acted on the request. */
+/**
+ * No complete response arrived. Unless `unsent` is true, the server may have executed the request.
+ */
 export class TransportError extends Error {
   override readonly name = "TransportError";
   readonly code = "KUBE_TRANSPORT";
@@ -30,20 +36,21 @@ export type TransportOptions = {
   clock: Clock;
   log: Logger;
   metrics?: MetricRegistry;
-  /** An HTTP/2 peer is asked for a sign of life every pingMs and given up after deadMs without one. */
+  /** An HTTP/2 connection is pinged every pingMs and closed after deadMs without any data. */
   pingMs?: number;
   deadMs?: number;
 };
 
-/** limitMs: longest until the body is there, or until its beginning where it is taken in chunks. */
+/** `limitMs` is the timeout for the complete body with text(), or for the headers with chunks(). */
 export type SendOptions = { lane: Lane; signal: AbortSignal; limitMs: number };
 
-/** text() or chunks() must be called. */
+/** The caller must consume the body with text() or chunks(). */
 export type TransportResponse = Awaited<ReturnType<Transport["send"]>>;
 
-// undici 8.8–8.12.4 sends no RST_STREAM for a request that is aborted in the tick of its dispatch; when
-// the answer comes, node makes a stream without an owner, and its later 'error' would end the process.
-// Own streams never get a :status among their request headers, so this resets only ownerless ones.
+// Workaround: undici 8.8–8.12.4 sends no RST_STREAM for a request that is aborted in the tick of
+// its dispatch. When the response arrives, Node.js creates an orphaned stream whose 'error' event
+// would crash the process. Only such a stream has :status among its request headers, so only
+// orphans are reset here.
 type Created = { stream: ClientHttp2Stream; headers?: Record<string, unknown> };
 diagnostics.subscribe("http2.client.stream.created", (message) => {
   const { stream, headers } = message as Created;
@@ -75,36 +82,37 @@ export class Transport {
       limit.clear();
       how.signal.throwIfAborted();
       const seen = describeError(limit.expired ? limit.signal.reason : cause);
-      throw new TransportError(`cannot ${nameOf(request)}: ${seen}`, { cause });
+      throw new TransportError(`cannot ${describeRequest(request)}: ${seen}`, { cause });
     };
     const { body, headers, statusCode: status } = await this
       .#exchange(request, { ...how, signal: limit.signal }).catch(fail);
     body.once("close", () => limit.clear());
     return {
       status,
-      header: (name: string) => headers[name]?.toString(), // several are joined by a comma
+      header: (name: string) => headers[name]?.toString(), // repeated headers are joined with commas
       text: () => body.text().catch(fail),
-      /** The body as it comes: to its end, or until it is left by break or return. A chunk lasts until the next one. */
+      /** Streams the body. Leaving the loop early closes the stream. */
       chunks: () => {
         limit.disarm();
-        if (headers["content-encoding"] === "gzip") return inflate(body, this.#options.clock);
+        if (headers["content-encoding"] === "gzip") return inflate(body);
         return body[Symbol.asyncIterator]() as AsyncGenerator<Uint8Array>;
       },
     };
   }
 
-  /** Ends every request and connection. */
+  /** Aborts all requests and closes all connections. */
   async close(): Promise<void> {
     this.#closed = true;
     for (const abort of this.#active) abort(abortReason("the client was closed"));
-    // Streams get their turn to end before their connection does: Deno's undici asserts on the other order.
+    // Let the streams close before their connections: in the other order, undici fails an assertion
+    // on Deno.
     await new Promise<void>((resolve) => nextTurn(() => nextTurn(resolve)));
     await Promise.all([...this.#agents.values()].map((agent) => agent.destroy()));
   }
 
-  // What is refused for its credentials was not carried out: it may be sent again with others.
+  // A request that got 401 was not executed, so it is safe to resend with renewed credentials.
   async #exchange(request: KubeRequest, how: SendOptions): Promise<Dispatcher.ResponseData> {
-    // A file system or a plugin may let us wait: not longer than the request may take.
+    // Reading a token file or running a plugin can hang, so the request's deadline applies.
     const used = await unlessAborted(this.#connection.credentials(), how.signal);
     const answer = await this.#dispatch(request, how, used);
     if (answer.statusCode !== 401) return answer;
@@ -120,7 +128,8 @@ export class Transport {
     { tls, token }: Credentials,
   ): Promise<Dispatcher.ResponseData> {
     signal.throwIfAborted();
-    // Aborts reach undici one turn late, never in the tick of a dispatch (see the note on diagnostics).
+    // Delay an abort by one event loop turn, so that it never falls in the tick of the dispatch
+    // (see the workaround at the top).
     const controller = new AbortController();
     const abort = (reason: Error): void => nextTurn(() => controller.abort(reason));
     const release = (): boolean => this.#active.delete(abort);
@@ -144,8 +153,8 @@ export class Transport {
       });
       code = answer.statusCode;
       answer.body.once("close", release);
-      answer.body.on("error", () => {}); // its reader gets it too; without one it would end the process
-      this.#warn(answer.headers.warning?.toString(), nameOf(request));
+      answer.body.on("error", () => {}); // the reader gets the error; without a listener it would crash the process
+      this.#warn(answer.headers.warning?.toString(), describeRequest(request));
       return answer;
     } catch (error) {
       release();
@@ -158,7 +167,7 @@ export class Transport {
   #agent(lane: Lane, tls: TlsMaterial): Agent {
     if (this.#closed) throw new Error("the client was closed");
     if (tls !== this.#tls) {
-      // Running watches go on until the server ends them; nothing new goes over their connections.
+      // Running watches keep their old connections until they end. New requests use new ones.
       for (const agent of this.#agents.values()) agent.close().catch(() => {});
       this.#agents.clear();
       this.#tls = tls;
@@ -168,28 +177,33 @@ export class Transport {
     return agent;
   }
 
-  // Under client-go's names. A repeated request counts as often as it was sent, a watch when it begins.
+  // The metrics have client-go's names. Each retry is counted, and a watch is counted when it
+  // starts.
   #observe(method: string, code: number | undefined, seconds: number): void {
     const { metrics } = this.#options;
     const { host } = this.#url;
-    const total = "Requests to the API server, by status code, method and host.";
-    metrics?.counter("rest_client_requests_total", total, ["code", "method", "host"])
+    const totalHelp = "Requests to the API server, by status code, method and host.";
+    metrics?.counter("rest_client_requests_total", totalHelp, ["code", "method", "host"])
       .inc({ code: String(code ?? "<error>"), method, host });
-    const lasted = "From sending a request to the beginning of its answer, by method and host.";
-    metrics?.histogram("rest_client_request_duration_seconds", lasted, ["verb", "host"])
+    const durationHelp =
+      "Time from sending a request until its response headers arrive, by method and host.";
+    metrics?.histogram("rest_client_request_duration_seconds", durationHelp, ["verb", "host"])
       .observe({ verb: method, host }, seconds);
   }
 }
 
-/** Pure: the texts of a Warning header: `299 - "a text", 299 - "with \"quotes\""`. Other codes are HTTP's own. */
+/**
+ * Pure: extracts the texts of a header like `299 - "a text", 299 - "with \"quotes\""`. Kubernetes
+ * uses only code 299; other codes come from HTTP caches.
+ */
 export function parseWarnings(header: string): string[] {
   return [...header.matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g)]
     .map(([, quoted = ""]) => quoted.replace(/\\(.)/g, "$1"));
 }
 
-/** Logs the warnings of one answer, except those that were logged before. */
+/** Returns a function that logs the warnings of a response, each distinct text only once. */
 export function warningLog(log: Logger) {
-  const isNew = newsOf();
+  const isNew = firstTimeFilter();
   return (header = "", request: string): void =>
     parseWarnings(header).filter(isNew)
       .forEach((warning) => log.warn("API server warning", { request, warning }));

@@ -1,21 +1,15 @@
-// Pure: what a server says, as inputs of watcher.ts: lines → inputs, objects → events, errors → failures. No
-// policy: what follows from them is decided there. Messages never quote an object: it may be a Secret.
+// Pure: converts watch lines, listed objects and request errors into inputs for watcher.ts, which
+// decides how to react. Messages never quote an object, because it may be a Secret.
 
 import { ApiError } from "./api-error.ts";
+import { parseEventLazily, type WireEvent } from "./lazy-json.ts";
 import type { KubeObject, ObjectMeta, Status } from "./object.ts";
 import { apiVersion, type ResourceType } from "./resource.ts";
 import type { Ending, ObjectEvent, WatcherInput } from "./watcher.ts";
 
-type WireEvent = {
-  type?: unknown;
-  kind?: unknown;
-  object?: Partial<KubeObject> & { metadata?: { managedFields?: unknown } };
-  rest?: Buffer | undefined;
-};
-
 /**
- * One line of a watch of this type; `deferred`: spec and status need not be parsed yet. Never throws: what
- * cannot be an event is a failure.
+ * Parses one line of a watch. With `deferred`, spec and status may stay unparsed (see
+ * lazy-json.ts). Never throws: an invalid line becomes an input that ends the watch or is skipped.
  */
 export function parseLine<T extends KubeObject>(
   type: ResourceType<T>,
@@ -24,7 +18,7 @@ export function parseLine<T extends KubeObject>(
 ): WatcherInput<T> {
   let wire: WireEvent;
   try {
-    wire = (deferred ? parseBeginning(line) : undefined) ?? JSON.parse(line.toString()) ?? {};
+    wire = (deferred ? parseEventLazily(line) : undefined) ?? JSON.parse(line.toString()) ?? {};
   } catch {
     return { type: "ended", how: "broken", why: `a line of ${line.length} bytes is not JSON` };
   }
@@ -35,7 +29,8 @@ export function parseLine<T extends KubeObject>(
     case "DELETED": {
       const wanted = type.metadataOnly ? "PartialObjectMetadata" : type.kind;
       if (isText(kind) && kind !== wanted) {
-        // A Table, or everything where only metadata were asked for: this stream is not ours.
+        // The server ignored the Accept header: it sent a Table, or full objects instead of
+        // metadata.
         return { type: "ended", how: "broken", why: `it sent ${kind} and not ${wanted}` };
       }
       const event = readObject(type, wire.object);
@@ -51,79 +46,27 @@ export function parseLine<T extends KubeObject>(
       return { type: "bookmark", resourceVersion, initialEventsEnd: end === "true" };
     }
     case "ERROR":
-      return failedBy(wire.object as Status);
-    default: // some proxies put a Status there without an event around it
-      if (wire.kind === "Status") return failedBy(wire as Status);
+      return classifyErrorEvent(wire.object as Status);
+    default: // some proxies send a bare Status without the event envelope
+      if (wire.kind === "Status") return classifyErrorEvent(wire as Status);
       return { type: "skipped", why: `an event of type ${String(wire.type)}` };
   }
 }
 
-const FIELD = '"managedFields":';
-const MARK = 0;
-const SPEC = ',"spec":{';
-const END = "}}";
-const [BRACE, BRACKET] = [0x7d, 0x5d]; // } and ]
-
-/**
- * managedFields are near half of an object and nobody here reads them; spec and status are most of the rest,
- * and of ten versions that follow each other their reader often wants only the last. Of the line of an object
- * that is written as the API server writes its own kinds, metadata before spec, what follows the metadata
- * becomes `rest`. undefined: this line is different, and has to be parsed as a whole.
- *
- * Exact, although the text is only searched. Quotes inside a string are escaped, so SPEC and FIELD are found
- * as keys and nowhere else. What comes before SPEC is JSON with two braces added only if SPEC is a field of
- * an object in an object; that one is `object` if there are no others. Of an array of objects that hold no
- * arrays, `}]` is the end; a cut that ends inside a string or at an inner array leaves quotes or brackets
- * unpaired, and a cut of another field of that name leaves the object's own metadata without the mark.
- */
-export function parseBeginning(line: Buffer): WireEvent | undefined {
-  const at = line.indexOf(`${FIELD}[{`);
-  const after = at < 0 ? 0 : endOfObjects(line, at);
-  const spec = line.indexOf(SPEC, after);
-  if (spec < 0 || line.at(-1) !== BRACE || line.at(-2) !== BRACE) return undefined;
-  const before = at < 0 ? "" : `${line.toString("utf8", 0, at)}${FIELD}${MARK}`;
-  let event: WireEvent;
-  try {
-    event = JSON.parse(before + line.toString("utf8", after, spec) + END) as WireEvent;
-  } catch {
-    return undefined;
-  }
-  const { type, object: { metadata } = {} } = event;
-  const isAlone = type !== undefined && metadata && Object.keys(event).length === 2;
-  if (!isAlone || metadata.managedFields !== (at < 0 ? undefined : MARK)) return undefined;
-  metadata.managedFields = undefined;
-  event.rest = line.subarray(spec + 1, -1);
-  return event;
-}
-
-/** Behind the first `}]`. Looking for these two at once would stop at every brace: hundreds, against a few brackets. */
-function endOfObjects(line: Buffer, from: number): number {
-  let at = line.indexOf(BRACKET, from);
-  while (at > 0 && line[at - 1] !== BRACE) at = line.indexOf(BRACKET, at + 1);
-  return at + 1;
-}
-
-/** What a watch has deferred of an object. @throws Error when it is not what objects are made of */
-export function readRest(rest: Buffer): object {
-  const parts = JSON.parse(`{${rest}`) as { spec?: unknown; status?: unknown };
-  if ([parts.spec, parts.status].every(optional(isMap))) return parts;
-  throw new Error("malformed spec or status");
-}
-
-// An error in a stream that was well before: the server may have lost track of the changes.
-function failedBy(status: Status | undefined): WatcherInput<never> {
+// Classifies an ERROR event. After one, the server may have lost track of the changes.
+function classifyErrorEvent(status: Status | undefined): WatcherInput<never> {
   const { code, reason, message } = status ?? {};
   const gone = code === 410 || reason === "Expired" || reason === "Gone";
   const how = gone ? "gone" : code === 429 ? "busy" : "broken";
   return { type: "ended", how, why: `${code} ${reason}: ${message}` };
 }
 
-/** What it means that a request was not carried out. */
+/** Classifies a failed list or watch request. */
 export function classifyError(error: unknown): Ending {
   const code = error instanceof ApiError ? error.httpStatus : 0;
   if (code === 410) return "gone";
   if (code === 400 || code === 422) return "refused";
-  // 504 also means that the version asked for lies in the future, as after a restored backup.
+  // 504 can mean that the requested resourceVersion is too new, as after an etcd restore.
   return code === 404 || code === 504 ? "broken" : "busy";
 }
 
@@ -134,8 +77,8 @@ const isListOfMaps: Check = (value) => Array.isArray(value) && value.every(isMap
 const optional = (check: Check): Check => (value) =>
   (value ?? undefined) === undefined || check(value);
 
-// What everybody relies on without looking.
-const METADATA: readonly [keyof ObjectMeta, Check][] = [
+// Metadata fields that the rest of the program uses without checking their types.
+const METADATA_CHECKS: readonly [keyof ObjectMeta, Check][] = [
   ["resourceVersion", isText],
   ["uid", optional(isText)],
   ["labels", optional(isMap)],
@@ -144,7 +87,7 @@ const METADATA: readonly [keyof ObjectMeta, Check][] = [
   ["finalizers", optional(Array.isArray)],
 ];
 
-/** An object of this type, whatever was sent. What has no name cannot be told of. */
+/** Validates a received object. A malformed one is marked; one without a name is skipped. */
 export function readObject<T extends KubeObject>(
   type: ResourceType<T>,
   raw: unknown,
@@ -155,9 +98,10 @@ export function readObject<T extends KubeObject>(
   if (!object || !metadata || !hasName) {
     return { type: "skipped", why: `an object of kind ${type.kind} without a name` };
   }
-  const malformed = METADATA.filter(([field, fits]) => !fits(metadata[field]));
+  const malformed = METADATA_CHECKS.filter(([field, fits]) => !fits(metadata[field]));
   for (const [field] of malformed) metadata[field] = undefined;
-  // Half of an object, and nobody here reads it. Not `delete`: that would make it slower and larger.
+  // Drops managedFields, which are large and unused. `delete` would make V8 store the object in a
+  // slower and larger form.
   if (metadata.managedFields !== undefined) metadata.managedFields = undefined;
   const kind = { apiVersion: apiVersion(type), kind: type.kind };
   if (malformed.length > 0 || ![object.spec, object.status].every(optional(isMap))) {

@@ -1,10 +1,11 @@
-// Drives watcher.ts: carries out its commands, turns bytes into inputs, keeps the time. Never ends but by
-// abort: whatever goes wrong becomes an input.
+// Runs a watch: executes the commands of the state machine in watcher.ts, feeds it the responses
+// and enforces timeouts. It ends only when aborted; every failure becomes an input of the state
+// machine.
 
 import { backoffDelay } from "../base/backoff.ts";
 import { type Clock, type Deadline, nextTurn, startDeadline } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
-import { type Logger, newsOf } from "../base/log.ts";
+import { firstTimeFilter, type Logger } from "../base/log.ts";
 import { ApiError } from "./api-error.ts";
 import type { KubeClient } from "./client.ts";
 import { LineDecoder } from "../base/lines.ts";
@@ -20,38 +21,40 @@ export type WatchOptions<T extends KubeObject> = Selection & {
   type: ResourceType<T>;
   log: Logger;
   clock: Clock;
-  /** Told of everything, in order; nothing more is read before it returns. Must not throw. */
+  /** Receives every event in order. Must not throw. */
   take: (event: WatcherEvent<T>) => void;
-  /** Spec and status may be left to who reads them: events carry them as `rest`. */
+  /** Leaves spec and status unparsed where possible; events carry them as `rest`. */
   deferred?: boolean;
-  /** For many objects: the whole state may come in gzip, and the changes come by a watch of their own. */
+  /** Requests the initial list in gzip, then opens an uncompressed watch for the changes. */
   compressed?: boolean;
-  onRestart?: (why: string) => void; // when the watch has to be opened again
-  onUnreadable?: (what: string) => void; // for everything that could not be read, and why
+  onRestart?: (why: string) => void; // called whenever the watch must be reopened
+  onUnreadable?: (what: string) => void; // called for each unreadable event or object
 };
 
 const BACKOFF = { baseMs: 500, maxMs: 15_000, jitter: 0.5 };
-// Only after this long without trouble does the next trouble count as the first again: a server that
-// answers and then fails at once must not be asked at full speed.
+// The backoff is reset only after this long without a failure. Otherwise a server that accepts a
+// watch and then fails at once would be retried at full speed.
 const BACKOFF_RESET_MS = 120_000;
-// A server that refused a streaming list is not asked for one with every new list.
-const REFUSAL_MS = 600_000;
-// The server closes a watch by itself after this or up to twice as long, so that many watches do not come
-// back together.
+// After the server refused a streaming list, plain lists are used for this long.
+const STREAMING_RETRY_MS = 600_000;
+// The server-side timeout of a watch is random, between this and twice this, so that watches do not
+// reconnect all at once.
 const WATCH_SECONDS = 300;
 const CLOSE_MARGIN_MS = 15_000;
-// Bookmarks come every minute, and every second while the initial events are outstanding.
-const QUIET_LIMIT_MS = 100_000;
-const INITIAL_QUIET_LIMIT_MS = 30_000;
+// A watch counts as dead after this long without data. The server sends a bookmark every minute,
+// and every second until the initial events are complete.
+const IDLE_TIMEOUT_MS = 100_000;
+const INITIAL_IDLE_TIMEOUT_MS = 30_000;
 const SHORT_WATCH_MS = 1000;
 const PAGE_SIZE = 500;
-// Timers, PINGs and the Lease get their turn this often, however much there is to read.
-const TURN_MS = 10;
-// A server that tells of one change after the other wakes us for each. After so many in a turn the next ones
-// gather in the stream and are taken in together, which costs less.
-const [MANY, GATHER_MS] = [5, 25];
+// Reading yields to the event loop this often, so that timers, PINGs and Lease renewals can run.
+const YIELD_INTERVAL_MS = 10;
+// Waking up for every single change is expensive. After this many changes in one interval, reading
+// pauses briefly, so that the next changes are read as a batch.
+const BATCH_THRESHOLD = 5;
+const BATCH_PAUSE_MS = 25;
 
-/** Tells of every change of the selected objects, beginning with their whole state, until the abort. */
+/** Delivers the current state of the selected objects, then every change, until aborted. */
 export function watch<T extends KubeObject>(options: WatchOptions<T>, signal: AbortSignal) {
   return new WatchDriver(options, signal).run();
 }
@@ -60,12 +63,12 @@ class WatchDriver<T extends KubeObject> {
   readonly #options: WatchOptions<T>;
   readonly #signal: AbortSignal;
   readonly #log: Logger;
-  readonly #isNew = newsOf();
+  readonly #isNew = firstTimeFilter();
   #step: WatcherStep<T> = beginWatcher();
   #attempt = 0;
-  #troubleAt = -Infinity;
+  #lastBackoffAt = -Infinity;
   #retryAfterMs = 0;
-  #streamsFrom = -Infinity;
+  #streamingAllowedAt = -Infinity;
   #why = "";
 
   constructor(options: WatchOptions<T>, signal: AbortSignal) {
@@ -74,7 +77,7 @@ class WatchDriver<T extends KubeObject> {
     this.#log = options.log.with({ watch: describeRef(options.type, options) });
   }
 
-  /** Carries out one command after the other. Whatever goes wrong is what came of it. */
+  /** Executes commands in a loop. An error is fed to the state machine as the command's result. */
   async run(): Promise<never> {
     this.#advance(this.#step);
     while (true) {
@@ -85,7 +88,7 @@ class WatchDriver<T extends KubeObject> {
       } catch (error) {
         this.#signal.throwIfAborted();
         this.#retryAfterMs = error instanceof ApiError ? error.retryAfterMs ?? 0 : 0;
-        this.#tell({ type: "ended", how: classifyError(error), why: describeError(error) });
+        this.#feed({ type: "ended", how: classifyError(error), why: describeError(error) });
       }
     }
   }
@@ -96,24 +99,24 @@ class WatchDriver<T extends KubeObject> {
     const { items, ...page } = await client.of(type).list(options, this.#signal);
     const read = items.map((item) => readObject(type, item));
     for (const one of read) if (one.type === "skipped") this.#report(one.why);
-    this.#tell({ type: "page", events: read.filter((one) => one.type !== "skipped"), ...page });
+    this.#feed({ type: "page", events: read.filter((one) => one.type !== "skipped"), ...page });
   }
 
   async #follow({ resourceVersion, backoff }: WatcherCommand & { type: "watch" }): Promise<void> {
     const { client, clock, type } = this.#options;
     if (backoff) await this.#backOff();
-    if (resourceVersion === undefined && clock.monotonic() < this.#streamsFrom) {
+    if (resourceVersion === undefined && clock.monotonic() < this.#streamingAllowedAt) {
       const why = "streaming lists were refused before";
-      return void this.#tell({ type: "ended", how: "refused", why });
+      return void this.#feed({ type: "ended", how: "refused", why });
     }
     const timeoutSeconds = Math.round(WATCH_SECONDS * (1 + clock.random()));
     const request = buildWatch(type, this.#options, { resourceVersion, timeoutSeconds });
     if (this.#isCompressed) request.headers["accept-encoding"] = "gzip";
-    const lifeMs = timeoutSeconds * 1000 + CLOSE_MARGIN_MS;
-    const deadline = startDeadline(clock, lifeMs, this.#signal);
+    const lifetimeMs = timeoutSeconds * 1000 + CLOSE_MARGIN_MS;
+    const deadline = startDeadline(clock, lifetimeMs, this.#signal);
     try {
       const chunks = await client.openStream(request, deadline.signal);
-      await this.#read(chunks, deadline, clock.monotonic() + lifeMs);
+      await this.#read(chunks, deadline, clock.monotonic() + lifetimeMs);
     } finally {
       deadline.clear();
     }
@@ -122,44 +125,47 @@ class WatchDriver<T extends KubeObject> {
   async #read(
     chunks: AsyncGenerator<Uint8Array>,
     deadline: Deadline,
-    lastUntil: number,
+    endsAt: number,
   ): Promise<void> {
     const { clock, deferred, type } = this.#options;
     const openedAt = clock.monotonic();
     const decoder = new LineDecoder();
-    let quietMs = this.#isInitial ? INITIAL_QUIET_LIMIT_MS : Infinity;
-    let [changes, turnAt] = [0, openedAt];
+    let idleMs = this.#isInitial ? INITIAL_IDLE_TIMEOUT_MS : Infinity;
+    let changes = 0;
+    let yieldedAt = openedAt;
     let why = "the server ended it";
     const isCompressed = this.#isCompressed;
     try {
-      deadline.restart(Math.min(quietMs, lastUntil - openedAt));
+      deadline.restart(Math.min(idleMs, endsAt - openedAt));
       for await (const chunk of chunks) {
         let bookmarked = false;
         for (const line of decoder.push(chunk)) {
           this.#signal.throwIfAborted();
           const input = parseLine(type, line, deferred);
-          if (!this.#tell(input)) return; // what comes after belongs to a watch that is over
-          if (isCompressed && !this.#isInitial) return this.#leave();
+          if (!this.#feed(input)) return; // the watch has ended: ignore its remaining lines
+          if (isCompressed && !this.#isInitial) return this.#reopenUncompressed();
           if (!this.#isInitial) changes++;
           bookmarked ||= input.type === "bookmark" && !this.#isInitial;
         }
-        if (bookmarked) quietMs = QUIET_LIMIT_MS; // only who sends bookmarks can be expected to
-        // A timer for every chunk would cost more than its lines: it may be short by a turn.
-        if (!bookmarked && clock.monotonic() - turnAt < TURN_MS) continue;
-        deadline.restart(Math.min(quietMs, lastUntil - clock.monotonic()));
-        if (changes < MANY) await new Promise<void>(nextTurn);
-        else await clock.sleep(GATHER_MS, deadline.signal);
-        [changes, turnAt] = [0, clock.monotonic()];
+        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // a server without bookmarks may stay silent
+        // Restarting the timer for every chunk would cost more than parsing it, so the timeout may
+        // fire up to one yield interval early.
+        if (!bookmarked && clock.monotonic() - yieldedAt < YIELD_INTERVAL_MS) continue;
+        deadline.restart(Math.min(idleMs, endsAt - clock.monotonic()));
+        if (changes < BATCH_THRESHOLD) await new Promise<void>(nextTurn);
+        else await clock.sleep(BATCH_PAUSE_MS, deadline.signal);
+        changes = 0;
+        yieldedAt = clock.monotonic();
       }
     } catch (error) {
       why = describeError(error);
     }
     this.#signal.throwIfAborted();
     const lastedMs = clock.monotonic() - openedAt;
-    // It sends what it likes, but no end of the initial events: it has to be listed.
-    const isUseless = this.#isInitial && lastedMs >= INITIAL_QUIET_LIMIT_MS;
-    const how = isUseless ? "refused" : lastedMs < SHORT_WATCH_MS ? "short" : "closed";
-    this.#tell({ type: "ended", how, why });
+    // A server that never marks the end of the initial events does not support streaming lists.
+    const isUnsupported = this.#isInitial && lastedMs >= INITIAL_IDLE_TIMEOUT_MS;
+    const how = isUnsupported ? "refused" : lastedMs < SHORT_WATCH_MS ? "short" : "closed";
+    this.#feed({ type: "ended", how, why });
   }
 
   get #isInitial(): boolean {
@@ -170,20 +176,24 @@ class WatchDriver<T extends KubeObject> {
     return this.#isInitial && this.#options.compressed === true;
   }
 
-  /** The server would compress each change by itself, which costs both sides more than it saves. Counts as no restart. */
-  #leave(): void {
+  /**
+   * Compressing each change separately costs more than it saves. This is not counted as a restart.
+   */
+  #reopenUncompressed(): void {
     this.#advance(stepWatcher(this.#step.state, { type: "ended", how: "closed", why: "listed" }));
   }
 
-  /** Takes in what a command has brought. True while there is more to come of it. */
-  #tell(input: WatcherInput<T>): boolean {
+  /** Feeds one input to the state machine. Returns true if the current stream should be read on. */
+  #feed(input: WatcherInput<T>): boolean {
     if (input.type === "skipped") this.#report(input.why);
     if (input.type === "ended") {
       const { how, why } = input;
       const now = this.#options.clock.monotonic();
-      if (how === "refused" && now >= this.#streamsFrom) this.#streamsFrom = now + REFUSAL_MS;
+      if (how === "refused" && now >= this.#streamingAllowedAt) {
+        this.#streamingAllowedAt = now + STREAMING_RETRY_MS;
+      }
       this.#why = `${how}: ${why}`;
-      this.#log.debug("watch restarts", { why: this.#why });
+      this.#log.debug("watch restarting", { why: this.#why });
       this.#options.onRestart?.(this.#why);
     }
     return this.#advance(stepWatcher(this.#step.state, input));
@@ -197,11 +207,11 @@ class WatchDriver<T extends KubeObject> {
       }
       take(event);
     }
-    this.#step = step; // only now: what was not taken comes again
+    this.#step = step; // advance last, so that events are delivered again if take() throws
     return step.command.type === "read";
   }
 
-  // Everything counts; only the first of its kind is worth a line.
+  // Counts every unreadable item, but logs each distinct message only once.
   #report(what: string): void {
     this.#options.onUnreadable?.(what);
     if (this.#isNew(what)) this.#log.warn("cannot read what the API server sent", { what });
@@ -209,15 +219,15 @@ class WatchDriver<T extends KubeObject> {
 
   async #backOff(): Promise<void> {
     const { clock } = this.#options;
-    if (clock.monotonic() - this.#troubleAt > BACKOFF_RESET_MS) this.#attempt = 0;
+    if (clock.monotonic() - this.#lastBackoffAt > BACKOFF_RESET_MS) this.#attempt = 0;
     const backoffMs = backoffDelay(this.#attempt++, BACKOFF, () => clock.random());
     const delayMs = Math.max(backoffMs, this.#retryAfterMs);
     this.#retryAfterMs = 0;
-    // A server that stays away is worth a line every few minutes, not one per watch and attempt.
+    // During a long outage, warn every few minutes instead of at every attempt.
     if (this.#attempt % 20 === 4) {
       this.#log.warn("watch keeps failing", { why: this.#why, nextTryMs: delayMs });
     }
     await clock.sleep(delayMs, this.#signal);
-    this.#troubleAt = clock.monotonic();
+    this.#lastBackoffAt = clock.monotonic();
   }
 }

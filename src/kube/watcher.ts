@@ -1,36 +1,40 @@
-// Pure: how a watch begins, goes on and recovers. watch.ts carries the commands out and reports what came
-// of them; every policy about lists, resource versions and restarts is a transition here:
+// Pure: the state machine of a watch. watch.ts executes its commands and reports the results. All
+// rules about lists, resourceVersions and restarts are transitions here:
 //
-//   streaming (list and watch in one) ──initial events end──▶ watching
+//   streaming (list and watch in one) ──end of initial events──▶ watching
 //   streaming ──refused──▶ listing (pages) ──last page──▶ watching
-//   watching ──closed──▶ watching from the last version, without a new list
-//   watching ──gone──▶ streaming again (the version is no longer kept)
+//   watching ──closed──▶ watching from the last version, without a relist
+//   watching ──gone──▶ streaming again (the version was compacted)
 //
-// While streaming, no version is remembered: initial events come in any order.
+// No resourceVersion is recorded while streaming, because initial events arrive in any order.
 
 import type { ListPage } from "./objects.ts";
 import { versionOrder } from "./resource.ts";
 
-/** What a store is told. What comes between init and initDone makes up a whole new state. */
+/** An event for the store. The objects between init and initDone replace its entire content. */
 export type WatcherEvent<T> = { type: "init" } | { type: "initDone" } | ObjectEvent<T>;
 
 export type ObjectEvent<T> = {
   type: "apply" | "delete";
   object: T;
-  /** What the object lacks, as JSON: only where a watch was asked to defer it. Who keeps it copies it. */
+  /** The unparsed spec and status, if parsing is deferred. Copy the buffer before keeping it. */
   rest?: Buffer | undefined;
-  /** Why the object is no more than its metadata, as far as they are sound. */
+  /** Why the object is malformed. It then holds only the valid part of its metadata. */
   unreadable?: string;
 };
 
-// moved: since this watch was opened.
+// `moved` is true if the resourceVersion has advanced since this watch was opened.
 type Watching = { phase: "watching"; resourceVersion: string; moved: boolean };
 export type WatcherState = { phase: "streaming" } | { phase: "listing"; paged: boolean } | Watching;
 
 /**
- * closed: by either side, cleanly or not. short: closed at once. gone: the version or page is no longer
- * kept. busy: ask the same again later. refused: do not ask this again. broken: the server can no longer
- * tell the changes; only a new list helps.
+ * Why a request ended.
+ *   closed   either side closed the stream, cleanly or not
+ *   short    the stream was closed right after it opened
+ *   gone     the resourceVersion or the continue token has expired
+ *   busy     the same request can be retried later
+ *   refused  the server rejects this kind of request
+ *   broken   changes may have been missed, so a relist is needed
  */
 export type Ending = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
 
@@ -38,13 +42,13 @@ export type WatcherInput<T> =
   | { type: "page"; events: ObjectEvent<T>[] } & Omit<ListPage<T>, "items">
   | { type: "changed"; event: ObjectEvent<T>; resourceVersion: string | undefined }
   | { type: "bookmark"; resourceVersion: string; initialEventsEnd: boolean }
-  // Of an unknown type, or about nothing that has a name.
+  // An event of an unknown type, or an object without a name.
   | { type: "skipped"; why: string }
   | { type: "ended"; how: Ending; why: string };
 
 export type WatcherCommand =
   | { type: "list"; continueToken: string | undefined; paged: boolean }
-  // Without a version: a streaming list.
+  // Without a resourceVersion, this is a streaming list.
   | { type: "watch"; resourceVersion: string | undefined; backoff: boolean }
   | { type: "read" };
 
@@ -54,13 +58,13 @@ export type WatcherStep<T> = {
   command: WatcherCommand;
 };
 
-/** The beginning of a whole new state; half of one that was there before is thrown away. */
+/** Starts a new streaming list. The store discards any incomplete earlier list. */
 export function beginWatcher<T>(backoff = false): WatcherStep<T> {
   const command = { type: "watch", resourceVersion: undefined, backoff } as const;
   return { state: { phase: "streaming" }, events: [{ type: "init" }], command };
 }
 
-/** One transition. */
+/** Returns the next state, the events for the store and the next command. */
 export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): WatcherStep<T> {
   switch (input.type) {
     case "page": {
@@ -71,8 +75,9 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
       return watchAgain(watching(resourceVersion), false, [...events, { type: "initDone" }]);
     }
     case "changed":
-      // Told a second time. Equal is not older: etcd ends many leased keys with one version.
-      if (order(input.resourceVersion, state) < 0) return read(state);
+      // Drops a replayed event. An equal version is no replay: etcd deletes all keys of an expired
+      // lease in one revision.
+      if (compareWithCurrent(input.resourceVersion, state) < 0) return read(state);
       return read(advance(state, input.resourceVersion), input.event);
     case "bookmark":
       if (state.phase !== "streaming") return read(advance(state, input.resourceVersion));
@@ -88,13 +93,13 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
 
 function recover<T>(state: WatcherState, how: Ending): WatcherStep<T> {
   if (state.phase === "watching" && (how === "closed" || how === "short" || how === "busy")) {
-    // A peer that closes at once, and has said nothing new, must not be asked in a loop.
+    // Back off if the server closed the watch at once without sending anything new.
     return watchAgain(state, how === "busy" || (how === "short" && !state.moved));
   }
   if (state.phase === "streaming" && how === "refused") return list(true);
-  // Pages expire while they are fetched: the second try asks for everything at once.
+  // The continue token expired during paging, so list everything in one request.
   if (state.phase === "listing" && how === "gone" && state.paged) return list(false);
-  // Slowly also after gone: a server that compacts all the time must not be made to list in a loop.
+  // Back off after `gone` too, or a server that compacts constantly would cause a relist loop.
   return beginWatcher(true);
 }
 
@@ -109,13 +114,13 @@ const watching = (at: string): Watching => ({
   moved: true,
 });
 
-/** Of a version and the watch's own. Before there is one nothing is known to be old. */
-function order(version: string | undefined, state: WatcherState): number {
+/** Compares a version with the watch's current one. Returns 0 while the watch has none. */
+function compareWithCurrent(version: string | undefined, state: WatcherState): number {
   return state.phase === "watching" ? versionOrder(version, state.resourceVersion) : 0;
 }
 
 function advance(state: WatcherState, to: string | undefined): WatcherState {
-  return to !== undefined && order(to, state) > 0 ? watching(to) : state;
+  return to !== undefined && compareWithCurrent(to, state) > 0 ? watching(to) : state;
 }
 
 function read<T>(state: WatcherState, ...events: WatcherEvent<T>[]): WatcherStep<T> {

@@ -1,4 +1,4 @@
-// A folder as a place for objects: a volume that somebody backs up, exports or mounts elsewhere.
+// An object store in a directory, used for backups on a PersistentVolumeClaim.
 
 import { mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -11,8 +11,8 @@ import {
   StoreError,
 } from "./object-store.ts";
 
-/** An object that is being written; never listed. */
-const UNFINISHED = ".unfinished";
+/** The file name suffix of an object that is still being written. Such files are never listed. */
+const UNFINISHED_SUFFIX = ".unfinished";
 
 export class FolderStore implements ObjectStore {
   readonly #root: string;
@@ -33,29 +33,37 @@ export class FolderStore implements ObjectStore {
     const path = this.#pathOf(key);
     await this.#try("write", key, async () => {
       await mkdir(dirname(path), { recursive: true });
-      const file = await open(path + UNFINISHED, "w", 0o640);
+      const file = await open(path + UNFINISHED_SUFFIX, "w", 0o640);
       try {
         for await (const part of parts) await file.writeFile(part, { signal });
         await file.sync();
       } finally {
         await file.close();
       }
-      await rename(path + UNFINISHED, path);
+      await rename(path + UNFINISHED_SUFFIX, path);
       await syncFolder(dirname(path));
     });
   }
 
   get(key: string, signal: AbortSignal): Promise<Buffer | undefined> {
-    return this.#try("read", key, () => readFile(this.#pathOf(key), { signal }).catch(unlessGone));
+    return this.#try(
+      "read",
+      key,
+      () => readFile(this.#pathOf(key), { signal }).catch(ignoreNotFound),
+    );
   }
 
   async discardParts(key: string): Promise<void> {
-    await this.#try("delete", key, () => rm(this.#pathOf(key) + UNFINISHED, { force: true }));
+    await this.#try(
+      "delete",
+      key,
+      () => rm(this.#pathOf(key) + UNFINISHED_SUFFIX, { force: true }),
+    );
   }
 
   getPart(key: string, from: number): Promise<Buffer | undefined> {
     return this.#try("read", key, async () => {
-      const file = await open(this.#pathOf(key)).catch(unlessGone);
+      const file = await open(this.#pathOf(key)).catch(ignoreNotFound);
       try {
         const part = Buffer.alloc(PART_BYTES);
         const found = await file?.read(part, 0, PART_BYTES, from);
@@ -77,20 +85,21 @@ export class FolderStore implements ObjectStore {
       prefix,
       () =>
         readdir(join(this.#root, folder), { recursive: true, withFileTypes: true })
-          .catch(unlessGone),
+          .catch(ignoreNotFound),
     ) ?? [];
     for (const entry of entries) {
       const path = join(entry.parentPath, entry.name);
       const key = path.slice(join(this.#root, "/").length);
-      if (!entry.isFile() || !key.startsWith(prefix) || key.endsWith(UNFINISHED)) continue;
-      const found = await this.#try("look at", key, () => stat(path).catch(unlessGone));
+      if (!entry.isFile() || !key.startsWith(prefix) || key.endsWith(UNFINISHED_SUFFIX)) continue;
+      const found = await this.#try("stat", key, () => stat(path).catch(ignoreNotFound));
       if (found !== undefined) yield { key, bytes: found.size };
     }
   }
 
   async folders(prefix: string): Promise<string[]> {
     const parent = prefix.slice(0, prefix.lastIndexOf("/") + 1);
-    const read = () => readdir(join(this.#root, parent), { withFileTypes: true }).catch(unlessGone);
+    const read = () =>
+      readdir(join(this.#root, parent), { withFileTypes: true }).catch(ignoreNotFound);
     return (await this.#try("list", prefix, read) ?? []).filter((entry) => entry.isDirectory())
       .map(({ name }) => parent + name).filter((folder) => folder.startsWith(prefix));
   }
@@ -110,7 +119,7 @@ export class FolderStore implements ObjectStore {
     } catch (cause) {
       const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
       if (typeof code !== "string" || code === "ABORT_ERR") throw cause;
-      const remedy = REMEDIES[code] ?? "see what is wrong with the volume";
+      const remedy = REMEDIES[code] ?? "check the volume";
       throw new StoreError(`cannot ${verb} ${key} on the backup volume: ${code}; ${remedy}`, {
         cause,
       });
@@ -119,24 +128,28 @@ export class FolderStore implements ObjectStore {
 }
 
 const REMEDIES: Readonly<Record<string, string>> = {
-  ENOSPC: "it is full: make it larger, or delete old backups",
+  ENOSPC: "the volume is full: expand it or delete old backups",
   EDQUOT: "its quota is used up: raise it, or delete old backups",
   EROFS: "it is mounted read-only: use a claim that can be written to",
   EACCES: "user 27 may not write there: set the folder's owner or mode",
 };
 
 /** For catch(): undefined for a missing path. @throws every other error */
-export function unlessGone(error: unknown): undefined {
+export function ignoreNotFound(error: unknown): undefined {
   if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
   throw error;
 }
 
-/** @throws if that cannot be known: a path that cannot be read is not a missing one */
+/**
+ * @throws if the path cannot be checked, so that an unreadable path is not taken for a missing one
+ */
 export async function exists(path: string): Promise<boolean> {
-  return await stat(path).catch(unlessGone) !== undefined;
+  return await stat(path).catch(ignoreNotFound) !== undefined;
 }
 
-/** Only then a new name in it survives a power cut. */
+/**
+ * Flushes a directory to disk, so that a file created or renamed in it survives a power failure.
+ */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path);
   try {

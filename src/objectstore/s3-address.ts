@@ -1,4 +1,5 @@
-// Pure: where a request to S3 goes, which redirects it may follow, and what to do when the address cannot be reached.
+// Pure: builds the address of an S3 request, decides which redirects to follow, and suggests a
+// remedy for network errors.
 
 import type { Failure } from "./s3-answer.ts";
 
@@ -25,8 +26,9 @@ const AWS_S3 =
   /^s3(-external-1|[.-](dualstack\.)?[a-z]{2}(-[a-z]+){1,2}-\d)?\.amazonaws\.com(\.cn)?$/;
 
 /**
- * The target of a redirect if it is plainly the same service: the same origin, or the same bucket and key at another host
- * of AWS S3. Otherwise undefined, because a request carries the session token and the data.
+ * Returns the redirect's target if it is clearly the same service: the same origin, or the same
+ * bucket and key at another AWS S3 host. Other redirects are not followed, because a request
+ * carries the session token and the data.
  */
 export function redirectTarget(from: Target, to: URL, bucket: string): Target | undefined {
   const target = { protocol: to.protocol, host: to.host, path: to.pathname };
@@ -40,7 +42,7 @@ export function redirectTarget(from: Target, to: URL, bucket: string): Target | 
 }
 
 /** Classifies the error text of a request that got no response. */
-export function judgeUnreached(
+export function classifyNetworkError(
   seen: string,
   { bucket, forcePathStyle }: Address,
 ): Pick<Failure, "isTransient" | "remedy"> {
@@ -56,10 +58,10 @@ export function judgeUnreached(
   }
   if (/certificate|altname/i.test(seen)) {
     const remedy =
-      "give the authority that signed its certificate as caBundle, and the name that it is for as endpoint";
+      "give the CA that signed its certificate as caBundle, and use a host name in that certificate as endpoint";
     return { isTransient: false, remedy };
   }
-  const reach = "correct the endpoint, or see why it cannot be reached from this Pod";
+  const reach = "correct the endpoint, or check why it cannot be reached from this Pod";
   if (!forcePathStyle && /ENOTFOUND/.test(seen)) {
     return { isTransient: true, remedy: `${reach}; for most services but AWS, ${pathStyle}` };
   }

@@ -1,12 +1,13 @@
-// Pure: whether an HTTP response is the result of an S3 call, and if not, whether a retry may help. The status code alone
-// decides nothing: a proxy in front of the storage sends its own 200 and 404, and S3 sends errors inside a 200.
+// Pure: classifies an HTTP response as the valid result of an S3 call, a missing object, or a
+// transient or permanent failure. The status code alone is not enough: a proxy in front of the
+// storage sends its own 200 and 404, and S3 can send an error inside a 200.
 
 import type { Body } from "./object-store.ts";
 import { listingProblem, rootOf, textOf } from "./s3-xml.ts";
 
 export type Call = {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** "" for a listing. */
+  /** The object's key, or "" for a listing. */
   readonly key: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -17,7 +18,7 @@ export type Call = {
 
 export type Answer = {
   readonly status: number;
-  /** By lower-case name. */
+  /** Header names are in lower case. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Buffer;
 };
@@ -70,12 +71,12 @@ export function isTransient(status: number, code: string): boolean {
 
 const REMEDIES: Readonly<Record<string, string>> = {
   NoSuchBucket: "create the bucket, or correct its name",
-  NoSuchUpload: "another process has ended the upload: try again",
+  NoSuchUpload: "another process has aborted the upload: try again",
   InvalidAccessKeyId: "correct accessKey in the credentials' Secret",
   SignatureDoesNotMatch: "correct secretKey in the credentials' Secret",
-  AccessDenied: "allow these keys to get, put, delete and list objects there",
+  AccessDenied: "allow these credentials to get, put, delete and list objects there",
   ExpiredToken: "renew the credentials' Secret",
-  RequestTimeTooSkewed: "set the clock of the node",
+  RequestTimeTooSkewed: "synchronise the node's clock",
   AuthorizationHeaderMalformed: "correct the region",
   PermanentRedirect: "correct region and endpoint",
 };
@@ -83,12 +84,12 @@ const NOT_S3 = "check that the endpoint is the S3 API, and any proxy in front of
 const BUCKET_IN_ENDPOINT =
   "the endpoint must not contain the bucket or a folder: name those in bucket and prefix";
 
-export function judge(call: Call, answer: Answer): Verdict {
+export function classifyResponse(call: Call, answer: Answer): Verdict {
   const { body, status } = answer;
   if (status === RANGE_NOT_SATISFIABLE && call.range !== undefined) return { type: "done", answer };
   const isObject = call.method === "GET" && call.key !== "";
   if (status >= 300 || !isObject && rootOf(String(body)) === "Error") {
-    return judgeError(call, answer);
+    return classifyErrorResponse(call, answer);
   }
   const problem = isObject ? objectProblem(call, answer) : resultProblem(call, answer);
   if (problem === undefined) return { type: "done", answer };
@@ -96,7 +97,7 @@ export function judge(call: Call, answer: Answer): Verdict {
   return { type: "failed", isTransient: true, seen: `${status}, but ${problem}`, remedy };
 }
 
-function judgeError({ key, method, query }: Call, { body, status }: Answer): Verdict {
+function classifyErrorResponse({ key, method, query }: Call, { body, status }: Answer): Verdict {
   const text = body.toString();
   const code = textOf(text, "Code");
   const isUpload = query?.["uploadId"] !== undefined;
@@ -135,13 +136,14 @@ function listingRemedy(text: string): string {
   return rootOf(text).startsWith("List") ? NOT_S3 : `${NOT_S3}; ${BUCKET_IN_ENDPOINT}`;
 }
 
-const isPage = ({ headers }: Answer): boolean => /^text\/html/i.test(headers["content-type"] ?? "");
+const isHtmlPage = ({ headers }: Answer): boolean =>
+  /^text\/html/i.test(headers["content-type"] ?? "");
 /** Every storage sends at least one of these with an object. */
 const OBJECT_HEADERS = ["etag", "last-modified", "x-amz-request-id"];
 
 function objectProblem({ range }: Call, answer: Answer): string | undefined {
   const { body, headers, status } = answer;
-  if (isPage(answer)) return "the response is an HTML page";
+  if (isHtmlPage(answer)) return "the response is an HTML page";
   if (!OBJECT_HEADERS.some((name) => name in headers)) return "the response is not an S3 object";
   const sent = headers["content-range"];
   if (sent === undefined) return status === 200 ? undefined : "the response is not the object";
@@ -165,6 +167,6 @@ function resultProblem({ key, method, query = {} }: Call, answer: Answer): strin
   }
   const hasEtag = "etag" in answer.headers;
   if ("partNumber" in query && !hasEtag) return "the response has no ETag";
-  if (text.trim() === "" || method === "PUT" && hasEtag && !isPage(answer)) return undefined;
+  if (text.trim() === "" || method === "PUT" && hasEtag && !isHtmlPage(answer)) return undefined;
   return `the response is not from S3: ${excerpt(text)}`;
 }

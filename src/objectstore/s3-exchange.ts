@@ -1,13 +1,13 @@
-// One HTTP request to S3 and its whole response. The timeout counts the time in which no byte moves, so a dead connection is
-// noticed within seconds while a large object may take minutes on a slow link.
+// Sends one HTTP request to S3 and reads the complete response. It uses an idle timeout, so a dead
+// connection is noticed within seconds while a large object may take minutes on a slow link.
 
+import type { Agent } from "undici";
 import { type Clock, startDeadline } from "../base/clock.ts";
-import type { Agent } from "../base/http-agent.ts";
 import type { Answer, Call } from "./s3-answer.ts";
 
 export type Exchange = {
   readonly origin: string;
-  /** With the query. */
+  /** Includes the query string. */
   readonly path: string;
   readonly method: Call["method"];
   readonly headers: Readonly<Record<string, string>>;
@@ -15,8 +15,8 @@ export type Exchange = {
   readonly idleMs: number;
 };
 
-/** Ends a request whose bytes only trickle. */
-const TOTAL_MS = 600_000;
+/** The overall timeout, for a transfer that is very slow but never idle. */
+const TOTAL_TIMEOUT_MS = 600_000;
 const SLICE_BYTES = 256 * 1024;
 
 /** @throws the network's error, or a TimeoutError */
@@ -25,7 +25,7 @@ export async function exchange(
   { body, headers, idleMs, method, origin, path }: Exchange,
   signal: AbortSignal,
 ): Promise<Answer> {
-  const total = startDeadline(clock, TOTAL_MS, signal);
+  const total = startDeadline(clock, TOTAL_TIMEOUT_MS, signal);
   const idle = startDeadline(clock, idleMs, total.signal);
   let isOver = false;
   // The next slice is taken only when the socket has accepted the one before.

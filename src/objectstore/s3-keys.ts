@@ -1,7 +1,9 @@
-// Which keys a request to S3 is signed with: those of a mounted Secret, or those that a cloud gives to the Pod's
-// ServiceAccount. Nothing is asked that no variable of the Pod names.
+// Provides S3 credentials: from a mounted Secret, or temporary ones that the cloud issues to the
+// Pod's ServiceAccount. A credential service is contacted only if the Pod's environment variables
+// ask for it.
 
 import { readFile } from "node:fs/promises";
+import { request } from "undici";
 import { type Clock, parseTime } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import { Secret } from "../base/secret.ts";
@@ -11,7 +13,7 @@ import { textOf } from "./s3-xml.ts";
 import type { S3Keys } from "./s3-signature.ts";
 
 export type KeysOptions = {
-  /** Where the Secret is mounted; undefined: there is none. */
+  /** The mount path of the credentials Secret, if there is one. */
   readonly directory?: string | undefined;
   readonly region: string;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -19,38 +21,43 @@ export type KeysOptions = {
 };
 
 /** The service that issues credentials is down or busy. S3Store retries this as it retries the storage. */
-export class KeysUnavailableError extends StoreError {
-  readonly remedy: string = "see why the cloud's credential service does not answer this Pod";
+export class CredentialsUnavailableError extends StoreError {
+  readonly remedy: string = "check why the cloud's credential service does not answer this Pod";
 }
 
-type Lent = { readonly keys: S3Keys; readonly endsAt: number };
+type TemporaryCredentials = { readonly keys: S3Keys; readonly expiresAt: number };
 
-/** Keys are renewed this long before they end. */
-const EARLY_MS = 300_000;
-const LIMITS = { headersTimeout: 10_000, bodyTimeout: 10_000 };
+/** Temporary credentials are renewed this long before they expire. */
+const RENEW_MARGIN_MS = 300_000;
+const TIMEOUTS = { headersTimeout: 10_000, bodyTimeout: 10_000 };
 
-/** What S3Store asks before each request. */
-export function keysOf(options: KeysOptions): () => Promise<S3Keys> {
+/** Returns the function that S3Store calls for credentials before each request. */
+export function credentialsProvider(options: KeysOptions): () => Promise<S3Keys> {
   const { clock, directory, env } = options;
   if (directory !== undefined) return () => readKeys(directory);
-  const borrow = env["AWS_WEB_IDENTITY_TOKEN_FILE"] !== undefined
-    ? () => byWebIdentity(options)
+  const fetchTemporary = env["AWS_WEB_IDENTITY_TOKEN_FILE"] !== undefined
+    ? () => fetchWithWebIdentity(options)
     : env["AWS_CONTAINER_CREDENTIALS_FULL_URI"] !== undefined
-    ? () => byContainer(env)
+    ? () => fetchWithPodIdentity(env)
     : undefined;
-  if (borrow === undefined) {
+  if (fetchTemporary === undefined) {
     throw new StoreError(
-      "there are no keys for S3: name a Secret as credentialsSecret, or a ServiceAccount to which the cloud gives a role",
+      "no S3 credentials: set credentialsSecret, or use a ServiceAccount that is bound to a cloud role",
     );
   }
-  let lent: Lent | undefined;
+  let cached: TemporaryCredentials | undefined;
   return async () => {
-    if (lent === undefined || clock.now() > lent.endsAt - EARLY_MS) lent = await borrow();
-    return lent.keys;
+    if (cached === undefined || clock.now() > cached.expiresAt - RENEW_MARGIN_MS) {
+      cached = await fetchTemporary();
+    }
+    return cached.keys;
   };
 }
 
-/** Anew each time: whoever renews the Secret need not wait. The line break that an editor leaves is not part of a key. */
+/**
+ * Reads the Secret for each request, so that a rotation takes effect at once. Trims the trailing
+ * newline that editors add.
+ */
 async function readKeys(directory: string): Promise<S3Keys> {
   const read = (name: string) =>
     readFile(`${directory}/${name}`, "utf8").then((text) => text.trim(), () => "");
@@ -67,25 +74,26 @@ async function readKeys(directory: string): Promise<S3Keys> {
   };
 }
 
-/** The whole of undici is loaded for this alone. @throws KeysUnavailableError */
-async function ask(
-  who: string,
+/** Sends a request to a credential service. @throws CredentialsUnavailableError */
+async function callService(
+  source: string,
   url: string,
   options: object,
 ): Promise<{ readonly status: number; readonly text: string }> {
-  const { request } = await import("undici");
   try {
-    const answer = await request(url, { ...LIMITS, ...options });
+    const answer = await request(url, { ...TIMEOUTS, ...options });
     return { status: answer.statusCode, text: await answer.body.text() };
   } catch (error) {
-    throw new KeysUnavailableError(`no keys for S3 by ${who}: ${describeError(error)}`);
+    throw new CredentialsUnavailableError(
+      `cannot get S3 credentials for ${source}: ${describeError(error)}`,
+    );
   }
 }
 
 const WEB_IDENTITY = "the web identity";
 const POD_IDENTITY = "the Pod's identity";
 
-async function byWebIdentity({ env, region }: KeysOptions): Promise<Lent> {
+async function fetchWithWebIdentity({ env, region }: KeysOptions): Promise<TemporaryCredentials> {
   const token = await readFile(env["AWS_WEB_IDENTITY_TOKEN_FILE"] ?? "", "utf8");
   const form = new URLSearchParams({
     Action: "AssumeRoleWithWebIdentity",
@@ -95,36 +103,36 @@ async function byWebIdentity({ env, region }: KeysOptions): Promise<Lent> {
     WebIdentityToken: token.trim(),
   });
   const url = env["AWS_ENDPOINT_URL_STS"] ?? `https://sts.${region}.amazonaws.com`;
-  const { status, text: xml } = await ask(WEB_IDENTITY, url, {
+  const { status, text: xml } = await callService(WEB_IDENTITY, url, {
     method: "POST",
     headers: { "content-type": "application/x-www-form-urlencoded" },
     body: form.toString(),
   });
-  return lentBy(WEB_IDENTITY, status, {
+  return checkCredentials(WEB_IDENTITY, status, {
     accessKey: textOf(xml, "AccessKeyId"),
     secretKey: textOf(xml, "SecretAccessKey"),
     sessionToken: textOf(xml, "SessionToken"),
-    ends: textOf(xml, "Expiration"),
+    expiration: textOf(xml, "Expiration"),
     code: textOf(xml, "Code"),
-    said: textOf(xml, "Message"),
+    message: textOf(xml, "Message"),
   });
 }
 
-async function byContainer(env: KeysOptions["env"]): Promise<Lent> {
+async function fetchWithPodIdentity(env: KeysOptions["env"]): Promise<TemporaryCredentials> {
   const file = env["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"];
   const authorization = file === undefined ? undefined : (await readFile(file, "utf8")).trim();
   const url = env["AWS_CONTAINER_CREDENTIALS_FULL_URI"] ?? "";
-  const { status, text } = await ask(POD_IDENTITY, url, {
+  const { status, text } = await callService(POD_IDENTITY, url, {
     headers: { ...(authorization && { authorization }) },
   });
-  const said = status === 200 ? fieldsOf(text) : {};
-  return lentBy(POD_IDENTITY, status, {
-    accessKey: said["AccessKeyId"],
-    secretKey: said["SecretAccessKey"],
-    sessionToken: said["Token"],
-    ends: said["Expiration"],
+  const fields = status === 200 ? fieldsOf(text) : {};
+  return checkCredentials(POD_IDENTITY, status, {
+    accessKey: fields["AccessKeyId"],
+    secretKey: fields["SecretAccessKey"],
+    sessionToken: fields["Token"],
+    expiration: fields["Expiration"],
     code: "",
-    said: status === 200 ? "" : text.slice(0, 200), // a 200 may hold a part of the credentials
+    message: status === 200 ? "" : text.slice(0, 200), // a 200 may hold a part of the credentials
   });
 }
 
@@ -132,31 +140,31 @@ function fieldsOf(json: string): Record<string, string> {
   try {
     return { ...JSON.parse(json) };
   } catch {
-    return {}; // lentBy() reports the missing fields; the parser's message would quote the text
+    return {}; // checkCredentials() reports the missing fields; the parser's message would quote the text
   }
 }
 
 type Answer =
-  & Readonly<Record<"accessKey" | "secretKey" | "sessionToken" | "ends", string | undefined>>
+  & Readonly<Record<"accessKey" | "secretKey" | "sessionToken" | "expiration", string | undefined>>
   & {
     readonly code: string;
-    readonly said: string;
+    readonly message: string;
   };
 
-function lentBy(
-  who: string,
+function checkCredentials(
+  source: string,
   status: number,
-  { accessKey, secretKey, sessionToken, ends, code, said }: Answer,
-): Lent {
-  const endsAt = parseTime(ends);
-  if (status !== 200 || !accessKey || !secretKey || !sessionToken || endsAt === undefined) {
-    const why = status === 200 ? "without complete credentials" : said;
-    const seen = `no keys for S3 by ${who}: ${status} ${why}`.trim();
-    if (status === 200 || isTransient(status, code)) throw new KeysUnavailableError(seen);
+  { accessKey, secretKey, sessionToken, expiration, code, message }: Answer,
+): TemporaryCredentials {
+  const expiresAt = parseTime(expiration);
+  if (status !== 200 || !accessKey || !secretKey || !sessionToken || expiresAt === undefined) {
+    const why = status === 200 ? "without complete credentials" : message;
+    const seen = `cannot get S3 credentials for ${source}: ${status} ${why}`.trim();
+    if (status === 200 || isTransient(status, code)) throw new CredentialsUnavailableError(seen);
     throw new StoreError(
-      `${seen}; see which role the ServiceAccount has, and whom that role trusts`,
+      `${seen}; check the ServiceAccount's role and that role's trust policy`,
     );
   }
   const secret = { secretKey: new Secret(secretKey), sessionToken: new Secret(sessionToken) };
-  return { keys: { accessKey, ...secret }, endsAt };
+  return { keys: { accessKey, ...secret }, expiresAt };
 }

@@ -1,7 +1,8 @@
-// A long object of S3, in parts. It appears when its last part is there, or not at all.
+// S3 multipart uploads and ranged reads. An object appears only when its upload is completed.
 //
-// Parts of an object that was never finished are in no listing and cost money. So the id of what is being sent lies beside
-// it, and whoever sends the same object next, or removes it, ends the earlier upload.
+// The parts of an unfinished upload appear in no listing but cost money. So the upload id is stored
+// in an object next to the target, and the next upload or deletion of the same key aborts the
+// earlier upload.
 
 import { bodyOf, PART_BYTES, StoreError } from "./object-store.ts";
 import { type Answer, type Call, RANGE_NOT_SATISFIABLE } from "./s3-answer.ts";
@@ -11,12 +12,12 @@ import { textOf } from "./s3-xml.ts";
 type Send = (call: Call) => Promise<Answer | undefined>;
 
 /** S3's limit. */
-const MOST_PARTS = 10_000;
+const MAX_PARTS = 10_000;
 
-/** What lies beside an object while it is sent. */
-const recordOf = (key: string): string => `${key}.upload`;
+/** The key of the object that holds the upload id during an upload. */
+const uploadIdKey = (key: string): string => `${key}.upload`;
 
-/** `headers` belong to the object. @throws StoreError */
+/** `headers` are the object's own, such as for server-side encryption. @throws StoreError */
 export async function putParts(
   { headers, send }: { readonly send: Send; readonly headers: Call["headers"] & object },
   key: string,
@@ -25,14 +26,14 @@ export async function putParts(
   await discardParts(send, key);
   const begun = await send({ method: "POST", key, query: { uploads: "" }, headers });
   const uploadId = textOf(String(begun?.body), "UploadId");
-  const record = { method: "PUT", key: recordOf(key), headers } as const;
+  const record = { method: "PUT", key: uploadIdKey(key), headers } as const;
   await send({ ...record, body: bodyOf(Buffer.from(uploadId)) });
   const etags: string[] = [];
   try {
     for await (const part of parts) {
       const partNumber = String(etags.length + 1);
-      if (etags.length === MOST_PARTS) {
-        throw new StoreError(`${key} has more than ${MOST_PARTS} parts of ${PART_BYTES} bytes`);
+      if (etags.length === MAX_PARTS) {
+        throw new StoreError(`${key} has more than ${MAX_PARTS} parts of ${PART_BYTES} bytes`);
       }
       const query = { partNumber, uploadId };
       const answer = await send({ method: "PUT", key, query, body: bodyOf(part) });
@@ -40,19 +41,19 @@ export async function putParts(
     }
     const body = bodyOf(Buffer.from(renderParts(etags)));
     await send({ method: "POST", key, query: { uploadId }, body });
-    await send({ method: "DELETE", key: recordOf(key) });
+    await send({ method: "DELETE", key: uploadIdKey(key) });
   } catch (error) {
-    await discardParts(send, key).catch(() => {}); // the next one does it
+    await discardParts(send, key).catch(() => {}); // the next upload or deletion retries this
     throw error;
   }
 }
 
-/** Ends the upload of whoever sends this object now, or died over it. @throws StoreError */
+/** Aborts the running or abandoned multipart upload of this key, if any. @throws StoreError */
 export async function discardParts(send: Send, key: string): Promise<void> {
-  const record = await send({ method: "GET", key: recordOf(key) });
+  const record = await send({ method: "GET", key: uploadIdKey(key) });
   if (record === undefined) return;
   await send({ method: "DELETE", key, query: { uploadId: String(record.body) } });
-  await send({ method: "DELETE", key: recordOf(key) });
+  await send({ method: "DELETE", key: uploadIdKey(key) });
 }
 
 function renderParts(etags: readonly string[]): string {

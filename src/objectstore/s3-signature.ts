@@ -1,4 +1,4 @@
-// Pure: signature version 4 of one request to S3, which every place that speaks S3 takes.
+// Pure: signs a request with AWS Signature Version 4, which all S3-compatible services accept.
 
 import { createHmac } from "node:crypto";
 import { sha256 } from "../base/hash.ts";
@@ -7,25 +7,25 @@ import type { Secret } from "../base/secret.ts";
 export type S3Keys = {
   readonly accessKey: string;
   readonly secretKey: Secret;
-  /** Of keys that end. */
+  /** Set for temporary credentials. */
   readonly sessionToken?: Secret | undefined;
 };
 
-export type Unsigned = {
+export type UnsignedRequest = {
   readonly method: string;
   readonly host: string;
-  /** Encoded already, as it is sent. */
+  /** Already URL-encoded. */
   readonly path: string;
-  /** By encodeQuery. */
+  /** The result of encodeQuery(). */
   readonly query: string;
   readonly headers: Readonly<Record<string, string>>;
   /** SHA-256 of the body, hexadecimal. */
   readonly bodyHash: string;
 };
 
-/** All headers to be sent; `now` is milliseconds since 1970. */
+/** Returns all request headers, including Authorization. `now` is in milliseconds since 1970. */
 export function signedHeaders(
-  { method, host, path, query, headers, bodyHash }: Unsigned,
+  { method, host, path, query, headers, bodyHash }: UnsignedRequest,
   { keys, region, now }: {
     readonly keys: S3Keys;
     readonly region: string;
@@ -57,13 +57,13 @@ function hmac(key: string | Buffer, text: string): Buffer {
   return createHmac("sha256", key).update(text).digest();
 }
 
-/** Sorted, as the signature needs it. */
+/** The canonical query string: encoded and sorted, as the signature requires. */
 export function encodeQuery(query: Readonly<Record<string, string>>): string {
   return Object.entries(query).map(([name, value]) => `${encodePart(name)}=${encodePart(value)}`)
     .sort().join("&");
 }
 
-/** Everything but letters, digits and -._~ as %XX. */
+/** Percent-encodes everything except letters, digits and -._~. */
 function encodePart(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,

@@ -1,8 +1,8 @@
-// Pure: what is read of S3's answers.
+// Pure: reads the few elements that are needed from S3's XML responses.
 
 import type { StoredObject } from "./object-store.ts";
 
-/** The keys of one page, and the token by which the next one is asked for. */
+/** Returns the objects on one page of a listing, and the continuation token for the next page. */
 export function parseListing(xml: string): {
   readonly objects: readonly StoredObject[];
   readonly next: string | undefined;

@@ -1,11 +1,12 @@
-// S3 over HTTP/1.1 by few calls, which every look-alike has: PUT, GET, DELETE and ListObjectsV2, and for a dump those of
-// s3-parts.ts. Every body is signed with its SHA-256 and has a Content-MD5, which AWS demands in a bucket with Object Lock.
+// An S3 client over HTTP/1.1. It uses only calls that all S3-compatible services support: PUT, GET,
+// DELETE, ListObjectsV2, and multipart uploads (s3-parts.ts). Every body is signed with its
+// SHA-256. A PUT also has a Content-MD5, which AWS requires in a bucket with Object Lock.
 
 import { createHash } from "node:crypto";
+import { Agent } from "undici";
 import { backoffDelay } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
-import { Agent } from "../base/http-agent.ts";
 import type { Logger } from "../base/log.ts";
 import {
   assertKey,
@@ -17,14 +18,20 @@ import {
 } from "./object-store.ts";
 import {
   type Address,
-  judgeUnreached,
+  classifyNetworkError,
   redirectTarget,
   type Target,
   targetOf,
 } from "./s3-address.ts";
-import { type Answer, type Call, type Failure, judge, type Verdict } from "./s3-answer.ts";
+import {
+  type Answer,
+  type Call,
+  classifyResponse,
+  type Failure,
+  type Verdict,
+} from "./s3-answer.ts";
 import { exchange } from "./s3-exchange.ts";
-import { KeysUnavailableError } from "./s3-keys.ts";
+import { CredentialsUnavailableError } from "./s3-keys.ts";
 import { discardParts, getPart, putParts } from "./s3-parts.ts";
 import { encodeQuery, type S3Keys, signedHeaders } from "./s3-signature.ts";
 import { nextToken, parseFolders, parseListing } from "./s3-xml.ts";
@@ -32,38 +39,40 @@ import { nextToken, parseFolders, parseListing } from "./s3-xml.ts";
 export type S3Place = {
   readonly bucket: string;
   readonly region: string;
-  /** Without one, the region's at AWS. */
+  /** Defaults to the AWS endpoint of the region. */
   readonly endpoint?: string | undefined;
-  /** The bucket's name in the path, not in the host's name. */
+  /** Puts the bucket's name in the path instead of the host name. */
   readonly forcePathStyle: boolean;
-  /** PEM: the authority that signed the endpoint's certificate, if it is not one of the usual. */
+  /** The CA of the endpoint's certificate as PEM, if it is not a public CA. */
   readonly ca?: string | undefined;
-  /** Sent when an object is made. */
+  /** Extra headers for requests that create an object. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 };
 
 export type S3Options = {
   readonly place: S3Place;
-  /** Asked for each request: keys may end. */
+  /** Called for each request, because credentials can expire. */
   readonly keys: () => Promise<S3Keys>;
-  /** How long one call is tried again while the place is away or busy. */
-  readonly patienceMs: number;
+  /** How long a call is retried while the storage is unreachable or busy. */
+  readonly retryMs: number;
   readonly clock: Clock;
   /** Gets a warning for each retry. */
   readonly log?: Logger | undefined;
 };
 
-/** How long no byte may move. It doubles with each timeout of a call, so that a slow storage still gets its turn. */
-const FIRST_IDLE_MS = 10_000;
-const LONGEST_IDLE_MS = 120_000;
+/**
+ * The idle timeout. It doubles each time a call times out, so that a slow storage can still answer.
+ */
+const INITIAL_IDLE_TIMEOUT_MS = 10_000;
+const MAX_IDLE_TIMEOUT_MS = 120_000;
 const BACKOFF = { baseMs: 200, maxMs: 10_000, jitter: 1 };
-const NOTHING = bodyOf(Buffer.alloc(0));
+const EMPTY_BODY = bodyOf(Buffer.alloc(0));
 /** The redirects that keep method and body. */
 const REDIRECTS = new Set([307, 308]);
-const MOST_REDIRECTS = 3;
+const MAX_REDIRECTS = 3;
 
-/** One try of a call. */
-type Try = { readonly idleMs: number; readonly signal: AbortSignal };
+/** The settings of one attempt of a call. */
+type Attempt = { readonly idleMs: number; readonly signal: AbortSignal };
 
 export class S3Store implements ObjectStore {
   readonly #options: S3Options;
@@ -90,7 +99,8 @@ export class S3Store implements ObjectStore {
     const call: Call = { method: "PUT", key, body, headers: this.#headers };
     const answer = await this.#call(call, signal);
     if (answer?.headers["etag"] !== undefined) return;
-    // One proxy removes the ETag, another answers an empty 200 to everything.
+    // Without an ETag, read the object back: some proxies strip the header, and others answer every
+    // request with an empty 200.
     if ((await this.get(key, signal))?.equals(body.data)) return;
     throw this.#error(call, {
       seen: "the request was accepted, but the object cannot be read back",
@@ -165,11 +175,11 @@ export class S3Store implements ObjectStore {
 
   /** Undefined if a GET or DELETE finds no such object. */
   async #call(call: Call, signal: AbortSignal): Promise<Answer | undefined> {
-    const { clock, log, patienceMs } = this.#options;
-    const end = clock.monotonic() + patienceMs;
+    const { clock, log, retryMs } = this.#options;
+    const end = clock.monotonic() + retryMs;
     // A storage may be silent for long while it joins the parts of an upload.
     const isJoining = call.method === "POST" && call.body !== undefined;
-    let idleMs = isJoining ? LONGEST_IDLE_MS : FIRST_IDLE_MS;
+    let idleMs = isJoining ? MAX_IDLE_TIMEOUT_MS : INITIAL_IDLE_TIMEOUT_MS;
     for (let attempt = 0;; attempt++) {
       const verdict = await this.#attempt(call, { idleMs, signal });
       if (verdict.type === "done") return verdict.answer;
@@ -188,45 +198,45 @@ export class S3Store implements ObjectStore {
         secondsLeft: Math.round((end - clock.monotonic()) / 1000),
       });
       const isTimeout = verdict.cause instanceof Error && verdict.cause.name === "TimeoutError";
-      if (isTimeout) idleMs = Math.min(2 * idleMs, LONGEST_IDLE_MS);
+      if (isTimeout) idleMs = Math.min(2 * idleMs, MAX_IDLE_TIMEOUT_MS);
       await clock.sleep(waitMs, signal);
     }
   }
 
   /** True if a listing proves that there is no such object. Some proxies replace the storage's 404 by their own page. */
-  async #isUnlisted(key: string, thisTry: Try): Promise<boolean> {
+  async #isUnlisted(key: string, thisTry: Attempt): Promise<boolean> {
     const verdict = await this.#attempt(listCall({ prefix: key }), thisTry);
     if (verdict.type !== "done") return false;
     const { next, objects } = parseListing(String(verdict.answer.body));
     return next === undefined && objects.every((object) => object.key !== key);
   }
 
-  async #attempt(call: Call, thisTry: Try): Promise<Verdict> {
+  async #attempt(call: Call, thisTry: Attempt): Promise<Verdict> {
     try {
       return await this.#follow(call, thisTry);
     } catch (cause) {
       thisTry.signal.throwIfAborted();
-      if (cause instanceof KeysUnavailableError) {
+      if (cause instanceof CredentialsUnavailableError) {
         return { type: "failed", isTransient: true, seen: cause.message, remedy: cause.remedy };
       }
-      if (cause instanceof StoreError) throw cause; // there are no keys
+      if (cause instanceof StoreError) throw cause; // the credentials are missing or invalid
       const seen = describeError(cause);
-      return { type: "failed", seen, cause, ...judgeUnreached(seen, this.#address) };
+      return { type: "failed", seen, cause, ...classifyNetworkError(seen, this.#address) };
     }
   }
 
-  /** Sends the call, and again wherever the same service redirects it. */
-  async #follow(call: Call, thisTry: Try): Promise<Verdict> {
+  /** Sends the call and follows redirects within the same service. */
+  async #follow(call: Call, thisTry: Attempt): Promise<Verdict> {
     let target = targetOf(this.#address, call.key);
     for (let redirects = 0;; redirects++) {
       const answer = await this.#send(call, target, thisTry);
       const { location } = answer.headers;
       if (answer.status < 300 || answer.status >= 400 || location === undefined) {
-        return judge(call, answer);
+        return classifyResponse(call, answer);
       }
       const to = new URL(location, `${target.protocol}//${target.host}${target.path}`);
       const next = redirectTarget(target, to, this.#address.bucket);
-      if (next === undefined || !REDIRECTS.has(answer.status) || redirects === MOST_REDIRECTS) {
+      if (next === undefined || !REDIRECTS.has(answer.status) || redirects === MAX_REDIRECTS) {
         return {
           type: "failed",
           isTransient: false,
@@ -238,9 +248,9 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async #send(call: Call, target: Target, { idleMs, signal }: Try): Promise<Answer> {
+  async #send(call: Call, target: Target, { idleMs, signal }: Attempt): Promise<Answer> {
     const { clock, keys, place: { region } } = this.#options;
-    const { method, range, body = NOTHING } = call;
+    const { method, range, body = EMPTY_BODY } = call;
     const { host, path, protocol } = target;
     const query = encodeQuery(call.query ?? {});
     const headers = {
@@ -266,7 +276,7 @@ export class S3Store implements ObjectStore {
   }
 
   #error(call: Call, failure: Pick<Failure, "cause" | "remedy" | "seen">): StoreError {
-    const { cause, remedy = "see what the storage says of it", seen } = failure;
+    const { cause, remedy = "check the storage's documentation for this error", seen } = failure;
     return new StoreError(`cannot ${this.#describe(call)}: ${seen}; ${remedy}`, { cause });
   }
 }

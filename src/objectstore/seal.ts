@@ -1,27 +1,32 @@
-// How bytes are kept in a storage: compressed, and encrypted if there is a key. Each piece is sealed under its name, so
-// that nobody can put one in the place of another.
+// Seals data for the backup storage: compresses it and, if there is a key, encrypts it. The
+// object's name is authenticated with the data, so one encrypted object cannot be swapped for
+// another.
 
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import { constants, zstdCompress, zstdDecompress } from "node:zlib";
 
-export type SealKey = { readonly bytes: Buffer; /** Tells keys apart. */ readonly id: string };
+/** An encryption key. Its `id` identifies the key without revealing it. */
+export type SealKey = { readonly bytes: Buffer; readonly id: string };
 
 const CIPHER = "aes-256-gcm";
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-export const SHORTEST_KEY = 32;
-/** Other levels cost four times as much and save nothing of files that a database writes. */
-const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+export const MIN_KEY_LENGTH = 32;
+/** On database files, higher zstd levels cost four times the CPU and save no space. */
+const ZSTD_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-const compress = promisify(zstdCompress) as (data: Buffer, how: typeof FAST) => Promise<Buffer>;
+const compress = promisify(zstdCompress) as (
+  data: Buffer,
+  how: typeof ZSTD_OPTIONS,
+) => Promise<Buffer>;
 const decompress = promisify(zstdDecompress) as (data: Buffer) => Promise<Buffer>;
 
-/** The key that belongs to the text in a Secret. @throws when it is too short to be one */
+/** Derives the encryption key from the text in a Secret. @throws if the text is too short */
 export function sealKey(text: string): SealKey {
-  if (text.length < SHORTEST_KEY) {
+  if (text.length < MIN_KEY_LENGTH) {
     throw new Error(
-      `the encryption key has ${text.length} characters and needs ${SHORTEST_KEY}: openssl rand -base64 32 makes one`,
+      `the encryption key has ${text.length} characters and needs ${MIN_KEY_LENGTH}: generate one with openssl rand -base64 32`,
     );
   }
   const derive = (purpose: string, length: number) =>
@@ -30,7 +35,7 @@ export function sealKey(text: string): SealKey {
 }
 
 export async function seal(data: Buffer, name: string, key?: SealKey): Promise<Buffer> {
-  const packed = await compress(data, FAST);
+  const packed = await compress(data, ZSTD_OPTIONS);
   if (key === undefined) return packed;
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv(CIPHER, key.bytes, nonce).setAAD(Buffer.from(name));
@@ -40,8 +45,8 @@ export async function seal(data: Buffer, name: string, key?: SealKey): Promise<B
 const ZSTD_MAGIC = 0xfd2fb528;
 
 /**
- * For the archive, whose key may have been set, changed or removed at any time. Returns undefined if the data is damaged or
- * none of the keys fits.
+ * Tries each key, because the binary log archive's key may have been set, changed or removed at any
+ * time. Returns undefined if the data is damaged or no key fits.
  */
 export async function unsealWithAny(
   data: Buffer,
@@ -58,7 +63,7 @@ export async function unsealWithAny(
 export const isEncrypted = (data: Buffer): boolean =>
   data.length >= NONCE_BYTES + TAG_BYTES && data.readUInt32LE(0) !== ZSTD_MAGIC;
 
-/** @throws when it was not sealed so */
+/** Decrypts and decompresses. @throws if the data is damaged, or the name or the key is wrong */
 export async function unseal(data: Buffer, name: string, key?: SealKey): Promise<Buffer> {
   if (key === undefined) return await decompress(data);
   const end = data.length - TAG_BYTES;

@@ -1,22 +1,26 @@
-// Work that only one process may do at a time: leading, for the operator, and short actions, for agents.
+// A lock on a Kubernetes Lease, used for the operator's leader election and for the agents' group
+// actions.
 //
-// A Lease is not a fence: its holder has to stop by itself before others may take it. So a hold counts from
-// before its renewal was sent, ends earlier than others believe, and ends at once when the machine was
-// suspended. It is kept over the client's own connection for that, always by resourceVersion. Another
-// process's clock is never compared with ours: a holder is alive as long as its record keeps changing.
+// A Lease does not fence its holder, so the holder must stop by itself before another process may
+// take over. It therefore measures its hold from before the renewal was sent, gives up earlier than
+// the duration that others wait, and gives up at once after a machine suspend.
+//
+// Lease requests use their own connection, and every update is conditional on the resourceVersion.
+// Clocks of different processes are never compared: a holder counts as alive while its record keeps
+// changing.
 
 import { type Clock, formatMicroTime, startDeadline, stopwatch } from "../base/clock.ts";
 import { abortReason } from "../base/errors.ts";
-import { type Logger, newsOf } from "../base/log.ts";
+import { firstTimeFilter, type Logger } from "../base/log.ts";
 import { isAlreadyExists, isConflict } from "../kube/api-error.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Lease } from "../kube/object.ts";
 import { leases } from "../kube/resource.ts";
 
 const DEFAULTS = {
-  mayCreate: false, // makes the Lease when it does not exist; agents have no right to that
-  leaseDurationMs: 15_000, // how long others wait after our last sign of life
-  /** How long after the last successful renewal we still count it as ours; less than the above. */
+  mayCreate: false, // creates a missing Lease; agents lack the permission
+  leaseDurationMs: 15_000, // how long others wait after the last renewal
+  /** How long a renewal keeps the Lease held locally. Must be less than leaseDurationMs. */
   renewDeadlineMs: 10_000,
   retryPeriodMs: 2_000,
 };
@@ -26,81 +30,86 @@ export type LeaseOptions = Partial<typeof DEFAULTS> & {
   client: KubeClient;
   namespace: string;
   name: string;
-  identity: string; // unique among all who may hold it
+  identity: string; // unique among all candidates
   clock: Clock;
   log: Logger;
 };
 
-/** A Lease that is ours until released or lost. */
+/** A Lease that this process holds until it is released or lost. */
 export interface HeldLease {
-  /** Aborted when the Lease is lost: what it protects must end at once. */
+  /** Aborted when the Lease is lost. The protected work must then stop at once. */
   readonly lost: AbortSignal;
-  /** To be asked right before an irrevocable step. */
-  stillMine(): boolean;
-  /** Stops renewing and gives the Lease up, unless it was lost before. */
+  /** Check this right before every irreversible step. */
+  isStillHeld(): boolean;
+  /** Stops renewing, and releases the Lease unless it was already lost. */
   release(): Promise<void>;
 }
 
 type LeaseRecord = NonNullable<Lease["spec"]>;
 type Render = (before: LeaseRecord) => LeaseRecord;
 
-/** A Lease as last seen, and since when (our monotonic milliseconds) its record has looked like that. */
+/** The Lease as last read, and the local monotonic time since which its spec has not changed. */
 export type LeaseView = { readonly lease: Lease; readonly unchangedSince: number };
 
 export class LeaseLock {
   readonly #options: Required<LeaseOptions>;
   #view: LeaseView | undefined;
-  #sinceSent: (() => number) | undefined; // milliseconds since the renewal that counts was sent
-  #action: string | undefined; // what it is wanted for, while it is held or asked for
+  #sinceSent: (() => number) | undefined; // milliseconds since the last successful renewal was sent
+  #action: string | undefined; // the purpose, while the Lease is held or being acquired
 
-  /** @throws when the times do not leave room for each other. */
+  /** @throws if the durations are inconsistent or the identity is empty */
   constructor(options: LeaseOptions) {
     this.#options = { ...DEFAULTS, ...options, client: options.client.onLane("lease") };
     const { identity, leaseDurationMs, renewDeadlineMs, retryPeriodMs } = this.#options;
-    const longestMs = 1.2 * retryPeriodMs; // between two looks of acquire()
+    const longestMs = 1.2 * retryPeriodMs; // the longest interval between two attempts of acquire()
     if (leaseDurationMs <= renewDeadlineMs || renewDeadlineMs <= longestMs || retryPeriodMs <= 0) {
       const times = `duration ${leaseDurationMs} > renew deadline ${renewDeadlineMs}`;
-      throw new Error(`lease times do not fit: ${times} > 1.2 × retry period ${retryPeriodMs} ms`);
+      throw new Error(
+        `inconsistent lease durations, required: ${times} > 1.2 × retry period ${retryPeriodMs} ms`,
+      );
     }
     if (identity === "") throw new Error(`lease ${options.name}: the identity is empty`);
   }
 
-  /** Whether it is ours at this moment. To be asked right before anything that must not be done by two. */
+  /** Whether this process holds the Lease now. Check it right before each exclusive action. */
   get held(): boolean {
     return this.#leftMs > 0;
   }
 
-  /** Who holds it by the last look; empty when nobody. */
+  /** The holder's identity when the Lease was last read, or "" if it was free. */
   get holder(): string {
     return this.#view?.lease.spec?.holderIdentity ?? "";
   }
 
-  /** Waits for the Lease, then keeps it; undefined after an abort. */
+  /** Waits for the Lease and keeps renewing it. Returns undefined if aborted. */
   async acquire(signal: AbortSignal): Promise<HeldLease | undefined> {
     const { clock, log, name, retryPeriodMs } = this.#options;
-    const isNews = newsOf(1);
+    const isNewHolder = firstTimeFilter(1);
     while (!signal.aborted) {
       const held = await this.tryAcquire("lead", signal).catch((error: unknown) => {
-        if (!signal.aborted) log.warn("lease not read", { lease: name, err: error });
+        if (!signal.aborted) log.warn("cannot acquire the lease", { lease: name, err: error });
       });
       if (held) return held;
       const { holder } = this;
-      if (holder && isNews(holder)) log.info("waiting for the lease", { lease: name, holder });
-      // Spread, so that candidates do not ask in step; little, so that a dead leader is followed soon.
+      if (holder && isNewHolder(holder)) log.info("waiting for the lease", { lease: name, holder });
+      // Jitter keeps candidates from polling in step. It is small, so that failover stays fast.
       const waitMs = retryPeriodMs * (1 + clock.random() / 5);
-      await clock.sleep(waitMs, signal).catch(() => {}); // the loop sees it
+      await clock.sleep(waitMs, signal).catch(() => {}); // the loop condition handles the abort
     }
     return undefined;
   }
 
-  /** Takes the Lease, noting for what, and renews it in the background. Throws when nothing is known. */
+  /**
+   * Tries once to take the Lease, records `action` on it and renews it in the background. Returns
+   * undefined if it is already held. Throws if a request fails.
+   */
   async tryAcquire(action: string, signal: AbortSignal): Promise<HeldLease | undefined> {
-    if (this.#action !== undefined) return undefined; // wanted by us already
+    if (this.#action !== undefined) return undefined; // this process already holds or is acquiring it
     this.#action = action;
     let taken = false;
     try {
-      taken = await this.#hold(signal);
-      return taken ? this.#keep(signal) : undefined; // it is somebody else's
+      taken = await this.#takeOrRenew(signal);
+      return taken ? this.#startRenewing(signal) : undefined;
     } finally {
       if (!taken) this.#action = undefined;
     }
@@ -110,22 +119,24 @@ export class LeaseLock {
     return this.#sinceSent ? this.#options.renewDeadlineMs - this.#sinceSent() : 0;
   }
 
-  #keep(parent: AbortSignal): HeldLease {
+  #startRenewing(parent: AbortSignal): HeldLease {
     const { clock, log, name } = this.#options;
-    const [lost, ending] = [new AbortController(), new AbortController()];
+    const lost = new AbortController();
+    const ending = new AbortController();
     const renewed = this.#renew(ending.signal).then(() => {
       if (!ending.signal.aborted) lost.abort(abortReason(`the lease ${name} was lost`));
     });
-    // Renewed until here, also after the parent was aborted: nobody may begin while we wind up.
+    // Renewal continues until release(), even after `parent` is aborted, so that no other process
+    // starts while this one is still finishing.
     const release = async (): Promise<void> => {
       ending.abort();
       await renewed;
       if (this.held) {
-        this.#sinceSent = undefined; // first: from now on somebody else may have it
+        this.#sinceSent = undefined; // clear first: another process may take over during the write
         this.#action = "";
         const time = formatMicroTime(clock.now());
-        // Best effort: it expires by itself.
-        await this.#write((before) => renderReleased(before, time)).catch((error: unknown) =>
+        // Best effort: the Lease expires anyway.
+        await this.#write((before) => renderReleasedLease(before, time)).catch((error: unknown) =>
           log.debug("lease not released", { lease: name, err: error })
         );
       }
@@ -134,7 +145,7 @@ export class LeaseLock {
     let released: Promise<void> | undefined;
     return {
       lost: lost.signal,
-      stillMine: () => released === undefined && this.held && !parent.aborted,
+      isStillHeld: () => released === undefined && this.held && !parent.aborted,
       release: () => released ??= release(),
     };
   }
@@ -142,42 +153,43 @@ export class LeaseLock {
   async #renew(signal: AbortSignal): Promise<void> {
     const { clock, log, name, retryPeriodMs } = this.#options;
     while (this.held && !signal.aborted) {
-      await clock.sleep(Math.min(retryPeriodMs, this.#leftMs), signal).catch(() => {}); // seen below
+      await clock.sleep(Math.min(retryPeriodMs, this.#leftMs), signal).catch(() => {}); // the abort is handled below
       if (signal.aborted || !this.held) return;
-      await this.#hold(signal).catch((error: unknown) => {
+      await this.#takeOrRenew(signal).catch((error: unknown) => {
         if (!signal.aborted) log.warn("lease not renewed", { lease: name, err: error });
       });
     }
   }
 
-  async #hold(parent: AbortSignal): Promise<boolean> {
+  async #takeOrRenew(parent: AbortSignal): Promise<boolean> {
     const { clock, identity, leaseDurationMs: durationMs } = this.#options;
     const sinceSent = stopwatch(clock);
     const renewal = { identity, time: formatMicroTime(clock.now()), durationMs };
-    const wrote = await this.#write((before) => renderHeld(before, renewal), parent);
+    const wrote = await this.#write((before) => renderHeldLease(before, renewal), parent);
     if (wrote) this.#sinceSent = sinceSent;
     return wrote;
   }
 
-  // Writes the record if that is allowed. Two such attempts fit into the time that a hold is valid, and an
-  // answer that comes when the hold has ended is too late: its holder must be told in time.
+  // Writes the record if this process may hold the Lease. The timeout leaves time for two attempts
+  // within the renew deadline, and never outlasts the current hold, so that a loss is noticed in
+  // time.
   async #write(render: Render, parent?: AbortSignal): Promise<boolean> {
     const { clock, identity, renewDeadlineMs } = this.#options;
     const limitMs = Math.min(renewDeadlineMs / 2, this.held ? this.#leftMs : Infinity);
     const { signal, clear } = startDeadline(clock, limitMs, parent);
     try {
-      // Ours and unchanged: one request instead of two. Whatever hinders it, looking tells.
+      // A holder updates without reading first. If that fails, the read below shows why.
       if (this.held && await this.#put(render, signal).catch(() => false)) return true;
-      const view = await this.#look(signal);
+      const view = await this.#read(signal);
       if (mayHold(view, identity, clock.monotonic())) return await this.#put(render, signal);
-      this.#sinceSent = undefined; // also if we held it: somebody took it from us
+      this.#sinceSent = undefined; // another process holds it, possibly after taking it over
       return false;
     } finally {
       clear();
     }
   }
 
-  async #look(signal: AbortSignal): Promise<LeaseView> {
+  async #read(signal: AbortSignal): Promise<LeaseView> {
     const { client, clock, mayCreate, namespace, name } = this.#options;
     const found = await client.of(leases).get({ namespace, name }, signal);
     if (!found && !mayCreate) throw new Error(`Lease ${namespace}/${name} does not exist`);
@@ -186,10 +198,10 @@ export class LeaseLock {
     return this.#view = observeLease(this.#view, lease, clock.monotonic());
   }
 
-  // False when somebody else has written since we looked.
+  // Returns false if another process has written the Lease since it was read.
   async #put(render: Render, signal: AbortSignal): Promise<boolean> {
     const { client, clock } = this.#options;
-    const { lease } = this.#view ?? await this.#look(signal);
+    const { lease } = this.#view ?? await this.#read(signal);
     const annotations = { ...lease.metadata.annotations, [ACTION_ANNOTATION]: this.#action ?? "" };
     const metadata = { ...lease.metadata, annotations };
     const next: Lease = { ...lease, metadata, spec: render(lease.spec ?? {}) };
@@ -206,21 +218,21 @@ export class LeaseLock {
   }
 }
 
-/** The view after reading a Lease: a record that looks the same has been so since before. */
+/** Updates the view after a read. `unchangedSince` is kept if the spec has not changed. */
 export function observeLease(before: LeaseView | undefined, lease: Lease, now: number): LeaseView {
   const same = before && JSON.stringify(before.lease.spec) === JSON.stringify(lease.spec);
   return { lease, unchangedSince: same ? before.unchangedSince : now };
 }
 
-/** Whether `identity` may write itself into this Lease at `now`: ours, given up, or expired. */
+/** Whether `identity` may take the Lease: it already holds it, or the Lease is free or expired. */
 export function mayHold(view: LeaseView, identity: string, now: number): boolean {
   const { holderIdentity = "", leaseDurationSeconds = 0 } = view.lease.spec ?? {};
   const free = holderIdentity === "" || holderIdentity === identity;
   return free || now >= view.unchangedSince + leaseDurationSeconds * 1000;
 }
 
-/** The record to write when we renew or take; `time` is the wall clock as MicroTime, for people. */
-export function renderHeld(
+/** The Lease spec for taking or renewing. `time` is a MicroTime and only informational. */
+export function renderHeldLease(
   record: LeaseRecord,
   { identity, time, durationMs }: { identity: string; time: string; durationMs: number },
 ): LeaseRecord {
@@ -235,7 +247,7 @@ export function renderHeld(
   };
 }
 
-/** The record to write when we give it up: nobody has to wait. */
-export function renderReleased(record: LeaseRecord, time: string): LeaseRecord {
+/** The Lease spec for releasing. It has no holder, so another process can take over at once. */
+export function renderReleasedLease(record: LeaseRecord, time: string): LeaseRecord {
   return { ...record, holderIdentity: "", leaseDurationSeconds: 1, renewTime: time };
 }

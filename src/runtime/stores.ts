@@ -1,5 +1,5 @@
-// What a process watches, once for all of its controllers: each kind has one store and one watch (one for each
-// namespace, where only some are watched), however many controllers want keys of its objects.
+// The caches that all controllers of a process share. Each kind has one store and one watch, or one
+// watch per namespace if only some namespaces are watched.
 
 import { untilAborted } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
@@ -11,54 +11,56 @@ import { watch } from "../kube/watch.ts";
 import type { WatcherEvent } from "../kube/watcher.ts";
 import type { MetricsOptions } from "./metrics.ts";
 
-/** One kind, and which of its objects are watched: all of them, if nothing else is said. */
+/** A kind to watch. By default all its objects in all namespaces are watched. */
 export interface Watched<T extends KubeObject = KubeObject> {
   type: ResourceType<T>;
   namespaces?: readonly string[];
   labelSelector?: string;
   indexes?: Indexes<T>;
-  /** Spec and status are parsed when they are read from the store: not for keys and indexes. */
+  /**
+   * Parses spec and status only when read from the store. Key and index functions do not see them.
+   */
   deferred?: boolean;
-  /** There may be thousands: the whole state is asked for in gzip. */
+  /** Requests the initial list in gzip. For kinds with thousands of objects. */
   compressed?: boolean;
-  /** The process is ready without it. */
+  /** Readiness does not wait for this store. */
   isOptional?: boolean;
-  /** The watch starts when this resolves: for a kind that may not be installed. */
+  /** Delays the watch until this resolves. For a kind whose CRD may not be installed. */
   after?: Promise<void>;
 }
 
-/** The name is in metrics, as their label `controller`. */
+/** `name` becomes the label `controller` of the watch metrics. */
 export type StoresOptions = MetricsOptions & {
   client: KubeClient;
   watched: readonly Watched[];
   log: Logger;
 };
 
-type Tell = (change: StoreChange<KubeObject>) => void;
-type Kept = {
+type Listener = (change: StoreChange<KubeObject>) => void;
+type Cache = {
   watched: Watched;
   writer: StoreWriter<KubeObject>;
-  whole: PromiseWithResolvers<void>;
-  told: Tell[];
+  synced: PromiseWithResolvers<void>;
+  listeners: Listener[];
 };
 
 export class Stores {
   readonly #options: StoresOptions;
-  readonly #kept: readonly Kept[];
+  readonly #caches: readonly Cache[];
 
   constructor(options: StoresOptions) {
     this.#options = options;
-    this.#kept = options.watched.map((watched) => ({
+    this.#caches = options.watched.map((watched) => ({
       watched,
       writer: new StoreWriter(watched.indexes, namespacesOf(watched)),
-      whole: Promise.withResolvers(),
-      told: [],
+      synced: Promise.withResolvers(),
+      listeners: [],
     }));
   }
 
-  /** Kinds whose store does not hold a whole state yet, and has to. */
+  /** The required kinds whose stores have not synced yet. */
   get missing(): string[] {
-    return this.#kept.filter(({ watched, writer }) => !writer.synced && !watched.isOptional)
+    return this.#caches.filter(({ watched, writer }) => !writer.synced && !watched.isOptional)
       .map(({ watched }) => watched.type.kind);
   }
 
@@ -66,54 +68,57 @@ export class Stores {
     return this.#find(type).writer as unknown as Store<T>;
   }
 
-  /** Tells of every change of such an object, after the store has it. `tell` must not throw. */
-  follow(type: ResourceType<KubeObject>, tell: Tell): void {
-    this.#find(type).told.push(tell);
+  /** Calls `listener` after each change of the kind's store. It must not throw. */
+  follow(type: ResourceType<KubeObject>, listener: Listener): void {
+    this.#find(type).listeners.push(listener);
   }
 
-  /** Resolves when each of these has a whole state. */
-  async whole(types: readonly ResourceType<KubeObject>[]): Promise<void> {
-    await Promise.all(types.map((type) => this.#find(type).whole.promise));
+  /** Resolves when the stores of all these kinds have synced. */
+  async untilSynced(types: readonly ResourceType<KubeObject>[]): Promise<void> {
+    await Promise.all(types.map((type) => this.#find(type).synced.promise));
   }
 
   /** Watches until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
-    const watches = this.#kept.flatMap((kept) =>
-      namespacesOf(kept.watched).map((namespace) => this.#watch(kept, namespace, signal))
+    const watches = this.#caches.flatMap((cache) =>
+      namespacesOf(cache.watched).map((namespace) => this.#watch(cache, namespace, signal))
     );
     await Promise.all(watches);
   }
 
-  #find({ group, kind }: ResourceType<KubeObject>): Kept {
-    const found = this.#kept.find(({ watched: { type } }) =>
+  #find({ group, kind }: ResourceType<KubeObject>): Cache {
+    const found = this.#caches.find(({ watched: { type } }) =>
       type.kind === kind && type.group === group
     );
     if (!found) throw new Error(`${kind} is not watched`);
     return found;
   }
 
-  async #watch(kept: Kept, namespace: string, signal: AbortSignal): Promise<void> {
+  async #watch(cache: Cache, namespace: string, signal: AbortSignal): Promise<void> {
     const { client, clock, log, metrics, name } = this.#options;
-    const { counter } = metrics.labelled({ controller: name, kind: kept.watched.type.kind });
+    const { counter } = metrics.labelled({ controller: name, kind: cache.watched.type.kind });
     const options = {
-      ...kept.watched,
-      ...{ client, clock, log, namespace: namespace || undefined },
+      ...cache.watched,
+      client,
+      clock,
+      log,
+      namespace: namespace || undefined,
       take: (event: WatcherEvent<KubeObject>) => {
-        const changes = kept.writer.handle(event, namespace);
-        for (const change of changes) for (const tell of kept.told) tell(change);
-        if (event.type === "initDone" && kept.writer.synced) kept.whole.resolve();
+        const changes = cache.writer.handle(event, namespace);
+        for (const change of changes) for (const listener of cache.listeners) listener(change);
+        if (event.type === "initDone" && cache.writer.synced) cache.synced.resolve();
       },
-      onRestart: counter("watch_restarts_total", "Watches opened again"),
-      onUnreadable: counter("watch_unreadable_total", "Not understood"),
+      onRestart: counter("watch_restarts_total", "Watches that had to be reopened"),
+      onUnreadable: counter("watch_unreadable_total", "Watch events that could not be parsed"),
     };
-    if (kept.watched.after) await Promise.race([kept.watched.after, untilAborted(signal)]);
+    if (cache.watched.after) await Promise.race([cache.watched.after, untilAborted(signal)]);
     await watch(options, signal).catch((error: unknown) => {
-      if (!signal.aborted) throw error; // it ends by abort only
+      if (!signal.aborted) throw error; // a watch ends only when aborted
     });
   }
 }
 
-/** Each has a watch of its own; "" is all there are. */
+/** The namespaces that each get a watch. "" stands for all namespaces. */
 function namespacesOf({ namespaces }: Watched): readonly string[] {
   return namespaces?.length ? namespaces : [""];
 }

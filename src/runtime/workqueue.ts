@@ -1,6 +1,6 @@
-// Which keys need work, each at most once at a time: client-go's queue with its delays and default rate
-// limits. Knows nothing of what a key means. Methods are synchronous, so that no two workers can see a
-// half-made change; only the promise of get() waits.
+// A workqueue like client-go's, with delays and the same default rate limits. A key is processed by
+// at most one worker at a time. All state changes are synchronous, so workers never see a partial
+// update.
 
 import { backoffDelay } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -8,46 +8,49 @@ import { TokenBucket } from "../base/token-bucket.ts";
 import { type MetricsOptions, queueMetrics } from "./metrics.ts";
 
 const RETRY = { baseMs: 5, maxMs: 1_000_000, jitter: 0 };
-// All keys together: after the first hundred, ten retries a second.
-const OVERALL = { burst: 100, everyMs: 100 };
+// The rate limit for all keys together: a burst of 100 retries, then ten per second.
+const OVERALL_RATE_LIMIT = { burst: 100, everyMs: 100 };
 
 export type WorkqueueOptions = MetricsOptions & {
-  /** A key is not handed out again for so long after done(): what changes meanwhile is one piece of work. */
-  readonly restMs?: number;
+  /**
+   * After done(), a key is held back for this long, so that a burst of changes causes one
+   * reconcile.
+   */
+  readonly debounceMs?: number;
 };
 
 export class Workqueue {
   readonly #clock: Clock;
   readonly #metrics: ReturnType<typeof queueMetrics>;
   readonly #overall: TokenBucket;
-  /** Keys that need work, and since when; their order is the queue. Whoever is being worked on is passed over. */
+  /** The queue: waiting keys and when each was added. A key that is being processed is skipped. */
   readonly #dirty = new Map<string, number>();
-  readonly #processing = new Map<string, number>(); // keys handed out and not done, since when
-  /** When each delayed key is due (monotonic), and its timer; an earlier time replaces a later one. */
+  readonly #processing = new Map<string, number>(); // keys in progress, with their start times
+  /** The monotonic due time and the timer of each delayed key. */
   readonly #delayed = new Map<string, { dueAt: number; cancel: () => void }>();
-  readonly #restMs: number;
-  readonly #resting = new Map<string, () => void>(); // keys that were worked on just now: ends the rest's timer
-  readonly #failures = new Map<string, number>(); // in a row, by key; forget() removes them
-  readonly #waiters: ((key: string | undefined) => void)[] = []; // who waits for a key
+  readonly #debounceMs: number;
+  readonly #debouncing = new Map<string, () => void>(); // debounced keys, with their timers' cancel functions
+  readonly #failures = new Map<string, number>(); // consecutive failures per key
+  readonly #waiters: ((key: string | undefined) => void)[] = []; // pending get() calls
   readonly #drained = Promise.withResolvers<void>();
   #shuttingDown = false;
 
   constructor(options: WorkqueueOptions) {
     this.#clock = options.clock;
-    this.#restMs = options.restMs ?? 0;
+    this.#debounceMs = options.debounceMs ?? 0;
     this.#metrics = queueMetrics(options, { waiting: this.#dirty, working: this.#processing });
-    this.#overall = new TokenBucket(OVERALL, options.clock.monotonic());
+    this.#overall = new TokenBucket(OVERALL_RATE_LIMIT, options.clock.monotonic());
   }
 
-  /** The key needs work from now on. Adding it again before it is handed out changes nothing. */
+  /** Queues the key, unless it is already waiting. */
   add(key: string): void {
     if (this.#shuttingDown || this.#dirty.has(key)) return;
     this.#dirty.set(key, this.#clock.monotonic());
     this.#metrics.added();
-    this.#serve();
+    this.#dispatch();
   }
 
-  /** add() after ms. Of several delays for one key only the earliest counts. */
+  /** Queues the key after `ms`. If it is already delayed, the earlier time wins. */
   addAfter(key: string, ms: number): void {
     if (this.#shuttingDown) return;
     this.#metrics.retried();
@@ -63,61 +66,64 @@ export class Workqueue {
     this.#delayed.set(key, { dueAt, cancel });
   }
 
-  /** addAfter() a delay that doubles with every call since forget(), 5 ms up to 1000 s, or OVERALL's. */
+  /**
+   * Queues the key after its backoff, which doubles from 5 ms to 1000 s until forget() is called.
+   * The overall rate limit may delay it further.
+   */
   addRateLimited(key: string): void {
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
-    const ownMs = backoffDelay(failures, RETRY, () => 0);
-    this.addAfter(key, Math.max(ownMs, this.#overall.reserveMs(this.#clock.monotonic())));
+    const backoffMs = backoffDelay(failures, RETRY, () => 0);
+    this.addAfter(key, Math.max(backoffMs, this.#overall.reserveMs(this.#clock.monotonic())));
   }
 
-  /** The key is well: its next failure is the first again. */
+  /** Resets the key's backoff. */
   forget(key: string): void {
     this.#failures.delete(key);
   }
 
-  /** The next key, which the caller must give back with done(); undefined when all is over. */
+  /** Waits for the next key, which the caller must pass to done(). Undefined after shutdown. */
   get(): Promise<string | undefined> {
     return new Promise((resolve) => {
       this.#waiters.push(resolve);
-      this.#serve();
+      this.#dispatch();
     });
   }
 
-  /** Work on the key has ended, well or not. */
+  /** Marks the key as no longer being processed, whether or not the work succeeded. */
   done(key: string): void {
     this.#metrics.finished(key);
     this.#processing.delete(key);
-    const again = this.#dirty.get(key);
-    if (again !== undefined) {
-      this.#dirty.delete(key); // it goes to the end
-      this.#dirty.set(key, again);
+    const queuedAt = this.#dirty.get(key);
+    if (queuedAt !== undefined) {
+      this.#dirty.delete(key); // move it to the end of the queue
+      this.#dirty.set(key, queuedAt);
     }
-    if (this.#restMs > 0 && !this.#shuttingDown) {
-      const rested = () => {
-        this.#resting.delete(key);
-        this.#serve();
+    if (this.#debounceMs > 0 && !this.#shuttingDown) {
+      const release = () => {
+        this.#debouncing.delete(key);
+        this.#dispatch();
       };
-      this.#resting.set(key, this.#clock.setTimer(this.#restMs, rested));
+      this.#debouncing.set(key, this.#clock.setTimer(this.#debounceMs, release));
     }
-    this.#serve();
+    this.#dispatch();
   }
 
-  /** Takes nothing more in, drops what is delayed. Resolves when what was queued has been given back. */
+  /** Stops accepting keys and drops the delayed ones. Resolves when all queued keys are done. */
   shutDown(): Promise<void> {
     this.#shuttingDown = true;
     for (const { cancel } of this.#delayed.values()) cancel();
-    for (const cancel of this.#resting.values()) cancel();
-    this.#resting.clear();
-    this.#serve();
+    for (const cancel of this.#debouncing.values()) cancel();
+    this.#debouncing.clear();
+    this.#dispatch();
     return this.#drained.promise;
   }
 
-  // The only place where keys meet those who wait for them.
-  #serve(): void {
+  // Hands queued keys to waiting workers.
+  #dispatch(): void {
     for (const key of this.#dirty.keys()) {
-      // done(), or the end of its rest, comes back here.
-      if (this.#processing.has(key) || this.#resting.has(key)) continue;
+      // This method runs again after done() and after the debounce delay.
+      if (this.#processing.has(key) || this.#debouncing.has(key)) continue;
       const waiter = this.#waiters.shift();
       if (!waiter) return;
       this.#metrics.started(key);

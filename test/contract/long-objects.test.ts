@@ -20,7 +20,7 @@ async function* parts(lengths: readonly number[], error?: Error): AsyncGenerator
   if (error !== undefined) throw error;
 }
 
-async function keysOf(store: ObjectStore): Promise<string[]> {
+async function credentialsProvider(store: ObjectStore): Promise<string[]> {
   const keys: string[] = [];
   for await (const { key } of store.list("", signal)) keys.push(key);
   return keys;
@@ -37,7 +37,7 @@ t.test("a long object is stored whole or not at all", async (t) => {
   for (const [name, { destroy, endpoint }] of Object.entries(servers)) {
     t.teardown(destroy);
     const place = { bucket: "backups", region: "r", endpoint, forcePathStyle: true };
-    const s3 = new S3Store({ place, keys: () => Promise.resolve(keys), patienceMs: 20_000, clock });
+    const s3 = new S3Store({ place, keys: () => Promise.resolve(keys), retryMs: 20_000, clock });
     t.teardown(() => s3.close());
     stores[name] = s3;
   }
@@ -47,11 +47,11 @@ t.test("a long object is stored whole or not at all", async (t) => {
       await t.rejects(cut, { message: "it died" });
       t.equal(await store.getPart(KEY, 0, signal), undefined);
       await store.discardParts(KEY, signal);
-      t.strictSame(await keysOf(store), []);
+      t.strictSame(await credentialsProvider(store), []);
 
       const lengths = [PART_BYTES, PART_BYTES, 5];
       await store.putParts(KEY, parts(lengths), signal);
-      t.strictSame(await keysOf(store), [KEY]);
+      t.strictSame(await credentialsProvider(store), [KEY]);
       for (const [index, length] of [...lengths, 0].entries()) {
         const part = await store.getPart(KEY, index * PART_BYTES, signal);
         t.ok(part?.equals(Buffer.alloc(length, index + 1)), `part ${index + 1}: ${part?.length}`);

@@ -127,16 +127,16 @@ t.test("an action holds a Lease that exists, one at a time", async (t) => {
     metadata: { namespace, name },
   }, limit());
   const held = await one.tryAcquire("join", limit());
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
   t.equal(await one.tryAcquire("again", limit()), undefined, "not twice by the same holder");
   t.equal(await two.tryAcquire("rejoin", limit()), undefined);
   t.equal(two.holder, "main-0");
   const lease = await client.of(leases).get({ namespace, name }, limit());
   t.equal(lease?.metadata.annotations?.["mysql.oracle.com/action"], "join");
   await held?.release();
-  t.notOk(held?.stillMine());
+  t.notOk(held?.isStillHeld());
   const next = await two.tryAcquire("rejoin", limit());
-  t.ok(next?.stillMine());
+  t.ok(next?.isStillHeld());
   await next?.release();
   t.equal((await client.of(leases).get({ namespace, name }, limit()))?.spec?.holderIdentity, "");
 });
@@ -155,7 +155,7 @@ t.test("an action is told when its Lease was taken from it", async (t) => {
   const spec = { holderIdentity: "main-1", leaseDurationSeconds: 3600 };
   await client.of(leases).patch({ namespace, name }, { body: { spec } }, limit());
   await told;
-  t.notOk(held?.stillMine());
+  t.notOk(held?.isStillHeld());
   await held?.release();
   t.equal(
     (await client.of(leases).get({ namespace, name }, limit()))?.spec?.holderIdentity,
@@ -268,7 +268,7 @@ t.test("a controller repeats what failed, drops what cannot succeed and survives
   await end();
   t.match([tries.get("terminal"), tries.get("flaky"), tries.get("again")], [1, 4, 2]);
   const text = lines.join("\n");
-  t.match(text, /"msg":"reconcile failed, not repeated".*"key":"terminal".*the spec is wrong/);
+  t.match(text, /"msg":"reconcile failed, not retrying".*"key":"terminal".*the spec is wrong/);
   t.match(text, /"msg":"reconcile failed".*"key":"flaky".*"err":"a bug","stack":"TypeError/);
   t.match(
     metrics.render(),

@@ -83,7 +83,7 @@ t.test("a leader that was frozen writes nothing when it goes on", async (t) => {
   t.ok(sent.length < CLUSTERS * 12, `${sent.length} writes: it was in the middle of its work`);
   first.child.kill("SIGCONT");
   t.equal(await first.ended, 1, "it ends");
-  t.match(first.log(), /Cannot go on without the Lease/);
+  t.match(first.log(), /Lost the leader election Lease/);
   const after = writesOf("admin").slice(sent.length);
   t.strictSame(
     after.map(({ verb, requestURI }) => `${verb} ${requestURI}`),

@@ -24,7 +24,7 @@ t.test("two replicas", async (t) => {
   await world.create(namespace, { members: 1 });
   await world.untilCondition(namespace, "Ready", "False Creating");
   await waitFor("the standby's stores are filled", SECONDS, async () => {
-    return second.lines.some(({ msg }) => msg === "stores filled") || "not yet";
+    return second.lines.some(({ msg }) => msg === "caches synced") || "not yet";
   });
   t.strictSame(second.lines.filter(({ msg }) => msg === "applied"), [], "the standby did nothing");
 
@@ -40,6 +40,6 @@ t.test("two replicas", async (t) => {
 
   // Nobody answers for longer than the Lease may go without a renewal.
   world.server.freeze();
-  await t.rejects(second.ended, /Cannot go on without the Lease/, "who loses the Lease ends");
+  await t.rejects(second.ended, /Lost the leader election Lease/, "who loses the Lease ends");
   world.server.thaw();
 });

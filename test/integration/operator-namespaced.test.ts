@@ -65,5 +65,5 @@ t.test("a namespace without rights holds the operator up, and it says what is mi
   const { healthPort } = await ports();
   const answer = await fetch(`http://127.0.0.1:${healthPort}/readyz`);
   t.equal(answer.status, 503);
-  t.match(await answer.text(), /not delivered everything yet: Cluster, Pod, /);
+  t.match(await answer.text(), /caches not synced yet: Cluster, Pod, /);
 });

@@ -8,7 +8,7 @@ import t from "tap";
 import { systemClock, untilAborted } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
 import { parseCommandLine } from "../../src/cli/config.ts";
-import { answerHealth, runOperator, work } from "../../src/run-operator.ts";
+import { answerHealth, runOperator, runWithLeaderElection } from "../../src/run-operator.ts";
 import { FakeClock, settle } from "./base/fake-clock.ts";
 
 const fine = { hasLost: false, missing: [] };
@@ -61,7 +61,7 @@ function start({ elects = true } = {}) {
       await Promise.race([free.promise, untilAborted(stop)]);
       if (stop.aborted) return undefined;
       const release = async () => void told.push("Lease given up");
-      return { lost: lost.signal, stillMine: () => !lost.signal.aborted, release };
+      return { lost: lost.signal, isStillHeld: () => !lost.signal.aborted, release };
     },
   };
   const task = {
@@ -72,7 +72,7 @@ function start({ elects = true } = {}) {
       told.push("last pass ended");
     },
   };
-  const ended = work({
+  const ended = runWithLeaderElection({
     ...{ lock: elects ? lock : undefined, tasks: [task], graceMs: GRACE_MS, clock, log },
     recorder: { flush: async () => void told.push("Events sent") },
     begin() {
@@ -129,7 +129,7 @@ t.test("work() that lost the Lease ends everything and fails", async (t) => {
   await settle();
   t.same(told, ["begins", "told to end"]);
   pass.resolve();
-  await t.rejects(ended, { message: /^Cannot go on without the Lease/, cause: /not renewed/ });
+  await t.rejects(ended, { message: /^Lost the leader election Lease/, cause: /not renewed/ });
 });
 
 t.test("work() that loses the Lease while it stops has stopped as it was told to", async (t) => {
@@ -153,7 +153,7 @@ t.test("work() does not wait for ever for a pass that hangs, and says so", async
   t.same(told.splice(0), ["begins", "told to end"]);
   await clock.advance(1);
   await ended;
-  t.match(told, [/stopping although work has not ended/, "Events sent", "Lease given up"]);
+  t.match(told, [/shutdown grace period expired/, "Events sent", "Lease given up"]);
 });
 
 for (const leads of [false, true]) {

@@ -17,14 +17,18 @@ const plugin: ExecPlugin = { apiVersion, command: "aws", args: ["eks"], env: {} 
 for (
   const { name, stdout, says } of [
     { name: "text that is no JSON", stdout: "tok-secret", says: /answer is not JSON$/ },
-    { name: "no kind", stdout: "{}", says: /no ExecCredential/ },
-    { name: "no status", stdout: credential(undefined), says: /no ExecCredential: status/ },
+    { name: "no kind", stdout: "{}", says: /not a valid ExecCredential/ },
+    {
+      name: "no status",
+      stdout: credential(undefined),
+      says: /not a valid ExecCredential: status/,
+    },
     {
       name: "another version than was asked for",
       stdout: credential({ token: "tok-secret" }, {
         apiVersion: "client.authentication.k8s.io/v1beta1",
       }),
-      says: /answered in client.authentication.k8s.io\/v1beta1/,
+      says: /returned apiVersion client.authentication.k8s.io\/v1beta1/,
     },
     { name: "neither token nor certificate", stdout: credential({}), says: /neither a token/ },
     {
@@ -35,7 +39,7 @@ for (
     {
       name: "an end that is no time",
       stdout: credential({ token: "tok-secret", expirationTimestamp: "soon" }),
-      says: /expirationTimestamp is no time/,
+      says: /expirationTimestamp is not a valid time/,
     },
   ]
 ) {
@@ -89,7 +93,7 @@ for (
       name: "a program that fails says so itself",
       result: { ...ended, code: 1, stderr: "login first\ntoken=tok-secret\n" },
       says:
-        /^credential plugin aws failed: it ended with code 1: login first token=\[redacted\]; install it$/,
+        /^credential plugin aws failed: it exited with code 1: login first token=\[redacted\]; install it$/,
     },
     {
       name: "a program that is not there",
@@ -99,7 +103,7 @@ for (
     {
       name: "a program that does not end",
       result: { ...ended, code: null, timedOut: true },
-      says: /did not end within 60000 ms/,
+      says: /did not exit within 60000 ms/,
     },
   ]
 ) {

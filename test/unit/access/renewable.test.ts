@@ -1,17 +1,17 @@
 import t from "tap";
-import { type Made, Renewable } from "../../../src/access/renewable.ts";
+import { type Expiring, Renewable } from "../../../src/access/renewable.ts";
 import { createLogger } from "../../../src/base/log.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 type Value = { name: string };
 
-function setUp(restMs?: number) {
+function setUp(minIntervalMs?: number) {
   const clock = new FakeClock();
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
   const log = createLogger({ level: "debug", format: "text", write, clock });
   const made: boolean[] = [];
-  const next: { make: () => Promise<Made<Value>> } = {
+  const next: { make: () => Promise<Expiring<Value>> } = {
     make: () => Promise.resolve({ value: { name: "one" }, validMs: 1000 }),
   };
   const source = new Renewable<Value>(
@@ -20,7 +20,7 @@ function setUp(restMs?: number) {
       return next.make();
     },
     { clock, log },
-    restMs,
+    minIntervalMs,
   );
   const gives = (name: string, validMs = 1000) => {
     next.make = () => Promise.resolve({ value: { name }, validMs });

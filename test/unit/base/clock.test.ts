@@ -2,10 +2,10 @@ import t from "tap";
 import {
   formatMicroTime,
   formatTime,
+  msUntilNextTick,
   parseTime,
   startDeadline,
   systemClock,
-  untilBeat,
 } from "../../../src/base/clock.ts";
 import { isAbort } from "../../../src/base/errors.ts";
 import { FakeClock } from "./fake-clock.ts";
@@ -63,10 +63,10 @@ t.test("startDeadline() aborts after its time and leaves nothing behind", async 
   t.equal(clock.pending, 0);
 });
 
-t.test("untilBeat() brings loops of different pauses to the same moments", async (t) => {
-  t.equal(untilBeat(2_000, 500), 500);
-  t.equal(untilBeat(2_003, 500), 497);
-  t.equal(untilBeat(2_003, 1_000), 997);
-  t.equal(untilBeat(2_995, 1_000), 1_005, "a timer was early");
-  t.equal(untilBeat(2_700, 1_000), 300, "what took long is not followed by a longer pause");
+t.test("msUntilNextTick() brings loops of different pauses to the same moments", async (t) => {
+  t.equal(msUntilNextTick(2_000, 500), 500);
+  t.equal(msUntilNextTick(2_003, 500), 497);
+  t.equal(msUntilNextTick(2_003, 1_000), 997);
+  t.equal(msUntilNextTick(2_995, 1_000), 1_005, "a timer was early");
+  t.equal(msUntilNextTick(2_700, 1_000), 300, "what took long is not followed by a longer pause");
 });

@@ -1,7 +1,7 @@
 // Which redirects are followed, and the advice for an address that cannot be reached. Pure: nothing is sent.
 
 import t from "tap";
-import { judgeUnreached, redirectTarget } from "../../../src/objectstore/s3-address.ts";
+import { classifyNetworkError, redirectTarget } from "../../../src/objectstore/s3-address.ts";
 
 t.test("a redirect may lead only to the same origin, or to the same bucket at AWS", async (t) => {
   const aws = "https://b.s3.eu-west-1.amazonaws.com/k";
@@ -38,7 +38,7 @@ t.test("the advice for a certificate error depends on how the bucket is addresse
   ];
   const endpoint = new URL("https://s3.example.test");
   for (const [seen, bucket, forcePathStyle, remedy] of rows) {
-    const verdict = judgeUnreached(seen, { bucket, endpoint, forcePathStyle });
+    const verdict = classifyNetworkError(seen, { bucket, endpoint, forcePathStyle });
     t.match(verdict, { isTransient: false, remedy }, `${seen}, ${bucket}, ${forcePathStyle}`);
   }
 });

@@ -5,7 +5,7 @@ import type { ServerResponse } from "node:http";
 import t from "tap";
 import { type Fields, silentLogger } from "../../../src/base/log.ts";
 import { bodyOf } from "../../../src/objectstore/object-store.ts";
-import { keysOf } from "../../../src/objectstore/s3-keys.ts";
+import { credentialsProvider } from "../../../src/objectstore/s3-keys.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { error, listing, type Scripted, serve, serveScript } from "./scripted-s3.ts";
 
@@ -44,9 +44,9 @@ t.test("a refusal is told at once, with what to do", async (t) => {
   const rows: [number, string, RegExp][] = [
     [403, "SignatureDoesNotMatch", /403 SignatureDoesNotMatch a text; correct secretKey/],
     [403, "InvalidAccessKeyId", /correct accessKey/],
-    [403, "AccessDenied", /allow these keys/],
+    [403, "AccessDenied", /allow these credentials/],
     [404, "NoSuchBucket", /create the bucket/],
-    [400, "Surprising", /400 Surprising a text; see what the storage says/],
+    [400, "Surprising", /400 Surprising a text; check the storage's documentation/],
   ];
   for (const [status, code, message] of rows) {
     const { asked, store } = await serve(t, [{ status, body: error(code) }]);
@@ -135,7 +135,9 @@ t.test("a credential service that is busy is asked again", async (t) => {
   const storeWith = async (script: readonly Scripted[]) => {
     const { origin } = await serveScript(t, script);
     const env = { AWS_WEB_IDENTITY_TOKEN_FILE: `${folder}/token`, AWS_ENDPOINT_URL_STS: origin };
-    return await serve(t, [OK], { keys: keysOf({ region: "r", env, clock: new FakeClock() }) });
+    return await serve(t, [OK], {
+      keys: credentialsProvider({ region: "r", env, clock: new FakeClock() }),
+    });
   };
   const { asked, store } = await storeWith([
     { status: 503 },
@@ -148,7 +150,7 @@ t.test("a credential service that is busy is asked again", async (t) => {
   t.match(asked.map(({ headers }) => headers["x-amz-security-token"]), ["t"]);
   const down = await storeWith([{ status: 503 }]);
   await t.rejects(down.store.put("a", TEXT, signal), {
-    message: /web identity: 503; see why the cloud's credential service does not answer/,
+    message: /web identity: 503; check why the cloud's credential service does not answer/,
   });
 });
 

@@ -59,7 +59,7 @@ export async function serve(
     keys: () => Promise.resolve({ accessKey: "a", secretKey: new Secret("b") }),
     ...changes,
     place: { bucket: "b", region: "r", endpoint, forcePathStyle: true, ...changes.place },
-    patienceMs: 60_000,
+    retryMs: 60_000,
     clock,
   });
   t.teardown(() => store.close());

@@ -7,7 +7,6 @@ import { createLogger } from "../../../src/base/log.ts";
 import { MetricRegistry } from "../../../src/base/metrics.ts";
 import { keyOf } from "../../../src/kube/store.ts";
 import { Controller, type ControllerOptions } from "../../../src/runtime/controller.ts";
-import type { KubeObject } from "../../../src/kube/object.ts";
 import { Stores, type Watched } from "../../../src/runtime/stores.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import { Streams } from "./streams.ts";
@@ -15,7 +14,7 @@ import { Streams } from "./streams.ts";
 function start(
   t: { teardown(run: () => unknown): void },
   reconcile: ControllerOptions["reconcile"],
-  more: Partial<Pick<ControllerOptions, "mayBegin" | "sources">> & { watched?: Watched[] } = {},
+  more: Partial<Pick<ControllerOptions, "startWhen" | "sources">> & { watched?: Watched[] } = {},
 ) {
   const clock = new FakeClock();
   const streams = new Streams();
@@ -32,7 +31,7 @@ function start(
   const controller = new Controller({
     ...options,
     ...{ workers: 2, stores, sources, reconcile },
-    ...(more.mayBegin && { mayBegin: more.mayBegin }),
+    ...(more.startWhen && { startWhen: more.startWhen }),
   });
   const stop = new AbortController();
   const ended = Promise.all([stores.run(stop.signal), controller.run(stop.signal)]);
@@ -71,7 +70,7 @@ t.test("workers begin when they may, with warm stores", async (t) => {
     seen.push(key);
     return Promise.resolve({});
   }, {
-    mayBegin: gate.promise,
+    startWhen: gate.promise,
     sources: [{ type: configMaps, keys: (one) => [keyOf(one)] }, { type: pods, keys: () => [] }],
   });
   t.same(stores.missing, ["ConfigMap", "Pod"]);
@@ -81,7 +80,7 @@ t.test("workers begin when they may, with warm stores", async (t) => {
   await streams.whole("/api/v1/pods");
   t.same(stores.missing, []);
   t.same(seen, [], "a standby only fills its stores");
-  t.ok(lines.some(({ msg }) => msg === "stores filled"));
+  t.ok(lines.some(({ msg }) => msg === "caches synced"));
   gate.resolve();
   await settle();
   t.same(seen, ["db/a"]);
@@ -102,7 +101,9 @@ t.test("a pass that fails again and again comes back within the time that it nam
 });
 
 t.test("a controller that never began ends at once", async (t) => {
-  const { streams, end } = start(t, () => Promise.resolve({}), { mayBegin: new Promise(() => {}) });
+  const { streams, end } = start(t, () => Promise.resolve({}), {
+    startWhen: new Promise(() => {}),
+  });
   await streams.whole(ALL, "db/a");
   await end();
 });
@@ -148,7 +149,7 @@ t.test("a bug in keys() costs the object that it fails on, and is told", async (
   });
   await streams.whole(ALL, "db/a", "db/b", "db/c");
   t.same(seen, ["db/a", "db/c"]);
-  const told = lines.filter(({ msg }) => msg === "watch event not understood");
+  const told = lines.filter(({ msg }) => msg === "cannot map a watch event to keys");
   t.match(told, [{ kind: "ConfigMap", err: "a bug", stack: String }]);
 });
 
@@ -187,37 +188,6 @@ t.test("a key is worked on by one worker at a time, and again if it changed mean
   t.equal(passes.length, 2);
 });
 
-t.test("a pass is told of the object if nothing else has changed", async (t) => {
-  const only: unknown[] = [];
-  const passes: PromiseWithResolvers<void>[] = [];
-  const keys = () => ["all"];
-  const { controller, streams } = start(t, async (_key, context) => {
-    only.push(context.only?.metadata.name);
-    const pass = Promise.withResolvers<void>();
-    passes.push(pass);
-    await pass.promise;
-    return {};
-  }, { sources: [{ type: configMaps, keys }] });
-  const next = async () => {
-    passes.at(-1)?.resolve();
-    await settle();
-  };
-  await streams.whole(ALL);
-  const changed = (name: string, uid = name) => ({ metadata: { name, uid } }) as KubeObject;
-  controller.enqueue("all", "test");
-  await settle();
-  controller.enqueue("all", "test", changed("older", "a"));
-  controller.enqueue("all", "test", changed("newest", "a"));
-  await next();
-  for (const name of ["a", "b", "b"]) controller.enqueue("all", "test", changed(name));
-  await next();
-  controller.enqueue("all", "test");
-  controller.enqueue("all", "test", changed("a"));
-  await next();
-  await next();
-  t.same(only, [undefined, "newest", undefined, undefined]);
-});
-
 t.test("a pass that never ends is aborted, counted and tried again", async (t) => {
   const signals: AbortSignal[] = [];
   const { clock, controller, streams, count, lines } = start(t, (_key, _context, signal) => {
@@ -233,7 +203,7 @@ t.test("a pass that never ends is aborted, counted and tried again", async (t) =
   t.equal(count("reconcile_timeouts_total"), 1);
   t.equal(count("reconcile_errors_total"), 1);
   t.equal(count("active_workers"), 0);
-  t.match(lines.at(-1), { msg: "reconcile failed", err: "not ended within 120000 ms" });
+  t.match(lines.at(-1), { msg: "reconcile failed", err: "reconcile timed out after 120000 ms" });
   await clock.advance(5);
   t.equal(signals.length, 2);
   t.notOk(signals[1]?.aborted);

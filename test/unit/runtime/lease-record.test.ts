@@ -3,8 +3,8 @@ import {
   type LeaseView,
   mayHold,
   observeLease,
-  renderHeld,
-  renderReleased,
+  renderHeldLease,
+  renderReleasedLease,
 } from "../../../src/runtime/lease.ts";
 
 const record = {
@@ -82,27 +82,27 @@ t.test("observeLease() counts from when a record last changed", async (t) => {
 
 const how = { identity: "me", time: "t9", durationMs: 15_000 };
 
-t.test("renderHeld() takes over and renews", async (t) => {
-  t.same(renderHeld(record, how), {
+t.test("renderHeldLease() takes over and renews", async (t) => {
+  t.same(renderHeldLease(record, how), {
     holderIdentity: "me",
     leaseDurationSeconds: 15,
     acquireTime: "t9",
     renewTime: "t9",
     leaseTransitions: 4,
   });
-  t.same(renderHeld({ ...record, holderIdentity: "me" }, how), {
+  t.same(renderHeldLease({ ...record, holderIdentity: "me" }, how), {
     ...record,
     holderIdentity: "me",
     renewTime: "t9",
   });
-  t.equal(renderHeld({}, how).leaseTransitions, 0, "the first holder is no transition");
-  t.equal(renderHeld({ holderIdentity: "me" }, how).leaseTransitions, 0);
+  t.equal(renderHeldLease({}, how).leaseTransitions, 0, "the first holder is no transition");
+  t.equal(renderHeldLease({ holderIdentity: "me" }, how).leaseTransitions, 0);
 });
 
-t.test("renderHeld() and renderReleased() keep fields they do not know", async (t) => {
+t.test("renderHeldLease() and renderReleasedLease() keep fields they do not know", async (t) => {
   const strange = { ...record, strategy: "OldestEmulationVersion" };
-  t.match(renderHeld(strange, how), { strategy: "OldestEmulationVersion" });
-  t.match(renderReleased(strange, "t9"), {
+  t.match(renderHeldLease(strange, how), { strategy: "OldestEmulationVersion" });
+  t.match(renderReleasedLease(strange, "t9"), {
     strategy: "OldestEmulationVersion",
     holderIdentity: "",
     leaseDurationSeconds: 1,

@@ -112,14 +112,14 @@ for (
 t.test("a held Lease is renewed by one write, on the lane for it", async (t) => {
   const { clock, server, lock, signal } = start(t);
   const held = await lock("me").acquire(signal);
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
   t.same(server.asked.splice(0), ["get", "create"]);
   await clock.advance(2000);
   t.same(server.asked, ["replace"]);
   t.same(server.lanes, ["lease"]);
   t.match(server.lease?.spec, { holderIdentity: "me", leaseTransitions: 0 });
   const released = held?.release();
-  t.notOk(held?.stillMine(), "from the moment on when it is given up");
+  t.notOk(held?.isStillHeld(), "from the moment on when it is given up");
   await released;
 });
 
@@ -132,7 +132,7 @@ t.test("a conflict while renewing is looked at: labels of others are kept", asyn
   server.asked.length = 0;
   await clock.advance(2000);
   t.same(server.asked, ["replace", "get", "replace"]);
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
   t.match(server.lease, {
     metadata: { labels: { a: "b" } },
     spec: { strategy: "OldestEmulationVersion", holderIdentity: "me" },
@@ -146,7 +146,7 @@ t.test("a Lease that was deleted is made again by its holder", async (t) => {
   server.asked.length = 0;
   await clock.advance(2000);
   t.same(server.asked, ["replace", "get", "create"]);
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
 });
 
 t.test("a hold counts from before its renewal was sent, and ends ten seconds later", async (t) => {
@@ -155,10 +155,10 @@ t.test("a hold counts from before its renewal was sent, and ends ten seconds lat
   await clock.advance(1999);
   server.silent = true;
   await clock.advance(8000);
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
   t.notOk(held?.lost.aborted);
   await clock.advance(1);
-  t.notOk(held?.stillMine());
+  t.notOk(held?.isStillHeld());
   t.ok(held?.lost.aborted, "five seconds before anybody else may begin");
   t.match(held?.lost.reason, { message: "the lease lock was lost" });
   server.silent = false;
@@ -178,9 +178,9 @@ t.test("an answer that comes late does not make the hold longer", async (t) => {
   await settle();
   server.silent = true;
   await clock.advance(5999);
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
   await clock.advance(1);
-  t.notOk(held?.stillMine(), "ten seconds after it was sent");
+  t.notOk(held?.isStillHeld(), "ten seconds after it was sent");
 });
 
 t.test("one request that hangs leaves time for another", async (t) => {
@@ -193,9 +193,9 @@ t.test("one request that hangs leaves time for another", async (t) => {
   await clock.advance(5000);
   await clock.advance(2000);
   t.equal(server.asked.at(-1), "replace", "after half of the renew deadline it is tried again");
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
   await clock.advance(5000);
-  t.ok(held?.stillMine());
+  t.ok(held?.isStillHeld());
 });
 
 t.test("a machine that was suspended has lost the Lease, though its clock stood still", async (t) => {
@@ -206,7 +206,7 @@ t.test("a machine that was suspended has lost the Lease, though its clock stood 
   t.ok(one.held, "the wall clock is set by small steps");
   clock.suspend(1);
   t.notOk(one.held);
-  t.notOk(held?.stillMine());
+  t.notOk(held?.isStillHeld());
   await clock.advance(2000);
   t.ok(held?.lost.aborted);
 });
@@ -244,7 +244,7 @@ t.test("a Lease that is given up is taken at the next look", async (t) => {
   const own = new AbortController();
   const held = await lock("first").acquire(own.signal);
   own.abort();
-  t.notOk(held?.stillMine());
+  t.notOk(held?.isStillHeld());
   server.asked.length = 0;
   await clock.advance(4000);
   t.equal(server.lease?.spec?.holderIdentity, "first");

@@ -312,7 +312,7 @@ t.test("a thousand random histories agree with the model", async (t) => {
 });
 
 t.test("a key rests after it was worked on, others do not wait for it", async (t) => {
-  const { queue: q, clock } = queue({ restMs: 500 });
+  const { queue: q, clock } = queue({ debounceMs: 500 });
   const got: string[] = [];
   const work = async () => {
     for (let key = await q.get(); key !== undefined; key = await q.get()) {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { parseBeginning, readRest } from "../../../src/kube/watch-input.ts";
+import { parseDeferred, parseEventLazily } from "../../../src/kube/lazy-json.ts";
 
 const FIELDS = {
   "f:metadata": { "f:labels": { ".": {}, "f:app": {} } },
@@ -68,11 +68,11 @@ for (const [name, object] of Object.entries(SITUATIONS)) {
   const expected = JSON.parse(text) as Line;
   if (expected.object.metadata) expected.object.metadata.managedFields = undefined;
 
-  t.test(`parseBeginning() ${name}`, async (t) => {
-    const { rest, ...event } = parseBeginning(Buffer.from(text)) ?? {};
+  t.test(`parseEventLazily() ${name}`, async (t) => {
+    const { rest, ...event } = parseEventLazily(Buffer.from(text)) ?? {};
     t.equal(rest !== undefined, DEFERRED.has(name));
     if (rest === undefined) return;
-    Object.assign(event.object ?? {}, readRest(rest));
+    Object.assign(event.object ?? {}, parseDeferred(rest));
     t.equal(JSON.stringify(event), JSON.stringify(expected));
   });
 }
@@ -80,15 +80,15 @@ for (const [name, object] of Object.entries(SITUATIONS)) {
 const POD = { kind: "Pod", metadata: { name: "é€😀", ...managed(entry()) }, spec: { a: "é" } };
 const lineOf = (event: unknown): Buffer => Buffer.from(JSON.stringify(event));
 
-t.test("parseBeginning() leaves spec and status as they are", async (t) => {
+t.test("parseEventLazily() leaves spec and status as they are", async (t) => {
   const object = { ...POD, status: { phase: "Running", list: [{ spec: {} }] } };
-  const event = parseBeginning(lineOf({ type: "MODIFIED", object }));
+  const event = parseEventLazily(lineOf({ type: "MODIFIED", object }));
   t.equal(`{${event?.rest}`, JSON.stringify({ spec: object.spec, status: object.status }));
   t.strictSame(Object.keys(event?.object ?? {}), ["kind", "metadata"]);
   t.equal(event?.type, "MODIFIED");
 });
 
-t.test("parseBeginning() takes only what is written like an object of a watch", async (t) => {
+t.test("parseEventLazily() takes only what is written like an object of a watch", async (t) => {
   const { metadata, spec } = POD;
   const others: Record<string, unknown> = {
     "a spec before metadata": { type: "ADDED", object: { spec, metadata } },
@@ -102,6 +102,6 @@ t.test("parseBeginning() takes only what is written like an object of a watch", 
     "null": null,
   };
   for (const [name, value] of Object.entries(others)) {
-    t.equal(parseBeginning(lineOf(value)), undefined, name);
+    t.equal(parseEventLazily(lineOf(value)), undefined, name);
   }
 });
