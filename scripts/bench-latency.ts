@@ -1,5 +1,6 @@
-// How much a slow line costs the first synchronisation of 10,000 Pods: a real API server, reached through a
-// proxy with and without 20 ms each way. Prints medians and their ratio; exits 1 above 1.3.
+// Measures how network latency slows down the initial sync of 10,000 Pods. A real API server is
+// reached through a proxy, with and without a delay of 20 ms each way. Prints both medians and
+// their ratio, and exits 1 if the ratio is above 1.3.
 //
 //   node scripts/bench-latency.ts [RUNS [PODS]]
 
@@ -14,11 +15,11 @@ import { StoreWriter } from "../src/kube/store.ts";
 import type { WatcherEvent } from "../src/kube/watcher.ts";
 import { watch } from "../src/kube/watch.ts";
 
-const LIMIT = 1.3;
+const MAX_RATIO = 1.3;
 const DELAY_MS = 20;
 const [runs = 5, count = 10_000] = process.argv.slice(2).map(Number);
 
-/** A Pod of about 6 KB, as a StatefulSet's controller and the kubelet leave it. */
+/** A realistic running Pod of about 6 KB. */
 function pod(n: number): Pod & { apiVersion: string; kind: string } {
   const env = Array.from(
     { length: 25 },
@@ -39,12 +40,15 @@ function pod(n: number): Pod & { apiVersion: string; kind: string } {
   } as unknown as Pod & { apiVersion: string; kind: string };
 }
 
-/** Milliseconds until a new client's store holds everything. */
+/** Returns the milliseconds until a new client's store has synced. */
 async function sync(client: KubeClient): Promise<number> {
   const writer = new StoreWriter<Pod>();
   const start = clock.monotonic();
   const stop = new AbortController();
-  const late = clock.setTimer(120_000, () => stop.abort(new Error("not synchronised in time")));
+  const cancelTimeout = clock.setTimer(
+    120_000,
+    () => stop.abort(new Error("not synchronised in time")),
+  );
   const take = (event: WatcherEvent<Pod>): void => {
     writer.handle(event);
     if (writer.synced) stop.abort();
@@ -52,7 +56,7 @@ async function sync(client: KubeClient): Promise<number> {
   await watch({ client, type: pods, log, clock, take }, stop.signal).catch((error: unknown) => {
     if (!writer.synced) throw error;
   });
-  late();
+  cancelTimeout();
   if (writer.list().length !== count) throw new Error(`${writer.list().length} Pods`);
   return clock.monotonic() - start;
 }
@@ -65,22 +69,22 @@ try {
     controllers: false,
   });
   await server.etcd.put("pods", Array.from({ length: count }, (_, n) => pod(n)));
-  const lines = await Promise.all([0, DELAY_MS].map(async (delayMs) => {
+  const links = await Promise.all([0, DELAY_MS].map(async (delayMs) => {
     const proxy = new TcpProxy({ upstreams: [server.port], delayMs });
     cleanups.unshift(() => proxy.stop());
     await proxy.listen();
     return { delayMs, proxy, took: [] as number[] };
   }));
-  // The first round warms both ends up. The two lines take turns at going first.
+  // The first round is a warm-up. The two links take turns going first.
   for (let run = -1; run < runs; run++) {
-    for (const { proxy, took } of run % 2 === 0 ? lines : lines.toReversed()) {
+    for (const { proxy, took } of run % 2 === 0 ? links : links.toReversed()) {
       const client = server.client({ port: proxy.port });
       const ms = await sync(client);
       await client.close();
       if (run >= 0) took.push(ms);
     }
   }
-  const [plain, delayed] = lines.map(({ delayMs, took, proxy }) => {
+  const [plain, delayed] = links.map(({ delayMs, took, proxy }) => {
     const megabytes = proxy.count.down / (runs + 1) / 1e6;
     const each = took.map((ms) => ms.toFixed(0)).join(" ");
     process.stdout.write(
@@ -92,8 +96,8 @@ try {
     return median(took);
   });
   const ratio = (delayed ?? NaN) / (plain ?? NaN);
-  process.stdout.write(`ratio ${ratio.toFixed(2)}, at most ${LIMIT}\n`);
-  process.exitCode = ratio <= LIMIT ? 0 : 1;
+  process.stdout.write(`ratio ${ratio.toFixed(2)}, at most ${MAX_RATIO}\n`);
+  process.exitCode = ratio <= MAX_RATIO ? 0 : 1;
 } finally {
   for (const cleanup of cleanups) await cleanup();
 }

@@ -1,33 +1,33 @@
 #!/usr/bin/env bash
-# bench.sh NAME [FLAGS]: measures side by side with others, prints tables and exits 1 when a bar is missed.
+# bench.sh NAME [FLAGS]: runs a benchmark, prints its tables, and exits 1 if a target is missed.
 #
 #   watch [--pods 10000] [--changes 20000] [--runs 5]
-#       list and watch of Pods of a real API server: CPU and memory beside client-go, kube-rs and
-#       @kubernetes/client-node
-#   failover [--runs 20]   SIGKILL of the primary's mysqld under load: no acknowledged row for how long, and how long
-#                          labels and Service are behind the group
-#   handover [--runs 20]   the primary's Pod deleted, and its node drained, in turn: no acknowledged row for how long;
-#                          with --made-by 696730c, 9 deletions of Pods that this release made and whose agents were upgraded
-#   outage [--runs 10]     SIGKILL of every mysqld at once: how long until all are ONLINE, and in turn started by hand
-#   cluster [--runs 3]     kubectl apply to Ready, and in turn the same Pods formed by hand
-#   rolling [--runs 10]    each kind of change that restarts the members: no acknowledged row for how long
-#       each on a three-node cluster of its own (PREFIX, default bench; one that runs is used, KEEP_CLUSTER=1 leaves it)
-#       with acknowledged rows counted on every member at the end; about 10 minutes each. If one cannot go on, the
-#       cluster is left for a look
-#
-#   switchover [--rows 1000000] [--only REGEXP]   three members without Pods: no acknowledged row for how long when a requested switchover
-#       or a drain meets a long statement, a rollback of that many rows, or full servers; about 5 minutes
-#   agent   what the agents of a Cluster that nobody uses cost in a minute
+#       CPU and memory of listing and watching Pods, compared with client-go, kube-rs and
+#       @kubernetes/client-node. Five runs take about half an hour.
 #   operator [--clusters 100,1000] [--quiet 60] [--rate 20] [--seconds 30]
-#       many Clusters on a real API server without nodes: memory, start, a quiet minute, and so many changes a second, beside
-#       the controller of MOCO
+#       Memory, startup, idle cost and latency with many Clusters on an API server without nodes,
+#       compared with MOCO's controller.
+#   switchover [--rows 1000000] [--only REGEXP]
+#       The write outage when a switchover or a drain meets a long statement, a large rollback or
+#       servers at max_connections. Three members without Pods; about 5 minutes.
+#   backup [--mb 200] [--times 10] [--minutes 60]
+#       CPU, time and memory of a physical backup and restore, compared with mysqldump and zstd,
+#       and the time to replay that many minutes of archived binary logs.
 #
-#   backup [--mb 200] [--times 10] [--minutes 60]   a physical backup and restore beside mysqldump with zstd: CPU, time
-#       and memory; and the replay of that many minutes of archived writes
+# The following take up to about 10 minutes each on a local three-node cluster named PREFIX
+# (default: bench). A running cluster is reused. It is kept after an error or with KEEP_CLUSTER=1.
 #
-# What watch compares with is built or installed into the cache, once. Needs what contract tests need (root on
-# Debian for etcd and kube-apiserver), and nothing else that works on the machine: wall times are not compared,
-# but a processor that two programs share is slower for both. Five full runs take about half an hour.
+#   failover [--runs 20]   write outage after SIGKILL of the primary's mysqld, and the delay of the
+#                          role labels and the Service
+#   handover [--runs 20]   write outage when the primary's Pod is deleted or its node is drained;
+#                          --made-by 696730c deletes that release's Pods after an agent upgrade
+#   outage [--runs 10]     recovery time after SIGKILL of every mysqld, compared with manual recovery
+#   cluster [--runs 3]     time from kubectl apply to Ready, compared with manual setup
+#   rolling [--runs 10]    write outage during each kind of rolling restart
+#   agent                  CPU and memory of idle agents
+#
+# The compared programs are built or installed into the cache once. All benchmarks need root on
+# Debian and an otherwise idle machine: a shared CPU distorts CPU times too.
 set -euo pipefail
 export PREFIX=${PREFIX:-bench}
 source "$(dirname "${BASH_SOURCE[0]}")/../fixtures/kubernetes/paths.sh"
@@ -50,7 +50,7 @@ go_program() {
   echo "$out"
 }
 
-# Builds the controller of MOCO, and puts its CRDs into a file beside it; prints the program's path.
+# Builds MOCO's controller and writes its CRDs to a file next to it. Prints the program's path.
 moco() {
   local out go crds
   out=$(go_program moco)
@@ -93,7 +93,7 @@ client_node() {
   echo "$out"
 }
 
-# A bench of a whole Cluster, on a running local cluster or one for it alone.
+# Runs a benchmark on the local cluster, which is created and removed if it is not running yet.
 on_cluster() {
   local name=$1
   shift
@@ -101,7 +101,7 @@ on_cluster() {
   need_root
   if [ ! -e "$RUN/kubeconfig" ]; then
     end() {
-      [ $? -le 1 ] || die "the cluster is left for a look (PREFIX=$PREFIX scripts/cluster.sh kubectl ...), then: PREFIX=$PREFIX scripts/cluster.sh down"
+      [ $? -le 1 ] || die "the cluster is kept for inspection (PREFIX=$PREFIX scripts/cluster.sh kubectl ...), then: PREFIX=$PREFIX scripts/cluster.sh down"
       scripts/cluster.sh down
     }
     [ -n "${KEEP_CLUSTER:-}" ] || trap end EXIT
@@ -112,7 +112,7 @@ on_cluster() {
 
 case ${1:-} in
   agent | cluster | failover | handover | outage | rolling | backup | operator | switchover | watch) ;;
-  *) sed -n '2,27p' "$0" && exit 2 ;;
+  *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in

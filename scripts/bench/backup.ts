@@ -1,7 +1,8 @@
-// bench.sh backup: the same data by a physical backup and by mysqldump with zstd, there and back; before that a tenth of it, to
-// see how the cost grows. Then the replay of archived writes (replay.ts).
+// bench.sh backup: backs up and restores the same data physically and with mysqldump and zstd. A
+// first backup of a tenth of the data shows how the cost scales. Last, it times the replay of
+// archived binary logs (replay.ts).
 //
-// CPU is that of all programs and servers: what our ended child processes have used, and what the member used meanwhile.
+// CPU time is the sum of all finished child processes and of the member's mysqld.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -28,8 +29,8 @@ const { values: flags } = parseArgs({
 });
 const MB = Number(flags.mb);
 const TIMES = Number(flags.times);
-const TRY = new URL("../../test/contract/backup-try.ts", import.meta.url).pathname;
-const SCRATCH = {
+const BACKUP_PROGRAM = new URL("../../test/contract/backup-try.ts", import.meta.url).pathname;
+const SCRATCH_SERVER_OPTIONS = {
   "plugin-load-add": "mysql_clone.so",
   "event-scheduler": "OFF",
   "skip-log-bin": "",
@@ -38,13 +39,14 @@ const SCRATCH = {
 
 type Cost = { readonly cpuS: number; readonly wallS: number; readonly memoryMb?: number };
 
-/** What `work` costs; `server` runs before and after it. */
+/** Measures `work`. The CPU time includes that of `server`, which must run throughout. */
 async function costOf(
   server: Mysqld | undefined,
   work: () => Promise<number | void>,
 ): Promise<Cost> {
   const used = () => cpuSeconds("self", "children") + (server?.pid ? cpuSeconds(server.pid) : 0);
-  const [cpu, began] = [used(), performance.now()];
+  const cpu = used();
+  const began = performance.now();
   const memoryMb = await work();
   const wallS = (performance.now() - began) / 1000;
   return { cpuS: used() - cpu, wallS, ...(typeof memoryMb === "number" && { memoryMb }) };
@@ -58,7 +60,7 @@ async function run(argv: readonly string[], meanwhile = async () => {}): Promise
   const end = once(child, "close");
   const timer = setInterval(meanwhile, 100);
   const [code] = await end.finally(() => clearInterval(timer));
-  if (code !== 0) throw new Error(`${file} ${args[0]} has ended with ${code}`);
+  if (code !== 0) throw new Error(`${file} ${args[0]} exited with code ${code}`);
   return text;
 }
 
@@ -84,27 +86,39 @@ try {
   };
   const place = {
     storage: { persistentVolumeClaim: { claimName: "backups" } },
-    ...{ keysDirectory: "", encryptionDirectory: "/nowhere", backupsDirectory: `${folder}/store` },
+    keysDirectory: "",
+    encryptionDirectory: "/nowhere",
+    backupsDirectory: `${folder}/store`,
   };
   let made = 0;
   let location = "";
   const physical = (checkTables: boolean) =>
     costOf(member, async () => {
-      const scratch = await startMysqld({ port: 17_950, serverId: 99, options: SCRATCH });
+      const scratch = await startMysqld({
+        port: 17_950,
+        serverId: 99,
+        options: SCRATCH_SERVER_OPTIONS,
+      });
       const ended = `${folder}/ended`;
       await rm(ended, { force: true });
       const options = {
-        ...{ ...place, ended, path: `b/backups/${made++}`, attempt: "a", madeBy: "", epoch: "" },
-        ...{ namespace: "db", clusterName: "main", backupName: "b", checkTables },
-        ...{
-          dataDirectory: `${scratch.directory}/data`,
-          server: { host: scratch.host, port: scratch.port },
-        },
+        ...place,
+        ended,
+        path: `b/backups/${made++}`,
+        attempt: "a",
+        madeBy: "",
+        epoch: "",
+        namespace: "db",
+        clusterName: "main",
+        backupName: "b",
+        checkTables,
+        dataDirectory: `${scratch.directory}/data`,
+        server: { host: scratch.host, port: scratch.port },
         members: [{ host: member.host, port: member.port }],
       };
       const text = await run([
         ...NODE,
-        TRY,
+        BACKUP_PROGRAM,
         "create",
         JSON.stringify(options),
       ], async () => {
@@ -164,7 +178,7 @@ try {
       const options = { ...place, path: location, volumeDirectory: volume, until: "" };
       const text = await run([
         ...NODE,
-        TRY,
+        BACKUP_PROGRAM,
         "restore",
         JSON.stringify(options),
       ]);
@@ -186,18 +200,18 @@ try {
   const cells = costs.map((
     [name, { cpuS, memoryMb, wallS }],
   ) => [name, ...[cpuS, wallS, memoryMb].map(show)]);
-  const bars: [string, number, number][] = [
-    ["CPU of a physical backup (Start) to mysqldump's with zstd", started.cpuS / dumped.cpuS, 1],
-    ["time of a physical restore to that of loading the dump", restored.wallS / loaded.wallS, 0.2],
+  const targets: [string, number, number][] = [
+    ["CPU: physical backup (Start) / mysqldump with zstd", started.cpuS / dumped.cpuS, 1],
+    ["time: physical restore / loading the dump", restored.wallS / loaded.wallS, 0.2],
     [`CPU for ${TIMES} × the data`, started.cpuS / small.cpuS, TIMES * 1.05],
     ["memory of the program in MB", Math.max(started.memoryMb ?? 0, checked.memoryMb ?? 0), 250],
   ];
-  const verdicts = bars.map((
+  const verdicts = targets.map((
     [what, seen, most],
   ) => [what, seen.toFixed(2), `≤ ${most}`, seen <= most ? "met" : "MISSED"]);
   process.stdout.write(`${MB * TIMES} MB of rows\n\n`);
   process.stdout.write(`${table([["", "CPU s", "wall s", "peak RSS MB"], ...cells])}\n\n`);
-  process.stdout.write(`${table([["", "seen", "bar", ""], ...verdicts])}\n`);
+  process.stdout.write(`${table([["", "measured", "target", ""], ...verdicts])}\n`);
   process.stdout.write(
     `\nreplay of ${replayed.transactions} transactions: ${show(replayed.seconds)} s, ` +
       `${Math.round(replayed.transactions / replayed.seconds)} a second, ${share.toFixed(3)} of ` +
@@ -205,7 +219,7 @@ try {
         share <= 0.1 ? "met" : "missed"
       })\n`,
   );
-  process.exitCode = bars.every(([, seen, most]) => seen <= most) ? 0 : 1;
+  process.exitCode = targets.every(([, seen, most]) => seen <= most) ? 0 : 1;
 } finally {
   await stage.strike();
   await rm(folder, { recursive: true, force: true });

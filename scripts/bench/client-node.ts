@@ -1,16 +1,16 @@
-// One of the clients that `bench.sh watch` compares: the informer of @kubernetes/client-node, from the folder
-// where bench.sh installed it. Started again after an error, as its own example does.
+// A client for `bench.sh watch`: the informer of @kubernetes/client-node, loaded from the folder
+// where bench.sh installed it. It is restarted after an error, as in the package's own example.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
-import { counter, driverArguments, obey, say, type Seen } from "./driver.ts";
+import { counter, driverArguments, say, serveCommands, type WatchedObject } from "./driver.ts";
 
 const RESTART_MS = 5000;
 
 // The part of the package that is used here: it is not installed where the type checker could see it.
-type Pod = Seen & { metadata?: { managedFields?: unknown } };
+type Pod = WatchedObject & { metadata?: { managedFields?: unknown } };
 type Informer = {
   on(verb: "add" | "update", handler: (object: Pod) => void): void;
   on(verb: "error", handler: (error: unknown) => void): void;
@@ -44,7 +44,7 @@ const api = config.makeApiClient(k8s.CoreV1Api);
 const list = () => api.listNamespacedPod({ namespace });
 const informer = k8s.makeInformer(config, `/api/v1/namespaces/${namespace}/pods`, list);
 
-// Every client of the comparison drops what nobody reads.
+// Every compared client drops managedFields.
 const dropManagedFields = ({ metadata }: Pod): void => {
   if (metadata) metadata.managedFields = undefined;
 };
@@ -58,6 +58,6 @@ informer.on("error", (error) => {
   console.error(error);
   setTimeout(() => void informer.start(), RESTART_MS);
 });
-obey(() => informer.list());
+serveCommands(() => informer.list());
 await informer.start();
 say("synced");

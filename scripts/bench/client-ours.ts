@@ -1,5 +1,5 @@
-// One of the clients that `bench.sh watch` compares: this project's own, from the watch into a StoreWriter, as
-// the operator runs it; with a fourth argument everything is parsed at once instead of when it is read.
+// A client for `bench.sh watch`: our watch and store, configured as in the operator. With a fourth
+// argument, lazy parsing is turned off.
 
 import process from "node:process";
 import { loadConnection } from "../../src/access/connection.ts";
@@ -10,7 +10,7 @@ import { connect } from "../../src/kube/client.ts";
 import { StoreWriter } from "../../src/kube/store.ts";
 import type { WatcherEvent } from "../../src/kube/watcher.ts";
 import { watch } from "../../src/kube/watch.ts";
-import { counter, driverArguments, obey, say } from "./driver.ts";
+import { counter, driverArguments, say, serveCommands } from "./driver.ts";
 
 const { kubeconfig, namespace, marker } = driverArguments();
 const deferred = process.argv.length < 6;
@@ -18,7 +18,7 @@ say(`version src/kube, Node.js ${process.version} ${process.execArgv.join(" ")}`
 
 const writer = new StoreWriter<Pod>();
 const count = counter(marker);
-obey(() => writer.list());
+serveCommands(() => writer.list());
 
 const access = { kubeconfig, env: {}, log, clock };
 const connection = await loadConnection(access);

@@ -1,11 +1,12 @@
-// One client as a process of its own: starts it, reads the lines that driver.ts defines, and asks the kernel what
-// it has used. Every wait has a limit; a client that says nothing or ends is an error with its last words.
+// Runs one benchmark client as a child process, reads its output (see driver.ts) and reads its
+// resource usage from /proc. If the client times out or exits, the error includes the end of its
+// stderr.
 
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { cpuSeconds, residentMb } from "./usage.ts";
 
-const LIMIT_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 
 export type ClientCommand = {
   name: string;
@@ -17,21 +18,21 @@ export class ClientProcess {
   readonly name: string;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #exited: Promise<void>;
-  readonly #heard: string[] = [];
+  readonly #lines: string[] = [];
   #errors = "";
   #wake = (): void => {};
   #ended = false;
 
   constructor({ name, argv, env }: ClientCommand) {
     this.name = name;
-    // The kernel ends it with us, also while it stands still.
+    // With --pdeathsig the kernel kills the client when this process dies, even if it is stopped.
     const args = ["--pdeathsig", "KILL", "--", ...argv];
     this.#child = spawn("setpriv", args, { env: { ...process.env, ...env } });
     this.#child.stderr.setEncoding("utf8").on("data", (text: string) => {
       this.#errors = (this.#errors + text).slice(-2000);
     });
     createInterface({ input: this.#child.stdout }).on("line", (line) => {
-      this.#heard.push(line);
+      this.#lines.push(line);
       this.#wake();
     });
     this.#exited = new Promise((resolve) => {
@@ -44,21 +45,21 @@ export class ClientProcess {
     });
   }
 
-  /** Waits for a line that begins with `word`; gives what follows it. */
+  /** Waits for the next line, which must start with `word`, and returns the rest of it. */
   async expect(word: string): Promise<string> {
-    const late = AbortSignal.timeout(LIMIT_MS);
+    const timeout = AbortSignal.timeout(TIMEOUT_MS);
     while (true) {
-      const line = this.#heard.shift();
+      const line = this.#lines.shift();
       if (line !== undefined) {
         const [first, ...rest] = line.split(" ");
         if (first === word) return rest.join(" ");
         throw this.#failed(`said "${line}"`, word);
       }
       if (this.#ended) throw this.#failed("ended", word);
-      if (late.aborted) throw this.#failed(`said nothing for ${LIMIT_MS / 1000} s`, word);
+      if (timeout.aborted) throw this.#failed(`said nothing for ${TIMEOUT_MS / 1000} s`, word);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
-        late.addEventListener("abort", () => resolve(), { once: true });
+        timeout.addEventListener("abort", () => resolve(), { once: true });
       });
     }
   }
@@ -67,22 +68,22 @@ export class ClientProcess {
     this.#child.stdin.write(line + "\n");
   }
 
-  /** Lets it stand still, and go on. */
+  /** Stops or resumes the process. */
   signal(signal: "SIGSTOP" | "SIGCONT"): void {
     this.#child.kill(signal);
   }
 
-  /** So far. */
+  /** The CPU time used so far. */
   cpuSeconds(): number {
     return cpuSeconds(this.#child.pid ?? 0);
   }
 
-  /** The most memory it ever had resident. */
+  /** The peak resident memory. */
   peakMb(): number {
     return residentMb(this.#child.pid ?? 0).most;
   }
 
-  /** Lets it end by itself: programs that cache compiled code write it then. */
+  /** Lets the client exit normally, so that Node.js writes its compile cache. */
   async end(): Promise<void> {
     this.#child.stdin.end();
     const killer = setTimeout(() => this.#child.kill("SIGKILL"), 10_000);

@@ -1,4 +1,4 @@
-// The clients that `bench.sh watch` compares, as commands, and what they are told by flags.
+// The command lines of the clients that `bench.sh watch` compares, and the benchmark's flags.
 
 import { readFileSync } from "node:fs";
 import process from "node:process";
@@ -8,7 +8,7 @@ import type { ClientCommand } from "./client-process.ts";
 import { NAMESPACE, podName } from "./pods.ts";
 
 export const OURS = "ours";
-// Not judged: what deferring the parse of spec and status until they are read makes out.
+// Has no target. It shows what lazy parsing saves.
 const OURS_PARSED = "ours, all parsed";
 export const TYPED = "client-go typed JSON";
 const DYNAMIC = "client-go dynamic JSON";
@@ -30,15 +30,15 @@ export type Options = {
   pods: number;
   changes: number;
   runs: number;
-  /** The built program of client-go/. */
+  /** The path of the binary built from client-go/. */
   clientGo: string;
-  /** The built program of kube-rs/. */
+  /** The path of the binary built from kube-rs/. */
   kubeRs: string;
   /** The folder into which @kubernetes/client-node was installed. */
   clientNode: string;
 };
 
-/** From the command line; bench.sh adds where the peers are. */
+/** Parses the flags. bench.sh adds the paths of the other clients. */
 export function readOptions(): Options {
   const text = (value: string) => ({ type: "string", default: value }) as const;
   const { values } = parseArgs({
@@ -54,7 +54,7 @@ export function readOptions(): Options {
   const number = (name: "pods" | "changes" | "runs", least: number): number => {
     const value = Number(values[name]);
     if (Number.isInteger(value) && value >= least) return value;
-    throw new Error(`--${name} has to be a whole number from ${least}, not "${values[name]}"`);
+    throw new Error(`--${name} must be an integer of at least ${least}, not "${values[name]}"`);
   };
   return {
     pods: number("pods", 2),
@@ -69,7 +69,7 @@ export function readOptions(): Options {
 /** The full path of a program of this folder. */
 export const programOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
 
-/** What is started for each client. `cache` is a folder for compiled code, as the image has one. */
+/** The command for each client. `cache` is the compile cache directory, as in the image. */
 export function clientCommands(
   { clientGo, clientNode, kubeRs }: Options,
   { kubeconfig, cache }: { kubeconfig: string; cache: string },
@@ -92,7 +92,7 @@ export function clientCommands(
     onGo(DYNAMIC, "dynamic"),
     onGo(PROTOBUF, "typed-protobuf"),
     { name: KUBE_RS, argv: [kubeRs, ...follow], env: {} },
-    // Without our flags: they would slow down a client that has a large heap.
+    // Runs without our V8 flags, which would slow down a client with a large heap.
     {
       ...onNode(CLIENT_NODE, "client-node.ts"),
       argv: [process.execPath, programOf("client-node.ts"), ...follow],

@@ -1,11 +1,12 @@
-// bench.sh cluster: from kubectl apply to Ready for three members, and in turn the same Pods formed by hand.
+// bench.sh cluster: the time from kubectl apply until three members are Ready. Every other run
+// forms the group manually on the same Pods, as a baseline.
 
 import process from "node:process";
 import { type Database, manifest, waitUntilRight } from "../../test/e2e/database.ts";
 import { apply, kubectl } from "../../test/e2e/kubectl.ts";
-import { formGroup, leaveAlone, podsOf } from "./by-hand.ts";
+import { formGroup, pauseCluster, podsOf } from "./by-hand.ts";
 import { type Figure, figureTable, isMet, ratio } from "./figures.ts";
-import { conclude, MEMBERS, readRuns, remove } from "./stage.ts";
+import { MEMBERS, readRuns, remove, runWithExitCode } from "./stage.ts";
 import { dayAndMachine } from "./usage.ts";
 
 const READY_MS = 300_000;
@@ -22,7 +23,7 @@ async function oneRun(run: number): Promise<void> {
   await apply(manifest(database));
   if (isByHand) {
     const pods = await podsOf(database, MEMBERS);
-    await leaveAlone(database);
+    await pauseCluster(database);
     await formGroup(database, pods);
   } else {
     await waitUntilRight(database, MEMBERS, READY_MS);
@@ -33,12 +34,12 @@ async function oneRun(run: number): Promise<void> {
   await remove(database);
 }
 
-await conclude(async () => {
+await runWithExitCode(async () => {
   for (let run = 0; run < 2 * runs; run++) await oneRun(run);
   const figures: Figure[] = [
     { what: "kubectl apply → three members Ready", of: "median", values: byOperator },
-    { what: "the same Pods, formed by hand", of: "median", values: byHand },
-    ratio("beside each other", { values: byOperator, others: byHand, most: 1.25 }),
+    { what: "manual setup on the same Pods", of: "median", values: byHand },
+    ratio("operator / manual", { values: byOperator, others: byHand, most: 1.25 }),
   ];
   process.stdout.write(`${dayAndMachine()}, ${runs} runs of each\n\n${figureTable(figures)}\n`);
   return figures.every(isMet);

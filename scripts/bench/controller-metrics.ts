@@ -1,10 +1,10 @@
-// What controllers say of themselves: the metrics that controller-runtime gives every Go operator, and ours too.
+// Reads the controller-runtime metrics that both MOCO and this operator expose.
 
 import { waitFor } from "../../test/integration/operator-world.ts";
 
 const LIMIT_MS = 600_000;
 
-/** The value of each series of a metric, by its labels as they stand there. */
+/** Returns each series of a metric as its raw label text and its value. */
 export function seriesOf(text: string, name: string): [labels: string, value: number][] {
   return text.split("\n").flatMap((line) => {
     const [, labels = "", value] = new RegExp(`^${name}\\{(.*)\\} (\\S+)$`).exec(line) ?? [];
@@ -15,9 +15,13 @@ export function seriesOf(text: string, name: string): [labels: string, value: nu
 export const sum = (series: readonly [string, number][]): number =>
   series.reduce((all, [, value]) => all + value, 0);
 
-/** Until the controller of this name has made so many passes and nothing is left to do. */
-export async function untilIdle(port: number, controller: string, passes: number): Promise<void> {
-  await waitFor(`${passes} passes of ${controller}`, LIMIT_MS, async () => {
+/** Waits until the controller has run at least `reconciles` reconciles and its queue is empty. */
+export async function untilIdle(
+  port: number,
+  controller: string,
+  reconciles: number,
+): Promise<void> {
+  await waitFor(`${reconciles} reconciles of ${controller}`, LIMIT_MS, async () => {
     const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
     const made = sum(
       seriesOf(text, "controller_runtime_reconcile_total").filter(([of]) =>
@@ -26,6 +30,6 @@ export async function untilIdle(port: number, controller: string, passes: number
     );
     const busy = sum(seriesOf(text, "workqueue_depth")) +
       sum(seriesOf(text, "controller_runtime_active_workers"));
-    return made >= passes && busy === 0 || `${made} passes, ${busy} left`;
+    return made >= reconciles && busy === 0 || `${made} reconciles, ${busy} left`;
   });
 }

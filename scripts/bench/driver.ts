@@ -1,31 +1,33 @@
-// What every client process of `bench.sh watch` says and obeys, one line each:
+// The line protocol between `bench.sh watch` and its client processes. A client prints:
 //
-//   version TEXT    first: what it is
-//   synced          its store holds the whole state
-//   seen COUNT      the marker Pod changed: so many changes came since the last time, this one included
-//   digest N HASH   the answer to `digest` on standard input: how many objects, and a hash of keys and versions
+//   version TEXT    at startup
+//   synced          when its cache has synced
+//   seen COUNT      when the marker Pod changes: the number of changes since the last such line
+//   digest N HASH   in reply to `digest` on stdin: its object count and a hash of keys and versions
 //
-// It ends with its standard input. CPU and memory are read from outside, so nothing is measured here.
+// A client exits when its stdin closes. CPU and memory are measured from outside.
 
 import { createHash } from "node:crypto";
 import process from "node:process";
 import { createInterface } from "node:readline";
 
-/** What of an object the bench needs to know. */
-export type Seen = { metadata?: { namespace?: string; name?: string; resourceVersion?: string } };
+/** The fields of an object that the benchmark reads. */
+export type WatchedObject = {
+  metadata?: { namespace?: string; name?: string; resourceVersion?: string };
+};
 
 export function say(line: string): void {
   process.stdout.write(line + "\n");
 }
 
-/** The arguments of every driver. */
+/** The command-line arguments that every client gets. */
 export function driverArguments(): { kubeconfig: string; namespace: string; marker: string } {
   const [kubeconfig = "", namespace = "", marker = ""] = process.argv.slice(2);
   return { kubeconfig, namespace, marker };
 }
 
-/** Counts changes and says so when the marker is among them. */
-export function counter(marker: string): (object: Seen) => void {
+/** Returns a function that counts changes and prints the count when the marker Pod changes. */
+export function counter(marker: string): (object: WatchedObject) => void {
   let seen = 0;
   return ({ metadata }) => {
     seen++;
@@ -35,8 +37,8 @@ export function counter(marker: string): (object: Seen) => void {
   };
 }
 
-/** Answers `digest` from what `objects` gives, until standard input ends; ends the process then. */
-export function obey(objects: () => readonly Seen[]): void {
+/** Answers `digest` commands on stdin, and exits the process when stdin closes. */
+export function serveCommands(objects: () => readonly WatchedObject[]): void {
   const commands = createInterface({ input: process.stdin });
   commands.on("line", (line) => {
     if (line === "digest") say(`digest ${digest(objects())}`);
@@ -45,7 +47,7 @@ export function obey(objects: () => readonly Seen[]): void {
 }
 
 /** "COUNT HASH": equal for equal sets of keys and versions, in whatever order. */
-export function digest(objects: readonly Seen[]): string {
+export function digest(objects: readonly WatchedObject[]): string {
   const lines = objects.map(({ metadata: meta }) =>
     `${meta?.namespace}/${meta?.name} ${meta?.resourceVersion}\n`
   );

@@ -1,6 +1,6 @@
-// Changes of stored objects as a second API server would make them: written to etcd, from where every API server
-// learns of them. Many times faster than PATCH, whose merging would leave the clients nothing to do but wait.
-// Speaks etcd's HTTP gateway; objects are stored as protobuf, so a change replaces bytes by as many others.
+// Changes Pods by writing directly to etcd, as a second API server would. PATCH requests would be
+// too slow to keep the clients busy. It uses etcd's HTTP gateway. Objects are stored as protobuf,
+// so a change overwrites bytes without changing the length.
 
 import { Pool } from "undici";
 import { CHANGED, CHANGED_DIGITS } from "./pods.ts";
@@ -10,7 +10,7 @@ const PAGE = 500;
 
 type Stored = { key: string; value: Buffer; digitsAt: number };
 
-/** The stored Pods of one namespace, in the order of their names. Nobody else may write them meanwhile. */
+/** The Pods of one namespace in etcd, sorted by name. Nothing else may write them meanwhile. */
 export class StoredPods {
   readonly #etcd: Pool;
   readonly #pods: Stored[] = [];
@@ -21,7 +21,7 @@ export class StoredPods {
     this.#etcd = new Pool(url, { connections: CONNECTIONS });
   }
 
-  /** Reads them all. Throws when one of them is not as pods.ts makes them. */
+  /** Reads all Pods. Throws if one was not created by pods.ts. */
   async load(namespace: string): Promise<void> {
     const end = base64(`/registry/pods/${namespace}0`); // "0" comes after "/"
     let key: string | undefined = base64(`/registry/pods/${namespace}/`);
@@ -33,7 +33,7 @@ export class StoredPods {
     }
   }
 
-  /** Makes `count` changes, numbered from `from`, spread over all Pods but the first; the last one is the first's. */
+  /** Makes `count` changes, numbered from `from`. Only the last one goes to Pod 0, the marker. */
   async change(count: number, from: number): Promise<void> {
     await this.#compact();
     let next = 0;
@@ -49,7 +49,7 @@ export class StoredPods {
     await this.#etcd.close();
   }
 
-  // Earlier changes are forgotten: etcd's space has a limit.
+  // Compacts etcd's history, which would otherwise exceed its space quota.
   async #compact(): Promise<void> {
     if (this.#revision === undefined) return;
     await this.#call("compaction", { revision: this.#revision, physical: true });
@@ -77,8 +77,8 @@ type Range = { kvs?: { key: string; value: string }[]; more?: boolean };
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
-// Annotations come before managedFields, which name this one as well. Between name and value of an entry
-// stand two bytes: the field's tag and the value's length.
+// Finds the annotation's value. The first match of its name is right, because annotations precede
+// managedFields. Two bytes separate name and value: the protobuf tag and the length.
 function stored(key: string, text: string): Stored {
   const value = Buffer.from(text, "base64");
   const at = value.indexOf(CHANGED) + CHANGED.length;

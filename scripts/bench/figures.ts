@@ -1,25 +1,25 @@
-// Pure: what the runs of a bench of a whole Cluster amount to, against their bars: seconds, or how many times as long as
-// what the bare group took in the same run of the bench.
+// Pure: summarises the runs of a cluster benchmark and checks them against their targets. A figure
+// is either in seconds or a ratio to a baseline from the same benchmark run.
 
 import { median, table } from "./report.ts";
 
 export type Figure = {
   readonly what: string;
   readonly of: "median" | "worst";
-  /** One of each run. */
+  /** One value per run. */
   readonly values: readonly number[];
-  /** Seconds if nothing else is said. */
+  /** Defaults to seconds. */
   readonly unit?: "×";
-  /** Unset: told for information. */
+  /** The target, an upper limit. Without one, the figure is only informational. */
   readonly most?: number;
 };
 
-/** Whether the figure keeps its bar; one that nothing was measured of does not. */
+/** Whether the figure meets its target. A figure without values does not. */
 export function isMet({ of, values, most = Infinity }: Figure): boolean {
   return values.length > 0 && (of === "median" ? median(values) : Math.max(...values)) <= most;
 }
 
-/** One row per figure, then one for the rows that were acknowledged and are not everywhere, once, if somebody wrote. */
+/** One row per figure. With `wrongRows`, a last row counts lost or duplicated writes. */
 export function figureTable(figures: readonly Figure[], wrongRows?: number): string {
   const rows = figures.map((figure) => {
     const { what, of, most, unit = "s" } = figure;
@@ -28,9 +28,9 @@ export function figureTable(figures: readonly Figure[], wrongRows?: number): str
       ? [what, ...summary(figure), "", ""]
       : [what, ...summary(figure), `≤ ${most} ${unit} (${of})`, verdict];
   });
-  const head = ["", "median s", "best s", "worst s", "bar", ""];
+  const head = ["", "median s", "best s", "worst s", "target", ""];
   if (wrongRows === undefined) return table([head, ...rows]);
-  const wrong = ["acknowledged rows lost or twice", String(wrongRows), "", "", "0"];
+  const wrong = ["acknowledged rows lost or duplicated", String(wrongRows), "", "", "0"];
   return table([head, ...rows, [...wrong, wrongRows === 0 ? "met" : "MISSED"]]);
 }
 
@@ -40,8 +40,8 @@ function summary({ values, unit }: Figure): string[] {
   return of.map((value) => `${value.toFixed(2)}${unit === undefined ? "" : ` ${unit}`}`);
 }
 
-/** Each value beside the median of the others; nothing where there is none of either. */
-export function beside(
+/** Compares each value with the median of `others`. Empty if either list is empty. */
+export function compareToMedian(
   values: readonly number[],
   others: readonly number[],
   compare: (value: number, other: number) => number,
@@ -49,7 +49,7 @@ export function beside(
   return others.length === 0 ? [] : values.map((value) => compare(value, median(others)));
 }
 
-/** How many times as long as the median of the others, at most so many by the median. */
+/** A figure for the ratio of each value to the median of `others`. */
 export function ratio(
   what: string,
   { values, others, most }: {
@@ -58,6 +58,6 @@ export function ratio(
     most: number;
   },
 ): Figure {
-  const times = beside(values, others, (value, other) => value / other);
+  const times = compareToMedian(values, others, (value, other) => value / other);
   return { what, of: "median", unit: "×", values: times, most };
 }

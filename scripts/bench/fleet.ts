@@ -1,5 +1,5 @@
-// Many Clusters on an API server without nodes: their Pods as the StatefulSet controller, the kubelets and the agents would
-// have made them, and agents that report changes.
+// Simulates many Clusters on an API server without nodes: it creates their Pods and sends their
+// agents' reports.
 
 import { randomUUID } from "node:crypto";
 import type { Cluster } from "../../src/api/cluster/cluster.ts";
@@ -15,13 +15,13 @@ import { LIMIT, waitFor, type World } from "../../test/integration/operator-worl
 import { inParallel } from "./load.ts";
 
 const LIMIT_MS = 600_000;
-const IN_NAMESPACE = 50;
+const CLUSTERS_PER_NAMESPACE = 50;
 const MEMBERS = [0, 1, 2];
 
-/** Where the n-th Cluster is. */
-const placeOf = (n: number) => ({
-  namespace: `team-${String(Math.floor(n / IN_NAMESPACE)).padStart(3, "0")}`,
-  name: `shop-${String(n % IN_NAMESPACE).padStart(2, "0")}`,
+/** The namespace and name of the n-th Cluster. */
+const clusterRef = (n: number) => ({
+  namespace: `team-${String(Math.floor(n / CLUSTERS_PER_NAMESPACE)).padStart(3, "0")}`,
+  name: `shop-${String(n % CLUSTERS_PER_NAMESPACE).padStart(2, "0")}`,
 });
 
 export class Fleet {
@@ -36,16 +36,16 @@ export class Fleet {
     return this.#size;
   }
 
-  /** Until there are so many, all with every member ONLINE. */
+  /** Adds Clusters until there are `count`, all with every member ONLINE. */
   async grow(count: number): Promise<void> {
     const { client, server: { etcd } } = this.#world;
     const before = this.#size;
-    const added = Array.from({ length: count - before }, (_, n) => placeOf(before + n));
+    const added = Array.from({ length: count - before }, (_, n) => clusterRef(before + n));
     for (const name of new Set(added.map(({ namespace }) => namespace))) {
       await this.#world.namespace(name);
     }
     await inParallel(added.length, async (n) => {
-      const { name, namespace } = placeOf(before + n);
+      const { name, namespace } = clusterRef(before + n);
       await this.#world.create(namespace, { members: MEMBERS.length }, name);
     });
     const own = new Set(added.map(({ name, namespace }) => `${namespace}/${name}`));
@@ -55,13 +55,13 @@ export class Fleet {
         .filter((set) => own.has(keyOf(set)));
       return made.length === added.length || `${made.length} are there`;
     });
-    // One by one: of objects that are stored in one transaction a watch does not tell reliably.
+    // One transaction per Pod: a watch does not reliably report objects that share a transaction.
     const running = made.flatMap((set) => MEMBERS.map((n) => podOf(set, n)));
     await inParallel(running.length, (n) => etcd.put("pods", running.slice(n, n + 1)));
     const at = new Date().toISOString();
     const bootstrap = { serverUuid: "u", intentAt: at, groupName: "g", at };
     await inParallel(added.length, (n) => {
-      const { name, namespace } = placeOf(before + n);
+      const { name, namespace } = clusterRef(before + n);
       const body = { status: { bootstrap: { instance: `${name}-0`, ...bootstrap } } };
       return client.of(clusters).patch({ namespace, name }, { body, subresource: "status" }, LIMIT);
     });
@@ -74,12 +74,12 @@ export class Fleet {
   }
 
   /**
-   * Agents report in turn that their mysqld was started again; the milliseconds from the moment in which each report is sent
-   * to the status that tells it.
+   * Sends agent reports of a mysqld restart at the given rate. Returns each report's latency in
+   * milliseconds, from sending it until the Cluster's status shows it.
    */
   async change({ rate, seconds }: { rate: number; seconds: number }): Promise<number[]> {
     const { client } = this.#world;
-    /** When each was reported that is in no status yet, by Cluster: one status may tell of several. */
+    /** The reports that no status shows yet, by Cluster. One status update can cover several. */
     const sent = new Map<string, { restarts: number; at: number }[]>();
     const latencies: number[] = [];
     const all = Promise.withResolvers<void>();
@@ -88,14 +88,18 @@ export class Fleet {
     const stop = new AbortController();
     const base = Math.floor(Date.now() / 1000) % 1_000_000 * 1000;
     const following = watch({
-      ...{ type: clusters, client, clock: systemClock, log: silentLogger },
+      type: clusters,
+      client,
+      clock: systemClock,
+      log: silentLogger,
       take(event) {
         if (event.type === "initDone") isListed = true;
         if (event.type !== "apply") return;
         const cluster: Cluster = event.object;
-        const told = cluster.status?.instances?.[1]?.restarts ?? 0;
-        const [now, waiting] = [performance.now(), sent.get(keyOf(cluster)) ?? []];
-        while (waiting[0] !== undefined && waiting[0].restarts <= told) {
+        const reported = cluster.status?.instances?.[1]?.restarts ?? 0;
+        const now = performance.now();
+        const waiting = sent.get(keyOf(cluster)) ?? [];
+        while (waiting[0] !== undefined && waiting[0].restarts <= reported) {
           latencies.push(now - (waiting.shift()?.at ?? now));
         }
         if (latencies.length === total) all.resolve();
@@ -107,7 +111,7 @@ export class Fleet {
     for (let n = 0; n < total; n++) {
       const wait = began + n / rate * 1000 - performance.now();
       if (wait > 1) await new Promise((resolve) => setTimeout(resolve, wait));
-      const { name, namespace } = placeOf(n % this.#size);
+      const { name, namespace } = clusterRef(n % this.#size);
       const restarts = base + n;
       const waiting = sent.get(`${namespace}/${name}`) ?? [];
       sent.set(`${namespace}/${name}`, waiting);
@@ -120,7 +124,7 @@ export class Fleet {
     }
     await Promise.all(sending);
     const late = setTimeout(
-      () => all.reject(new Error(`${total - latencies.length} changes are in no status`)),
+      () => all.reject(new Error(`${total - latencies.length} changes never reached a status`)),
       60_000,
     );
     await all.promise.finally(() => clearTimeout(late));
@@ -135,34 +139,47 @@ const isReady = ({ status }: Cluster): boolean =>
 
 function reportOf(cluster: string, ordinal: number, more: Partial<InstanceReport> = {}): string {
   return renderInstanceReport({
-    ...{ observedAt: new Date().toISOString(), state: "Online", quorum: true, hasData: true },
-    ...{ mysqldRestarts: 0, serverVersion: "9.7.4", viewId: "17000000000000000:3" },
+    observedAt: new Date().toISOString(),
+    state: "Online",
+    quorum: true,
+    hasData: true,
+    mysqldRestarts: 0,
+    serverVersion: "9.7.4",
+    viewId: "17000000000000000:3",
     role: ordinal === 0 ? "primary" : "secondary",
     members: MEMBERS.map((n) => ({
       host: `${cluster}-${n}.${cluster}`,
       serverUuid: `00000000-0000-0000-0000-00000000000${n}`,
-      ...{ state: "ONLINE", role: n === 0 ? "PRIMARY" : "SECONDARY" },
+      state: "ONLINE",
+      role: n === 0 ? "PRIMARY" : "SECONDARY",
     })),
     ...more,
   });
 }
 
-/** A Pod that runs, of this set. */
+/** A running Pod of this StatefulSet. */
 export function podOf({ metadata, spec }: StatefulSet, ordinal: number): Pod {
   const { name: cluster, namespace } = metadata;
   const { template } = spec as NonNullable<StatefulSet["spec"]>;
   const name = `${cluster}-${ordinal}`;
   const at = new Date().toISOString().replace(/\.\d+Z$/, "Z");
   const container = {
-    ...{ restartCount: 0, image: "x", imageID: "x", ready: true, started: true },
+    restartCount: 0,
+    image: "x",
+    imageID: "x",
+    ready: true,
+    started: true,
     state: { running: { startedAt: at } },
   };
   const containers = (list: readonly { name: string }[] = []) =>
     list.map(({ name }) => ({ ...container, name }));
   return {
-    ...{ apiVersion: "v1", kind: "Pod" },
+    apiVersion: "v1",
+    kind: "Pod",
     metadata: {
-      ...{ name, namespace, uid: randomUUID() },
+      name,
+      namespace,
+      uid: randomUUID(),
       labels: {
         ...template.metadata?.labels,
         [ROLE_LABEL]: ordinal === 0 ? "primary" : "secondary",
@@ -173,8 +190,12 @@ export function podOf({ metadata, spec }: StatefulSet, ordinal: number): Pod {
         [INSTANCE_ANNOTATION]: reportOf(cluster, ordinal),
       },
       ownerReferences: [{
-        ...{ apiVersion: "apps/v1", kind: "StatefulSet", name: cluster, uid: metadata.uid ?? "" },
-        ...{ controller: true, blockOwnerDeletion: true },
+        apiVersion: "apps/v1",
+        kind: "StatefulSet",
+        name: cluster,
+        uid: metadata.uid ?? "",
+        controller: true,
+        blockOwnerDeletion: true,
       }],
     },
     spec: { ...template.spec, nodeName: `node-${ordinal}` },

@@ -1,6 +1,7 @@
-// bench.sh handover: the primary's Pod deleted, its node drained, and its role handed over by SQL, in turn, under load: the
-// longest time without an acknowledged row until the Pod is gone, and from then on until its successor is a member again.
-// With --made-by COMMIT every run deletes a primary whose Pod that release made, and whose agent was upgraded in place.
+// bench.sh handover: switchovers under load, caused in turn by deleting the primary's Pod, draining
+// its node, and SQL. Measures the longest write outage until the Pod is gone, and separately while
+// its replacement rejoins. With --made-by COMMIT, every run deletes a primary whose Pod was created
+// by that release and whose agent was upgraded in place.
 
 import process from "node:process";
 import {
@@ -22,8 +23,8 @@ import {
   TODAY,
   type Version,
 } from "../../test/e2e/versions.ts";
-import { handOverBySql } from "./by-hand.ts";
-import { beside, type Figure } from "./figures.ts";
+import { switchOverBySql } from "./by-hand.ts";
+import { compareToMedian, type Figure } from "./figures.ts";
 import { bench, MEMBERS, type Play, readFlags } from "./stage.ts";
 
 const DRAIN_MS = 180_000;
@@ -37,9 +38,9 @@ async function drain(node: string): Promise<void> {
   }
 }
 
-type Handover = { play: Play; figures: () => readonly Figure[] };
+type Scenario = { play: Play; figures: () => readonly Figure[] };
 
-function ofToday(): Handover {
+function currentVersionScenario(): Scenario {
   const deleted: number[] = [];
   const drained: number[] = [];
   const joining: number[] = [];
@@ -49,7 +50,7 @@ function ofToday(): Handover {
       const primary = await primaryOf(database);
       if (run % 3 === 0) {
         const [to = "", by = ""] = await secondariesOf(database);
-        bySql.push(await handOverBySql(database, { from: primary, to, by }));
+        bySql.push(await switchOverBySql(database, { from: primary, to, by }));
         return async () => {};
       }
       const byDeletion = run % 3 === 1;
@@ -60,18 +61,18 @@ function ofToday(): Handover {
       return async ({ gapS }) => void joining.push(gapS);
     },
     figures: () => [
-      { what: "primary's Pod deleted: no row for", of: "median", values: deleted, most: 0.5 },
+      { what: "primary's Pod deleted: write outage", of: "median", values: deleted, most: 0.5 },
       { what: "the same", of: "worst", values: deleted, most: 1 },
-      { what: "its node drained: no row for", of: "median", values: drained, most: 0.5 },
+      { what: "its node drained: write outage", of: "median", values: drained, most: 0.5 },
       { what: "the same", of: "worst", values: drained, most: 1 },
-      { what: "by SQL: no server takes writes for", of: "median", values: bySql },
+      { what: "by SQL: no server writable", of: "median", values: bySql },
       {
-        what: "Pod deleted, more than by SQL",
+        what: "Pod deleted, minus by SQL",
         of: "median",
-        values: beside(deleted, bySql, (one, other) => one - other),
+        values: compareToMedian(deleted, bySql, (one, other) => one - other),
         most: 0.4,
       },
-      { what: "while it joins again: no row for", of: "median", values: joining },
+      { what: "during the rejoin: write outage", of: "median", values: joining },
     ],
   };
 }
@@ -92,7 +93,7 @@ async function remakePods(release: Version, database: Database): Promise<void> {
   await waitUntilRight(database, MEMBERS);
 }
 
-function ofRelease(commit: string): Handover {
+function releaseScenario(commit: string): Scenario {
   const deleted: number[] = [];
   let release: Version | undefined;
   return {
@@ -110,7 +111,7 @@ function ofRelease(commit: string): Handover {
       return async () => {};
     },
     figures: () => [
-      { what: `Pod of ${commit} deleted: no row for`, of: "median", values: deleted, most: 0.5 },
+      { what: `Pod of ${commit} deleted: write outage`, of: "median", values: deleted, most: 0.5 },
       { what: "the same", of: "worst", values: deleted, most: 1 },
     ],
   };
@@ -118,5 +119,5 @@ function ofRelease(commit: string): Handover {
 
 const flags = readFlags("made-by");
 const madeBy = flags["made-by"];
-if (madeBy === undefined) await bench("handover", 20, ofToday, flags);
-else await bench("handover", 9, () => ofRelease(madeBy), flags);
+if (madeBy === undefined) await bench("handover", 20, currentVersionScenario, flags);
+else await bench("handover", 9, () => releaseScenario(madeBy), flags);

@@ -1,5 +1,5 @@
-// The lower limit that `bench.sh watch` compares with: the same lines, ready as strings, through JSON.parse and
-// nothing else. Arguments: a file of lines, how many to parse. Prints microseconds of CPU per line.
+// The baseline of `bench.sh watch`: JSON.parse alone on the same lines. Its arguments are a file of
+// lines and the number of lines to parse. Prints the CPU microseconds per line.
 
 import { readFileSync } from "node:fs";
 import process from "node:process";

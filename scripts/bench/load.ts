@@ -1,4 +1,4 @@
-// Fills a real API server with the Pods of `bench.sh watch` and says what it holds.
+// Creates the Pods of `bench.sh watch` on a real API server, and reads them back.
 
 import type { RealApiServer } from "../../fixtures/apiserver/real-apiserver.ts";
 import { namespaces } from "../../fixtures/kubernetes/kinds.ts";
@@ -33,20 +33,20 @@ export async function fill(client: KubeClient, count: number): Promise<void> {
     { apiVersion: "v1", kind: "Namespace", metadata: { name } },
     limit(),
   );
-  // Nobody else makes it where no controller runs, and admission asks for it.
+  // Admission requires this ServiceAccount, and no controller is running to create it.
   const metadata = { name: "default", namespace: NAMESPACE };
   const account = { apiVersion: "v1", kind: "ServiceAccount", metadata };
   await client.of(serviceAccounts).create(account, limit());
   await inParallel(count, (n) => client.of(pods).create(aPod(n), limit()));
 }
 
-/** What a client's `digest` has to be. */
+/** The digest that a correctly synced client must report. */
 export async function serverDigest(client: KubeClient): Promise<string> {
   const { items } = await client.of(pods).list({ namespace: NAMESPACE }, limit());
   return digest(items);
 }
 
-/** The first `count` lines of a watch from the beginning: what every client has to parse. */
+/** The first `count` lines of a streaming list, as every client receives them. */
 export async function captureLines(server: RealApiServer, count: number): Promise<string[]> {
   const from = { resourceVersion: undefined, timeoutSeconds: 300 };
   const request = buildWatch(pods, { namespace: NAMESPACE }, from);

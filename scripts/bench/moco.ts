@@ -1,6 +1,7 @@
-// MOCO's controller beside ours, on the same API server: as many clusters of three, whose StatefulSets and Pods this program
-// plays. Its other half, which asks every mysqld by SQL, is switched off: there are no servers. A change is a member that
-// becomes ready or no longer is, which ends in the status, as a report of one of our agents does.
+// Measures MOCO's controller on the same API server, with simulated StatefulSets and Pods. Its
+// clustering manager, which queries every mysqld, is turned off because there are no servers. A
+// change is a member becoming ready or unready. Like a report of our agents, it leads to a status
+// update.
 
 import { readFileSync } from "node:fs";
 import { copyFile, mkdir } from "node:fs/promises";
@@ -30,11 +31,14 @@ const SYSTEM = "moco-system";
 const NAMESPACE = "moco";
 const CONTROLLER = "mysqlcluster";
 const CLUSTERS = {
-  ...{ group: "moco.cybozu.com", version: "v1beta2", kind: "MySQLCluster" },
-  ...{ plural: "mysqlclusters", namespaced: true },
+  group: "moco.cybozu.com",
+  version: "v1beta2",
+  kind: "MySQLCluster",
+  plural: "mysqlclusters",
+  namespaced: true,
 } as const;
 
-/** Of cert-manager, whose Certificates MOCO makes and does not wait for. */
+/** A stub of cert-manager's CRD. MOCO creates Certificates but does not wait for them. */
 const CERTIFICATES = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -59,7 +63,7 @@ export class Moco {
   readonly #certificates: string;
   #starts = 0;
 
-  /** `program`: the built controller, with its CRDs in a file beside it. */
+  /** `program` is the path of the controller binary. Its CRDs are in `program`.crds.yaml. */
   static async prepare(
     world: World,
     { program, count }: { program: string; count: number },
@@ -70,7 +74,9 @@ export class Moco {
   }
 
   private constructor(world: World, program: string, count: number) {
-    [this.#world, this.#program, this.#count] = [world, program, count];
+    this.#world = world;
+    this.#program = program;
+    this.#count = count;
     this.#certificates = join(world.server.dir, "moco");
   }
 
@@ -105,7 +111,7 @@ export class Moco {
     await program.kill();
   }
 
-  /** Starts it anew and lets `rate` members a second change for so many seconds. */
+  /** Restarts the controller and makes `rate` changes a second for the given time. */
   async measure({ rate, seconds }: { rate: number; seconds: number }): Promise<PeerFigures> {
     const began = performance.now();
     const { program, port } = await this.#start();
@@ -123,7 +129,8 @@ export class Moco {
       sending.push(this.#setReady(nameOf(n % this.#count), ready));
     }
     await Promise.all(sending);
-    const [rounds, rest] = [Math.floor(changes / this.#count), changes % this.#count];
+    const rounds = Math.floor(changes / this.#count);
+    const rest = changes % this.#count;
     await this.#untilReady(rounds % 2 === 0 ? this.#count - rest : rest);
     await untilIdle(port, CONTROLLER, this.#count);
     const changeCpuMs = (cpuSeconds(pid) - startCpuS) / changes * 1000;
@@ -133,15 +140,24 @@ export class Moco {
   }
 
   async #start(): Promise<{ program: Program; port: number }> {
-    const [metrics, probes, webhooks] = [await freePort(), await freePort(), await freePort()];
+    const metrics = await freePort();
+    const probes = await freePort();
+    const webhooks = await freePort();
     const { dir, kubeconfig } = this.#world.server;
     const program = new Program("moco", [
-      ...["env", `KUBECONFIG=${kubeconfig}`, `POD_NAMESPACE=${SYSTEM}`, this.#program],
-      ...[`--metrics-addr=127.0.0.1:${metrics}`, `--health-probe-addr=127.0.0.1:${probes}`],
-      ...[`--webhook-addr=127.0.0.1:${webhooks}`, `--cert-dir=${this.#certificates}`],
+      "env",
+      `KUBECONFIG=${kubeconfig}`,
+      `POD_NAMESPACE=${SYSTEM}`,
+      this.#program,
+      `--metrics-addr=127.0.0.1:${metrics}`,
+      `--health-probe-addr=127.0.0.1:${probes}`,
+      `--webhook-addr=127.0.0.1:${webhooks}`,
+      `--cert-dir=${this.#certificates}`,
       `--grpc-cert-dir=${this.#certificates}`,
-      // As one that was killed it would wait for its own Lease; and it would send 20 requests a second at most.
-      ...[`--leader-election-id=moco-${++this.#starts}`, "--apiserver-qps-throttle=10000"],
+      // A new election id avoids waiting for the killed predecessor's Lease. The throttle defaults
+      // to 20 requests a second.
+      `--leader-election-id=moco-${++this.#starts}`,
+      "--apiserver-qps-throttle=10000",
     ], join(dir, "moco.log"));
     await waitFor("MOCO serves its metrics", 60_000, async () => {
       if (!program.running) throw new Error(`MOCO ended: ${program.lastOutput}`);
@@ -151,11 +167,17 @@ export class Moco {
     return { program, port: metrics };
   }
 
-  /** As the StatefulSet controller writes it. */
+  /** Writes the status that the StatefulSet controller would write. */
   #setReady(cluster: string, ready: number): Promise<unknown> {
     const status = {
-      ...{ observedGeneration: 1, replicas: 3, readyReplicas: ready, availableReplicas: ready },
-      ...{ currentRevision: "1", updateRevision: "1", currentReplicas: 3, updatedReplicas: 3 },
+      observedGeneration: 1,
+      replicas: 3,
+      readyReplicas: ready,
+      availableReplicas: ready,
+      currentRevision: "1",
+      updateRevision: "1",
+      currentReplicas: 3,
+      updatedReplicas: 3,
     };
     const ref = { namespace: NAMESPACE, name: `moco-${cluster}` };
     const change = { body: { status }, subresource: "status" };
@@ -177,13 +199,16 @@ export class Moco {
 
 function clusterOf(n: number): MySqlCluster {
   return {
-    ...{ apiVersion: "moco.cybozu.com/v1beta2", kind: "MySQLCluster" },
+    apiVersion: "moco.cybozu.com/v1beta2",
+    kind: "MySQLCluster",
     metadata: {
-      ...{ name: nameOf(n), namespace: NAMESPACE },
+      name: nameOf(n),
+      namespace: NAMESPACE,
       annotations: { "moco.cybozu.com/clustering-stopped": "true" },
     },
     spec: {
-      ...{ replicas: 3, serverIDBase: 1000 + n * 10 },
+      replicas: 3,
+      serverIDBase: 1000 + n * 10,
       podTemplate: { spec: { containers: [{ name: "mysqld", image: "x/y:1" }] } },
       volumeClaimTemplates: [{
         metadata: { name: "mysql-data" },

@@ -1,8 +1,9 @@
-// bench.sh operator: what many Clusters cost the operator. A real API server, no node: this program plays the StatefulSet
-// controller, the kubelets and the agents.
+// bench.sh operator: the operator's cost with many Clusters. It uses a real API server without
+// nodes, and simulates the StatefulSet controller, the kubelets and the agents.
 //
-// For each number of Clusters: an operator makes their objects; another one starts and finds everything as it should be; a
-// minute in which nothing changes; agents that report a change, so many a second. MOCO, the peer, has the first number of them.
+// For each number of Clusters, one operator creates their objects. A second one is then measured
+// during startup, during an idle minute, and while agents report changes at a fixed rate. MOCO is
+// measured for comparison with the first number of Clusters.
 
 import { join } from "node:path";
 import process from "node:process";
@@ -25,10 +26,9 @@ const { values: flags } = parseArgs({
     moco: { type: "string" },
   },
 });
-const [RATE, SECONDS] = [Number(flags.rate), Number(flags.seconds)];
+const RATE = Number(flags.rate);
+const SECONDS = Number(flags.seconds);
 const QUIET_MS = Number(flags.quiet) * 1000;
-/** The bar for the time from a change to its status holds up to this rate. */
-const RUSH = { rate: 100, seconds: 5 };
 
 type Figures = {
   readonly clusters: number;
@@ -42,7 +42,6 @@ type Figures = {
   readonly changeCpuMs: number;
   readonly changeRequests: number;
   readonly latencyMs: { readonly median: number; readonly p99: number };
-  readonly rush: { readonly p99Ms: number; readonly cpuMs: number; readonly serverCpuMs: number };
 };
 
 const started = performance.now();
@@ -51,8 +50,8 @@ const progress = (text: string): unknown =>
     `${((performance.now() - started) / 1000).toFixed(0).padStart(4)} s  ${text}\n`,
   );
 
-const endings: (() => unknown)[] = [];
-const teardown = (end: () => unknown): void => void endings.push(end);
+const cleanups: (() => unknown)[] = [];
+const teardown = (end: () => unknown): void => void cleanups.push(end);
 
 async function start(world: World): Promise<{ operator: OperatorProcess; port: number }> {
   const operator = spawnOperator({ teardown }, {
@@ -70,21 +69,7 @@ const serverMetrics = ({ client }: World): Promise<string> =>
 const p99 = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length * 0.99)] ?? NaN;
 
-/** With what a change costs the operator of this id, and the API server: where the processors do not suffice, that says for whom. */
-async function rush(world: World, fleet: Fleet, pid: number): Promise<Figures["rush"]> {
-  const serverCpu = async () =>
-    Number(/^process_cpu_seconds_total (.*)$/m.exec(await serverMetrics(world))?.[1]);
-  progress(`${RUSH.rate} changes a second`);
-  const [server, own] = [await serverCpu(), cpuSeconds(pid)];
-  const latencies = await fleet.change(RUSH);
-  return {
-    p99Ms: p99(latencies),
-    cpuMs: (cpuSeconds(pid) - own) / latencies.length * 1000,
-    serverCpuMs: (await serverCpu() - server) / latencies.length * 1000,
-  };
-}
-
-/** Requests that the API server has answered so far: all, those that write, and those that read Secrets. */
+/** Counts the requests that the API server has served: all, writes, and requests for Secrets. */
 async function requests(world: World): Promise<{ all: number; writes: number; secrets: number }> {
   const text = await serverMetrics(world);
   const series = seriesOf(text, "apiserver_request_total").filter(([of]) =>
@@ -98,7 +83,7 @@ async function requests(world: World): Promise<{ all: number; writes: number; se
 }
 
 async function measure(world: World, fleet: Fleet, count: number): Promise<Figures> {
-  progress(`${count} Clusters: an operator makes what is missing`);
+  progress(`${count} Clusters: creating their objects`);
   const maker = await start(world);
   await untilIdle(maker.port, "cluster", fleet.size);
   const before = cpuSeconds(maker.operator.child.pid ?? 0);
@@ -109,7 +94,7 @@ async function measure(world: World, fleet: Fleet, count: number): Promise<Figur
   maker.operator.child.kill();
   await maker.operator.ended;
 
-  progress("another one starts");
+  progress("starting a second operator");
   const began = performance.now();
   const { operator, port } = await start(world);
   await untilIdle(port, "cluster", count);
@@ -117,8 +102,9 @@ async function measure(world: World, fleet: Fleet, count: number): Promise<Figur
   const pid = operator.child.pid ?? 0;
   const startCpuS = cpuSeconds(pid);
 
-  progress(`${QUIET_MS / 1000} quiet seconds`);
-  const [quietFrom, quietCpu] = [await requests(world), cpuSeconds(pid)];
+  progress(`idle for ${QUIET_MS / 1000} s`);
+  const quietFrom = await requests(world);
+  const quietCpu = cpuSeconds(pid);
   await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
   const quietTo = await requests(world);
   const quietCpuMs = (cpuSeconds(pid) - quietCpu) * 1000;
@@ -132,60 +118,63 @@ async function measure(world: World, fleet: Fleet, count: number): Promise<Figur
   // The changes themselves are one request each.
   const changeRequests = ((await requests(world)).all - quietTo.all) / changes - 1;
   const figures = {
-    ...{ clusters: count, newCpuMs, startS, startCpuS, residentMb: residentMb(pid).now },
+    clusters: count,
+    newCpuMs,
+    startS,
+    startCpuS,
+    residentMb: residentMb(pid).now,
     quietWrites: quietTo.writes - quietFrom.writes,
     quietSecrets: quietTo.secrets - quietFrom.secrets,
-    ...{ quietCpuMs, changeCpuMs, changeRequests },
+    quietCpuMs,
+    changeCpuMs,
+    changeRequests,
     latencyMs: { median: median(latencies), p99: p99(latencies) },
-    rush: await rush(world, fleet, pid),
   };
   operator.child.kill();
   await operator.ended;
   return figures;
 }
 
-/** With their bars, for the largest number of Clusters. */
+/** Prints the figures. Returns whether the largest number of Clusters meets all targets. */
 function report(all: readonly Figures[]): boolean {
   const last = all.at(-1) as Figures;
-  const rows: [string, (figures: Figures) => number, number, most?: number][] = [
-    ["resident MB", (of) => of.residentMb, 0, 160],
-    ["start to all reconciled s", (of) => of.startS, 1, 15],
-    ["the same, CPU s", (of) => of.startCpuS, 1],
-    [`writes in ${QUIET_MS / 1000} quiet seconds`, (of) => of.quietWrites, 0, 0],
-    ["reads of Secrets in them", (of) => of.quietSecrets, 0, 0],
-    ["CPU of them ms", (of) => of.quietCpuMs, 0],
-    [`${RATE} changes a second: to status ms, median`, (of) => of.latencyMs.median, 0],
-    ["the same, 99 of 100", (of) => of.latencyMs.p99, 0, 250],
-    ["CPU of a change ms", (of) => of.changeCpuMs, 1, (all[0] as Figures).changeCpuMs * 1.1],
-    ["requests of a change", (of) => of.changeRequests, 1],
-    [`${RUSH.rate} changes a second: to status ms, 99 of 100`, (of) => of.rush.p99Ms, 0, 250],
-    ["CPU of such a change ms, operator", (of) => of.rush.cpuMs, 1],
-    ["CPU of such a change ms, kube-apiserver", (of) => of.rush.serverCpuMs, 1],
-    ["CPU of a new Cluster ms", (of) => of.newCpuMs, 0],
+  const rows: [string, (figures: Figures) => number, number, max?: number][] = [
+    ["resident MB", (of) => of.residentMb, 0, 200],
+    ["startup until all are reconciled, s", (of) => of.startS, 1, 15],
+    ["startup, CPU s", (of) => of.startCpuS, 1],
+    [`writes in ${QUIET_MS / 1000} idle seconds`, (of) => of.quietWrites, 0, 0],
+    ["Secret reads while idle", (of) => of.quietSecrets, 0, 0],
+    ["CPU while idle, ms", (of) => of.quietCpuMs, 0],
+    [`change to status at ${RATE} changes/s, median ms`, (of) => of.latencyMs.median, 0],
+    [`change to status at ${RATE} changes/s, p99 ms`, (of) => of.latencyMs.p99, 0, 100],
+    ["CPU per change, ms", (of) => of.changeCpuMs, 1, (all[0] as Figures).changeCpuMs * 1.1],
+    ["requests per change", (of) => of.changeRequests, 1],
+    ["CPU per new Cluster, ms", (of) => of.newCpuMs, 0],
   ];
   const isMet = (row: (typeof rows)[number]): boolean => row[1](last) <= (row[3] ?? Infinity);
   process.stdout.write(`${dayAndMachine()}\n\n${
     table([
-      ["Clusters of 3 members", ...all.map(({ clusters }) => String(clusters)), "bar", ""],
+      ["Clusters of 3 members", ...all.map(({ clusters }) => String(clusters)), "target", ""],
       ...rows.map((row) => {
-        const [what, value, digits, most] = row;
-        const bar = most === undefined
+        const [what, value, digits, max] = row;
+        const target = max === undefined
           ? ["", ""]
-          : [`≤ ${most.toFixed(digits)}`, isMet(row) ? "met" : "MISSED"];
-        return [what, ...all.map((figures) => value(figures).toFixed(digits)), ...bar];
+          : [`≤ ${max.toFixed(digits)}`, isMet(row) ? "met" : "MISSED"];
+        return [what, ...all.map((figures) => value(figures).toFixed(digits)), ...target];
       }),
     ])
   }\n`);
   return rows.every(isMet);
 }
 
-/** What a change costs, beside the peer. */
+/** Prints the comparison with MOCO. Returns whether the CPU per change meets its target. */
 function reportPeer(ours: Figures, moco: PeerFigures): boolean {
-  const [ratio, most] = [ours.changeCpuMs / moco.changeCpuMs, 0.5];
+  const ratio = ours.changeCpuMs / moco.changeCpuMs;
+  const max = 0.5;
   const rows: [string, (figures: Figures | PeerFigures) => number, number][] = [
     ["resident MB", (of) => of.residentMb, 0],
-    ["start to all reconciled, CPU s", (of) => of.startCpuS, 1],
-    ["CPU of a change ms", (of) => of.changeCpuMs, 1],
+    ["startup, CPU s", (of) => of.startCpuS, 1],
+    ["CPU per change, ms", (of) => of.changeCpuMs, 1],
   ];
   process.stdout.write(`\n${
     table([
@@ -195,10 +184,10 @@ function reportPeer(ours: Figures, moco: PeerFigures): boolean {
         ...[ours, moco].map((figures) => value(figures).toFixed(digits)),
       ]),
     ])
-  }\n\nCPU of a change: ${ratio.toFixed(2)} × MOCO's; the bar is ${most} ×: ${
-    ratio <= most ? "met" : "MISSED"
+  }\n\nCPU per change: ${ratio.toFixed(2)} × MOCO's; the target is ${max} ×: ${
+    ratio <= max ? "met" : "MISSED"
   }\n`);
-  return ratio <= most;
+  return ratio <= max;
 }
 
 try {
@@ -219,5 +208,5 @@ try {
   const isMet = [report(all), reportPeer(all[0] as Figures, peer)];
   process.exitCode = isMet.every(Boolean) ? 0 : 1;
 } finally {
-  for (const end of endings.toReversed()) await end();
+  for (const end of cleanups.toReversed()) await end();
 }

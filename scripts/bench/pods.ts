@@ -1,6 +1,6 @@
-// The objects of `bench.sh watch`: Pods like those of a web service with a sidecar. With defaults, what admission
-// adds and managedFields the server makes about 10 KB of JSON of each. Values differ from Pod to Pod as they
-// do in life, so that no parser profits from sameness.
+// The Pods of `bench.sh watch`, modelled on a web service with a sidecar. With defaults and
+// managedFields, each is about 10 KB of JSON. Values vary from Pod to Pod, so that no parser
+// benefits from repeated strings.
 
 import type { Container, EnvVar, Pod, Probe } from "../../src/api/kinds.ts";
 
@@ -10,7 +10,7 @@ export const NAMESPACE = "bench";
 export const podName = (n: number): string =>
   `shop-frontend-7d9c5b6f4-${String(n).padStart(5, "0")}`;
 
-/** The annotation that a change changes, and how long its value is, always. */
+/** The annotation that each change modifies. Its value always has CHANGED_DIGITS digits. */
 export const CHANGED = "change.example/number";
 export const CHANGED_DIGITS = 8;
 

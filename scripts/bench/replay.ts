@@ -10,7 +10,7 @@ const BATCH = 2_000;
 
 export type ReplayResult = { readonly transactions: number; readonly seconds: number };
 
-/** Archives as many transactions as `minutes` hold at that rate, and times their download, check and replay. */
+/** Archives `minutes` of transactions at that rate, and times their download, check and replay. */
 export async function measureReplay(
   stage: Stage,
   { folder, minutes }: { readonly folder: string; readonly minutes: number },

@@ -1,40 +1,44 @@
-// Pure: what the runs of `bench.sh watch` amount to: medians with their spread, ratios, and which bar is met.
+// Pure: summarises the runs of `bench.sh watch` as medians with ranges, and checks the targets.
 
-/** What one run of one client used; of JSON.parse alone there is only the last. */
+/** The resource usage of one run of one client. The JSON.parse baseline has only eventCpuUs. */
 export type Sample = { client: string } & Partial<Record<Figure, number>>;
 
 export type Figure = "cpuS" | "wallS" | "peakMb" | "eventCpuUs";
 
-/** `ours` may be at most `most` times `peer` in `of`. */
-export type Bar = {
+/** A target: our figure `of` may be at most `most` times that of `peer`. */
+export type Target = {
   what: string;
   of: Figure;
   peer: string;
   most: number;
 };
 
-export type Verdict = { bar: Bar; ratio: number; met: boolean };
+export type Verdict = { target: Target; ratio: number; met: boolean };
 
 export function median(values: readonly number[]): number {
-  if (values.length === 0) throw new Error("there is no median of nothing");
+  if (values.length === 0) throw new Error("cannot take the median of an empty list");
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >> 1;
   const upper = sorted[middle] ?? NaN;
   return sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] ?? NaN) + upper) / 2;
 }
 
-/** "1.52 (1.48–1.60)": the median and between what the runs lay; "–" where there is nothing. */
+/** Formats the median and the range, such as "1.52 (1.48–1.60)", or "–" if there are no values. */
 export function spread(values: readonly number[], digits: number): string {
   if (values.length === 0) return "–";
   const show = (value: number): string => value.toFixed(digits);
   return `${show(median(values))} (${show(Math.min(...values))}–${show(Math.max(...values))})`;
 }
 
-/** Ratios of medians, ours to the peer's. A peer that did not run is an error. */
-export function judge(samples: readonly Sample[], ours: string, bars: readonly Bar[]): Verdict[] {
-  return bars.map((bar) => {
-    const ratio = medianOf(samples, ours, bar.of) / medianOf(samples, bar.peer, bar.of);
-    return { bar, ratio, met: ratio <= bar.most };
+/** Divides our median by the peer's for each target. Throws if the peer has no run. */
+export function judge(
+  samples: readonly Sample[],
+  ours: string,
+  targets: readonly Target[],
+): Verdict[] {
+  return targets.map((target) => {
+    const ratio = medianOf(samples, ours, target.of) / medianOf(samples, target.peer, target.of);
+    return { target, ratio, met: ratio <= target.most };
   });
 }
 
@@ -72,18 +76,18 @@ export function clientTable(samples: readonly Sample[]): string {
   return table([header, ...rows]);
 }
 
-/** The table of bars: each with its ratio, the limit and whether it is met. */
+/** The table of targets, each with its ratio, its limit and the verdict. */
 export function verdictTable(verdicts: readonly Verdict[]): string {
-  const rows = verdicts.map(({ bar, ratio, met }) => [
-    bar.what,
+  const rows = verdicts.map(({ target, ratio, met }) => [
+    target.what,
     `${ratio.toFixed(2)} ×`,
-    `≤ ${bar.most.toFixed(2)} × ${bar.peer}`,
+    `≤ ${target.most.toFixed(2)} × ${target.peer}`,
     met ? "met" : "MISSED",
   ]);
-  return table([["ours", "measured", "bar", ""], ...rows]);
+  return table([["ours", "measured", "target", ""], ...rows]);
 }
 
-/** A Markdown table whose columns are aligned for the eye as well. */
+/** A Markdown table with padded columns, so that it is readable in a terminal. */
 export function table(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0))

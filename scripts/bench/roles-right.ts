@@ -1,13 +1,16 @@
-// Pure: when labels and Service came to say the same as the group.
+// Pure: finds the time at which the role labels and the Service matched the new primary.
 
-/** A Pod's role label, or of "Service" the Pod that the primary Service leads to, as seen at a time. */
+/**
+ * An observed role label of the Pod `of`. If `of` is "Service", the value is the Pod that it
+ * selects.
+ */
 export type Change = { readonly at: number; readonly of: string; readonly value: string };
 
 /**
- * The first moment at which the Service leads to `primary` and no other Pod is labelled primary; never before
- * `from`. Undefined: it did not come to that.
+ * The first time, no earlier than `from`, at which the Service selects `primary` and only that Pod
+ * is labelled primary. Undefined if that never happened.
  */
-export function rightAt(
+export function publishedAt(
   changes: readonly Change[],
   primary: string,
   from: number,

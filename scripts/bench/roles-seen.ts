@@ -1,5 +1,5 @@
-// When the outside saw what: every change of role labels and of the primary Service as kubectl's watch tells it, with
-// the time of this machine, which is the nodes' too.
+// Records each change of the role labels and of the primary Service with `kubectl --watch`. The
+// timestamps are comparable with mysqld's, because the nodes share this machine's clock.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,7 +13,7 @@ import type { Change } from "./roles-right.ts";
 const POD = `{{.metadata.name}} {{index .metadata.labels "${ROLE_LABEL}"}}{{"\\n"}}`;
 const SERVICE = `Service {{index .spec.selector "statefulset.kubernetes.io/pod-name"}}{{"\\n"}}`;
 
-/** Watches until ended; changes are noted in the order in which they are seen. */
+/** Watches until end() is called, and records the changes in order. */
 export class RolesSeen {
   readonly changes: Change[] = [];
   readonly #children: ChildProcess[];
@@ -47,8 +47,9 @@ export class RolesSeen {
 }
 
 /**
- * When the group elected this Pod's server for the last time, by that server's own log; milliseconds since 1970.
- * @throws Error when the log does not say so
+ * The time of this Pod's latest election as primary, from its mysqld log, in milliseconds since
+ * 1970.
+ * @throws if the log has no such line
  */
 export async function electedAt({ namespace }: Database, pod: string): Promise<number> {
   const log = await kubectl(["-n", namespace, "logs", pod, "-c", "mysql", "--since=120s"]);
@@ -56,6 +57,6 @@ export async function electedAt({ namespace }: Database, pod: string): Promise<n
     line.includes(`A new primary with address ${pod}.`)
   );
   const at = Date.parse(line?.split(" ")[0] ?? "");
-  if (Number.isNaN(at)) throw new Error(`${pod} does not say when it was elected`);
+  if (Number.isNaN(at)) throw new Error(`the log of ${pod} shows no election`);
   return at;
 }

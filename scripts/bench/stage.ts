@@ -1,5 +1,6 @@
-// What the benches of a whole Cluster share: a Cluster of three under load on a cluster of its own, one fault after
-// another, each waited for until all is right again, and at the end every acknowledged row looked for on every member.
+// The common frame of the cluster benchmarks. It puts a three-member Cluster under write load,
+// injects one fault per run and waits for recovery. At the end it checks every acknowledged row on
+// every member.
 
 import process from "node:process";
 import { parseArgs } from "node:util";
@@ -15,14 +16,14 @@ export const MEMBERS = 3;
 const LOAD = { clients: 4, number: 1, pauseMs: 20 };
 const HEAL_MS = 300_000;
 
-/** One run: makes the fault and notes what it measures; what it returns is called once all is right again. */
+/** Injects the fault of one run. The function that it returns is called after recovery. */
 export type Play = (stage: Stage, run: number) => Promise<(healed: Healed) => Promise<void>>;
-/** Makes what the spec of the Cluster names, and returns that spec. */
+/** Creates the objects that the Cluster's spec refers to, and returns that spec. */
 type SpecOf = (database: Database) => Promise<Spec>;
 export type Stage = { readonly database: Database; readonly writer: Writer };
 export type Healed = {
-  /** When the Cluster was seen whole and then stayed so; milliseconds since 1970. */
-  readonly wholeAt: number;
+  /** When the Cluster became healthy and stayed so, in milliseconds since 1970. */
+  readonly healthyAt: number;
   /** The longest time without an acknowledged row since the fault, seconds. */
   readonly gapS: number;
 };
@@ -33,18 +34,18 @@ export function readFlags(...further: readonly string[]): Record<string, string 
   return parseArgs({ options: Object.fromEntries(flags) }).values;
 }
 
-/** How often, by the flag. */
+/** The number of runs, from --runs. */
 export function readRuns(defaultRuns: number, flags = readFlags()): number {
   const runs = Number(flags["runs"] ?? defaultRuns);
-  if (!Number.isInteger(runs) || runs < 1) throw new Error("--runs must be a number from 1 on");
+  if (!Number.isInteger(runs) || runs < 1) throw new Error("--runs must be a positive integer");
   return runs;
 }
 
 /**
- * Does what measures and says whether every bar is met: exit code 0, and 1 if not. It is 2 if the work could not go on: then
- * bench.sh leaves the cluster for a look.
+ * Runs `measure` and sets the exit code: 0 if every target is met, 1 if not, and 2 if it throws.
+ * After a 2, bench.sh keeps the cluster for inspection.
  */
-export async function conclude(measure: () => Promise<boolean>): Promise<void> {
+export async function runWithExitCode(measure: () => Promise<boolean>): Promise<void> {
   try {
     process.exitCode = await measure() ? 0 : 1;
   } catch (error) {
@@ -63,10 +64,10 @@ export async function bench(
   const runs = readRuns(defaultRuns, flags);
   const { play, figures, spec } = prepare();
   const database: Database = { namespace: `bench-${name}`, name: "main" };
-  const ends: (() => Promise<void>)[] = [];
-  await conclude(async () => {
+  const cleanups: (() => Promise<void>)[] = [];
+  await runWithExitCode(async () => {
     try {
-      const stage = await begin(database, ends, spec);
+      const stage = await begin(database, cleanups, spec);
       for (let run = 1; run <= runs; run++) await oneRun(stage, run, play);
       const report = await stage.writer.stop();
       const say = (text: string): void => void process.stdout.write(`${text}\n`);
@@ -80,20 +81,20 @@ export async function bench(
       await remove(database);
       return wrong === 0 && figures().every(isMet);
     } finally {
-      for (const end of ends.toReversed()) await end();
+      for (const end of cleanups.toReversed()) await end();
     }
   });
 }
 
 async function begin(
   database: Database,
-  ends: (() => Promise<void>)[],
+  cleanups: (() => Promise<void>)[],
   spec?: SpecOf,
 ): Promise<Stage> {
   await kubectl(["create", "namespace", database.namespace]);
   await apply(manifest(database, await spec?.(database)));
   await waitUntilRight(database, MEMBERS, 240_000);
-  const t = { teardown: (end: () => Promise<void>) => void ends.push(end) };
+  const t = { teardown: (end: () => Promise<void>) => void cleanups.push(end) };
   return { database, writer: await startWriterOutside(t, database, LOAD) };
 }
 
@@ -105,20 +106,23 @@ async function oneRun(stage: Stage, run: number, play: Play): Promise<void> {
   const at = await wholeAt(database, MEMBERS, { healed: waitUntilRight, limitMs: HEAL_MS });
   const { lapGapAtMs, lapGapMs } = await writer.lap();
   const gapS = lapGapMs / 1000;
-  await measured({ wholeAt: at, gapS });
-  const [from, whole] = [lapGapAtMs, at - began].map((ms) => (ms / 1000).toFixed(1));
+  await measured({ healthyAt: at, gapS });
+  const from = (lapGapAtMs / 1000).toFixed(1);
+  const healthy = ((at - began) / 1000).toFixed(1);
   process.stdout.write(
-    `run ${run}: no write for ${gapS.toFixed(2)} s from ${from} s on, whole after ${whole} s\n`,
+    `run ${run}: no write for ${gapS.toFixed(2)} s from ${from} s on, healthy after ${healthy} s\n`,
   );
 }
 
-/** So that the next crash counts as the first in a while: mysqld is started again at once for five in ten minutes. */
-export async function forgetRestarts({ namespace }: Database, pod: string): Promise<void> {
+/**
+ * Prevents crash-loop backoff: mysqld is restarted without delay only five times in ten minutes.
+ */
+export async function clearCrashHistory({ namespace }: Database, pod: string): Promise<void> {
   const script = ": > /run/mysql-operator/restarts";
   await kubectl(["-n", namespace, "exec", pod, "-c", "mysql", "--", "/bin/sh", "-c", script]);
 }
 
 export async function remove({ namespace }: Database): Promise<void> {
   await kubectl(["-n", namespace, "delete", "mysqlclusters", "--all"]);
-  await kubectl(["delete", "namespace", namespace], { limitMs: 120_000 }); // the next bench makes it again
+  await kubectl(["delete", "namespace", namespace], { limitMs: 120_000 }); // the next benchmark recreates it
 }

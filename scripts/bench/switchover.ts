@@ -1,5 +1,6 @@
-// How long other clients cannot write when a switchover meets a long statement, a large rollback or full
-// servers. Three members without Pods, so the time that kube-proxy needs is not included.
+// Measures the write outage of other clients when a switchover meets a long statement, a large
+// rollback or servers at max_connections. The members run without Pods, so kube-proxy's delay is
+// not included.
 
 import { parseArgs } from "node:util";
 import { HEAL_MS } from "../../test/integration/agent-cluster.ts";
@@ -9,7 +10,7 @@ import { STATEMENTS, SwitchoverStage } from "../../test/integration/agent-switch
 import { waitFor } from "../../test/integration/operator-world.ts";
 import { type Figure, figureTable, isMet } from "./figures.ts";
 
-const MOST_SECONDS = 5;
+const TARGET_SECONDS = 5;
 const BATCH = 20_000;
 
 const { values: flags } = parseArgs({
@@ -47,7 +48,7 @@ async function measure(
   await stage.untilWritten();
   const seconds = stage.longestPauseMs / 1_000;
   console.error(`${what}: ${seconds.toFixed(2)} s`);
-  figures.push({ what, of: "worst", values: [seconds], most: MOST_SECONDS });
+  figures.push({ what, of: "worst", values: [seconds], most: TARGET_SECONDS });
 }
 
 async function measureStatements(stage: SwitchoverStage): Promise<void> {
@@ -76,7 +77,7 @@ async function measureStatements(stage: SwitchoverStage): Promise<void> {
       await stage.drain(primary);
     });
   }
-  // Neither holds a switchover, but MySQL may wait for them.
+  // These statements do not block a switchover request, but MySQL may wait for them.
   for (const sql of ["SELECT SLEEP(1000) FROM app.updated", "CALL app.slow()"]) {
     await measure(stage, `request during ${sql.split(" ")[0]}`, async (primary) => {
       await stage.run(primary, sql);

@@ -1,4 +1,4 @@
-// What the kernel says that a process has used, and where and when that was.
+// Reads a process's CPU and memory usage from /proc, and describes the machine.
 
 import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
@@ -15,7 +15,7 @@ export function cpuSeconds(pid: number | "self", of: "own" | "children" = "own")
   return (Number(fields[at]) + Number(fields[at + 1])) / TICKS_PER_SECOND;
 }
 
-/** What a process has resident now, and the most it ever had, in MB. */
+/** A process's current and peak resident memory, in MB. */
 export function residentMb(pid: number): { readonly now: number; readonly most: number } {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   const mb = (field: string): number =>
@@ -23,7 +23,7 @@ export function residentMb(pid: number): { readonly now: number; readonly most: 
   return { now: mb("VmRSS"), most: mb("VmHWM") };
 }
 
-/** The day and the processors, as figures are given. */
+/** The date and the CPUs, for the heading of a result table. */
 export function dayAndMachine(): string {
   const [processor, ...others] = cpus();
   return `${new Date().toISOString().slice(0, 10)}, ${others.length + 1} × ${processor?.model}`;

@@ -1,10 +1,11 @@
-// `bench.sh watch`: how much CPU and memory a client needs to hold 10,000 Pods of a real API server and to follow
-// their changes, ours beside client-go's, kube-rs' and @kubernetes/client-node's. Server, loader and clients share
-// the processors, so CPU time is compared and never wall time.
+// `bench.sh watch`: the CPU and memory that a client needs to cache 10,000 Pods of a real API
+// server and follow their changes. Ours is compared with client-go, kube-rs and
+// @kubernetes/client-node. The server and the clients share the CPUs, so CPU time is compared, not
+// wall time.
 //
-// One run: every client in turn, alone, in a process of its own: until it is synced, and then through a burst of
-// changes. Its store must be what the server lists, each time, or the run is an error. The order of the clients
-// differs from run to run.
+// In each run, the clients take turns as separate processes: each one syncs and then processes a
+// burst of changes. After both phases its cache must match the server's list, or the run fails. The
+// order of the clients rotates from run to run.
 
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -27,13 +28,13 @@ import {
 import { StoredPods } from "./etcd.ts";
 import { captureLines, fill, serverDigest } from "./load.ts";
 import { NAMESPACE } from "./pods.ts";
-import { type Bar, clientTable, judge, type Sample, verdictTable } from "./report.ts";
+import { clientTable, judge, type Sample, type Target, verdictTable } from "./report.ts";
 import { dayAndMachine } from "./usage.ts";
 
 const PARSE = "JSON.parse alone";
 const CAPTURED_LINES = 2000;
 
-const BARS: readonly Bar[] = [
+const TARGETS: readonly Target[] = [
   { what: "CPU to sync", of: "cpuS", peer: TYPED, most: 0.30 },
   { what: "CPU to sync", of: "cpuS", peer: PROTOBUF, most: 1 },
   { what: "CPU to sync", of: "cpuS", peer: KUBE_RS, most: 0.7 },
@@ -62,10 +63,10 @@ async function sync(command: ClientCommand): Promise<Running> {
   return { client, version, sample };
 }
 
-/** Lets a client follow a burst of changes; adds to its sample what an event cost. */
+/** Sends a client a burst of changes and records its CPU time per event. */
 async function follow({ client, sample }: Running, change: () => Promise<void>): Promise<void> {
   const before = client.cpuSeconds();
-  // It stands still while they are made; then they come as fast as it can take them.
+  // The client is stopped while the changes are made, so it then reads them at full speed.
   client.signal("SIGSTOP");
   const start = performance.now();
   await change();
@@ -77,7 +78,7 @@ async function follow({ client, sample }: Running, change: () => Promise<void>):
   progress(`  ${client.name} followed ${events} changes: ${cpuS.toFixed(2)} s CPU`);
 }
 
-/** A store that is not the server's state makes its figures worthless. */
+/** Throws if the client's cache differs from the server's state, which invalidates its figures. */
 async function checkStore(client: ClientProcess, expected: string): Promise<void> {
   client.command("digest");
   const digest = await client.expect("digest");
@@ -114,7 +115,7 @@ function parseAlone(file: string, count: number): Sample {
   };
 }
 
-/** The lines of a watch in a file, and what they are like. */
+/** Saves the lines of a watch to a file, and returns a description of their size. */
 async function capture(server: RealApiServer, file: string, count: number): Promise<string> {
   const lines = await captureLines(server, count);
   writeFileSync(file, lines.join("\n") + "\n");
@@ -141,7 +142,7 @@ async function measure(
   const versions = new Map<string, string>();
   for (let round = 1; round <= runs; round++) {
     progress(`run ${round} of ${runs}`);
-    // Without it the server would remember the changes of all runs, in gigabytes.
+    // Restart the API server, or its watch cache would keep gigabytes of changes from earlier runs.
     await server.killApiServer();
     await server.startApiServer();
     const first = (round - 1) % commands.length;
@@ -157,7 +158,7 @@ async function measure(
   return { samples, versions };
 }
 
-/** Fills the server, measures, prints; whether every bar is met. */
+/** Fills the server, measures and prints the results. Returns whether every target is met. */
 async function bench(server: RealApiServer, options: Options): Promise<boolean> {
   const { pods, changes, runs } = options;
   progress(`creating ${pods} Pods`);
@@ -167,14 +168,14 @@ async function bench(server: RealApiServer, options: Options): Promise<boolean> 
   const place = { kubeconfig: server.kubeconfig, cache: join(server.dir, "compiled") };
   const commands = clientCommands(options, place);
 
-  // Not counted: fills the caches of compiled code, as building the image does.
+  // An unmeasured run fills the compile cache, as the image build does.
   progress("warming up");
   for (const command of commands) await (await sync(command)).client.end();
 
   const { samples, versions } = await measure(server, commands, { ...options, lines });
   const inOrder = [...commands.map(({ name }) => name), PARSE]
     .flatMap((name) => samples.filter(({ client }) => client === name));
-  const verdicts = judge(inOrder, OURS, BARS);
+  const verdicts = judge(inOrder, OURS, TARGETS);
   process.stdout.write([
     dayAndMachine(),
     `kube-apiserver ${await versionOf(
@@ -197,12 +198,12 @@ async function versionOf(server: RealApiServer): Promise<string> {
 }
 
 const options = readOptions();
-const endings: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 try {
   progress("starting etcd and kube-apiserver");
-  const teardown = (end: () => Promise<void>): void => void endings.push(end);
+  const teardown = (end: () => Promise<void>): void => void cleanups.push(end);
   const server = await startApiServer({ teardown }, { controllers: false });
   process.exitCode = await bench(server, options) ? 0 : 1;
 } finally {
-  for (const end of endings) await end();
+  for (const end of cleanups) await end();
 }

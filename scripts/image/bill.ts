@@ -1,7 +1,7 @@
-// Run while the image is built: its bill of materials, as SPDX 2.3 in JSON on the standard output.
+// Runs during the image build and prints the software bill of materials as SPDX 2.3 JSON.
 //
-//   bill.ts APP FILES: the folder with package.json and node_modules, and the list that deploy/collect-files.sh made of whose
-//   files it took: package, version and license, separated by tabs.
+// Usage: bill.ts APP FILES. APP is the folder with package.json and node_modules. FILES is the list
+// of system packages from deploy/collect-files.sh: name, version and license, separated by tabs.
 
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import process from "node:process";
 export type Part = {
   readonly name: string;
   readonly version: string;
-  /** As the package itself says it. */
+  /** The license as the package declares it. */
   readonly license?: string | undefined;
   /** https://github.com/package-url/purl-spec */
   readonly purl?: string | undefined;
@@ -30,7 +30,7 @@ export function billOf(image: Part, parts: readonly Part[], created: string): ob
     downloadLocation: UNKNOWN,
     filesAnalyzed: false,
     licenseConcluded: UNKNOWN,
-    // Distributions have words of their own for licenses, which SPDX would not read.
+    // A distribution's free-form license text is not a valid SPDX identifier.
     licenseDeclared: /^[A-Za-z0-9.+-]+$/.test(part.license ?? "") ? part.license : UNKNOWN,
     ...(part.license !== undefined && { licenseComments: part.license }),
     copyrightText: UNKNOWN,
@@ -71,7 +71,7 @@ type Manifest = { readonly name: string; readonly version: string; readonly lice
 const manifestIn = (folder: string): Manifest =>
   JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as Manifest;
 
-/** Of node_modules, with those that a package has brought for itself. */
+/** Lists the packages in a node_modules folder, including nested ones. */
 function npmPackages(folder: string): Part[] {
   const names = readdirSync(folder).filter((name) => !name.startsWith("."));
   const scoped = names.flatMap((name) =>

@@ -1,5 +1,5 @@
-// What is in an image of the operator, how large it is and what for; fails if a file serves nothing. From a listing on its
-// standard input, by whatever has the image:
+// Summarises the operator image's files by purpose and size, and fails if a file has no known
+// purpose. It reads a tar listing from standard input:
 //
 //   docker export $(docker create IMAGE) | tar -tv | node scripts/image/contents.ts
 
@@ -9,18 +9,21 @@ import { text } from "node:stream/consumers";
 /** First match wins; paths as in the image. */
 export const PURPOSES: readonly { readonly files: RegExp; readonly what: string }[] = [
   { files: /^app\/src\//, what: "the operator, the agent and the programs for backups" },
-  { files: /^app\/node_modules\//, what: "the packages that src/README.md gives the reasons for" },
+  { files: /^app\/node_modules\//, what: "the npm packages" },
   { files: /^(app\/(package|deno)\.json|app\/LICENSE)$/, what: "version and license" },
   { files: /^usr\/local\/(bin\/(node|deno)|lib\/)/, what: "the runtime" },
-  { files: /^var\/cache\/node\//, what: "what Node.js makes of src, so that a start is quick" },
+  { files: /^var\/cache\/node\//, what: "the compile cache, for a fast start" },
   {
     files: /^usr\/(bin\/mysqlsh$|(lib|lib64|libexec|share)\/mysqlsh\/)/,
-    what: "MySQL Shell: agents change their group with it",
+    what: "MySQL Shell: used by the agents to manage the group",
   },
-  { files: /^usr\/bin\/mysqladmin$/, what: "agents ask with it whether their server answers" },
-  { files: /^usr\/bin\/(mysql|mysqldump)$/, what: "dumps of some databases, and their way back" },
+  { files: /^usr\/bin\/mysqladmin$/, what: "mysqladmin: used by the agents to ping mysqld" },
+  {
+    files: /^usr\/bin\/(mysql|mysqldump)$/,
+    what: "mysqldump and mysql: logical backups and their restore",
+  },
   { files: /^(usr\/)?lib(64)?\/.*\.so(\.|$)/, what: "libraries that these programs need" },
-  { files: /^etc\/(ssl|pki)\//, what: "certificate authorities, for storage of backups" },
+  { files: /^etc\/(ssl|pki)\//, what: "certificate authorities, for backup storage" },
   { files: /^etc\/(passwd|group)$/, what: "the account that the programs run as" },
   { files: /^usr\/share\/sbom\//, what: "the bill of materials (SPDX)" },
 ];
@@ -31,11 +34,11 @@ export type Contents = {
     readonly files: number;
     readonly bytes: number;
   }[];
-  /** Paths of files that serve nothing. */
+  /** The paths of files without a known purpose. */
   readonly useless: readonly string[];
 };
 
-/** Lines of `tar -tv`. */
+/** `listing` is the output of `tar -tv`. */
 export function contentsOf(listing: string): Contents {
   const useless: string[] = [];
   const sums = new Map<string, { files: number; bytes: number }>();
@@ -61,8 +64,8 @@ export function contentsText({ parts, useless }: Contents): string {
     `${(bytes / 1e6).toFixed(1).padStart(7)} MB ${String(files).padStart(6)} files  ${what}\n`;
   const sum = (key: "bytes" | "files") => parts.reduce((total, part) => total + part[key], 0);
   return parts.map(({ bytes, files, what }) => row(bytes, files, what)).join("") +
-    row(sum("bytes"), sum("files"), "in all") +
-    useless.map((name) => `serves nothing: ${name}\n`).join("");
+    row(sum("bytes"), sum("files"), "total") +
+    useless.map((name) => `no known purpose: ${name}\n`).join("");
 }
 
 if (import.meta.main) {

@@ -21,13 +21,13 @@ t.test("contentsOf() says what each file is for", async (t) => {
     [2, "MySQL Shell"],
     [1, "libraries that these programs need"],
   ]);
-  t.match(contentsText({ parts, useless }), /121\.5 MB {6}5 files {2}in all/);
+  t.match(contentsText({ parts, useless }), /121\.5 MB {6}5 files {2}total/);
 });
 
 t.test("contentsOf() finds what serves nothing", async (t) => {
   const found = contentsOf(`${LISTING}-rwxr-xr-x 0/0 9 2026-12-23 19:06 bin/sh\n`);
   t.strictSame(found.useless, ["bin/sh"]);
-  t.match(contentsText(found), /serves nothing: bin\/sh/);
+  t.match(contentsText(found), /no known purpose: bin\/sh/);
 });
 
 t.test("billOf() is SPDX, and the same for the same parts", async (t) => {

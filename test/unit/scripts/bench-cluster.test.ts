@@ -1,6 +1,11 @@
 import t from "tap";
-import { beside, type Figure, figureTable, isMet } from "../../../scripts/bench/figures.ts";
-import { type Change, rightAt } from "../../../scripts/bench/roles-right.ts";
+import {
+  compareToMedian,
+  type Figure,
+  figureTable,
+  isMet,
+} from "../../../scripts/bench/figures.ts";
+import { type Change, publishedAt } from "../../../scripts/bench/roles-right.ts";
 
 t.test("isMet() holds the median or the worst to the bar", async (t) => {
   const figure = (of: Figure["of"], values: number[]): Figure => ({
@@ -41,13 +46,13 @@ t.test("figureTable() says what is missed, and how many rows are wrong", async (
   );
 });
 
-t.test("beside() compares with the median of the others, and is nothing without them", async (t) => {
+t.test("compareToMedian() compares with the median of the others, and is nothing without them", async (t) => {
   const ratio = (one: number, other: number): number => one / other;
-  t.same(beside([10, 20], [1, 5, 100], ratio), [2, 4]);
-  t.same(beside([10, 20], [], ratio), []);
+  t.same(compareToMedian([10, 20], [1, 5, 100], ratio), [2, 4]);
+  t.same(compareToMedian([10, 20], [], ratio), []);
 });
 
-t.test("rightAt() waits for the Service, the new label and the end of the old one", async (t) => {
+t.test("publishedAt() waits for the Service, the new label and the end of the old one", async (t) => {
   const change = (at: number, of: string, value: string): Change => ({ at, of, value });
   const before = [change(1, "p-0", "primary"), change(1, "Service", "p-0"), change(1, "p-1", "s")];
   const [moved, labelled] = [change(20, "Service", "p-1"), change(30, "p-1", "primary")];
@@ -77,6 +82,6 @@ t.test("rightAt() waits for the Service, the new label and the end of the old on
     ],
   ];
   for (const [name, changes, from, expected] of rows) {
-    t.equal(rightAt(changes, "p-1", from), expected, name);
+    t.equal(publishedAt(changes, "p-1", from), expected, name);
   }
 });

@@ -26,26 +26,34 @@ const runs = (client: string, cpuS: number[]): Sample[] =>
 
 t.test("judge() compares medians, not means or extremes", async (t) => {
   const samples = [...runs("ours", [1, 1, 90]), ...runs("peer", [4, 4, 0.1])];
-  const bar = { what: "CPU", of: "cpuS", peer: "peer", most: 0.25 } as const;
-  t.match(judge(samples, "ours", [bar]), [{ ratio: 0.25, met: true }], "a bar that is just met");
-  t.match(judge(samples, "ours", [{ ...bar, most: 0.24 }]), [{ met: false }]);
+  const target = { what: "CPU", of: "cpuS", peer: "peer", most: 0.25 } as const;
+  t.match(
+    judge(samples, "ours", [target]),
+    [{ ratio: 0.25, met: true }],
+    "a target that is just met",
+  );
+  t.match(judge(samples, "ours", [{ ...target, most: 0.24 }]), [{ met: false }]);
 });
 
 t.test("judge() refuses to judge what was not measured", async (t) => {
   const samples = [...runs("ours", [1]), { client: "parse", eventCpuUs: 40 }];
-  const bar = { what: "CPU", of: "cpuS", most: 1 } as const;
-  t.throws(() => judge(samples, "ours", [{ ...bar, peer: "absent" }]), /no run of absent/);
-  t.throws(() => judge(samples, "ours", [{ ...bar, peer: "parse" }]), /no run of parse/);
+  const target = { what: "CPU", of: "cpuS", most: 1 } as const;
+  t.throws(() => judge(samples, "ours", [{ ...target, peer: "absent" }]), /no run of absent/);
+  t.throws(() => judge(samples, "ours", [{ ...target, peer: "parse" }]), /no run of parse/);
 });
 
-t.test("the tables name every client, and say which bar is missed", async (t) => {
+t.test("the tables name every client, and say which target is missed", async (t) => {
   const samples = [...runs("ours", [1, 2, 3]), { client: "parse", eventCpuUs: 40 }];
   const lines = clientTable(samples).split("\n");
   t.equal(lines.length, 4);
   t.match(lines[2], /^\| ours +\| 2\.00 \(1\.00–3\.00\) .*\| 50 \(50–50\) +\| 20000 +\|$/);
   t.match(lines[3], /^\| parse +\| – +\| – +\| – +\| 40 \(40–40\) +\| 25000 +\|$/);
-  const bar = { what: "CPU", of: "cpuS", peer: "peer", most: 0.5 } as const;
-  const shown = verdictTable([{ bar, ratio: 0.4, met: true }, { bar, ratio: 0.6, met: false }]);
+  const target = { what: "CPU", of: "cpuS", peer: "peer", most: 0.5 } as const;
+  const shown = verdictTable([{ target, ratio: 0.4, met: true }, {
+    target,
+    ratio: 0.6,
+    met: false,
+  }]);
   t.match(shown, /0\.40 × .* met/);
   t.match(shown, /0\.60 × .* MISSED/);
   const widths = new Set(table([["a", "bbbb"], ["cccccc", "d"]]).split("\n").map((l) => l.length));
