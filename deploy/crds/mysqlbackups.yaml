@@ -32,8 +32,8 @@ spec:
           description: Reason of the condition Complete.
         - name: Size
           type: string
-          jsonPath: Size of the data.
-          description: Of the data.
+          jsonPath: .status.size
+          description: Size of the data.
         - name: Completed
           type: date
           jsonPath: .status.timeCompleted
@@ -44,8 +44,8 @@ spec:
           description: Time since creation.
         - name: Location
           type: string
-          jsonPath: Path in the backup storage.
-          description: Its path in the storage.
+          jsonPath: .status.outcome.location
+          description: Path in the storage.
           priority: 1
       schema:
         openAPIV3Schema:

@@ -105,10 +105,10 @@ const backupColumns: readonly Column[] = [
     '.status.conditions[?(@.type=="Complete")].reason',
     "Reason of the condition Complete.",
   ),
-  column("Size", "Size of the data.", "Of the data."),
+  column("Size", ".status.size", "Size of the data."),
   { ...column("Completed", ".status.timeCompleted", "Time since completion."), type: "date" },
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
-  { ...column("Location", "Path in the backup storage.", "Its path in the storage."), priority: 1 },
+  { ...column("Location", ".status.outcome.location", "Path in the storage."), priority: 1 },
 ];
 
 const backupDefinition: Definition = {

@@ -166,11 +166,7 @@ t.test("a Backup is accepted as the original operator took it, and refused where
       ...original,
       executor: { physical: {}, mysqldump: original.executor.mysqldump },
     }, /exactly one backup method/],
-    [
-      "an encrypted dump",
-      { ...original, encryptionKeySecret: { name: "k" } },
-      /cannot be encrypted/,
-    ],
+    ["encrypted dump", { ...original, encryptionKeySecret: { name: "k" } }, /cannot be encrypted/],
     [
       "a dump of the server's own tables",
       { ...original, executor: { mysqldump: { databases: [{ name: "mysql" }] } } },
