@@ -22,7 +22,7 @@ export class OutOfMemoryObserver implements Task {
     this.#clock = clock;
   }
 
-  poll(_view: TaskView, rounds: TaskRounds): void {
+  poll(_: TaskView, rounds: TaskRounds): void {
     rounds.startIfDue(async () => {
       // The file exists only after a restart.
       const restarts = await readFile(this.#file, "utf8").catch(() => "");
