@@ -24,11 +24,11 @@ import { unpack } from "../pack.ts";
 import { formatExactTime, parseUntil } from "../point-in-time/target.ts";
 import { localPath, type OfflineStorage } from "./access.ts";
 import {
-  DATA,
-  DUMP,
+  DATA_FOLDER,
+  DUMP_FILE,
   dumpCommands,
   type Extraction,
-  LOGS,
+  LOGS_FOLDER,
   renderExtraction,
   renderServerFiles,
   serverCommands,
@@ -92,7 +92,7 @@ async function publish(staging: string, output: string): Promise<void> {
   if (taken !== undefined) {
     throw new Error(`${join(output, taken)} was created meanwhile, and nothing is overwritten`);
   }
-  for (const name of names.sort((a, b) => Number(a === DATA) - Number(b === DATA))) {
+  for (const name of names.sort((a, b) => Number(a === DATA_FOLDER) - Number(b === DATA_FOLDER))) {
     await rename(join(staging, name), join(output, name));
   }
   await rmdir(staging);
@@ -118,8 +118,8 @@ async function extractPhysical(job: StagedExtraction, signal: AbortSignal): Prom
   const plan = job.until === "" ? undefined : await extractLogs(job, manifest, signal);
   log.info("downloading the backup", { location, chunks: manifest.chunks.length });
   const place = { store, folder: location, key, clock, log };
-  await unpack(join(staging, DATA), manifest, place, signal);
-  await chmod(join(staging, DATA), 0o700);
+  await unpack(join(staging, DATA_FOLDER), manifest, place, signal);
+  await chmod(join(staging, DATA_FOLDER), 0o700);
   const logs = plan?.count ?? 0;
   const extraction: Extraction = {
     type: "physical",
@@ -150,7 +150,7 @@ async function extractLogs(
   signal: AbortSignal,
 ): Promise<FetchedLogs> {
   const until = parseUntil(job.until);
-  const folder = join(job.staging, LOGS);
+  const folder = join(job.staging, LOGS_FOLDER);
   await mkdir(folder, { mode: 0o700 });
   const fileOf = (number: number): string => join(folder, relayLogName(number));
   job.log.info("reading archived binary logs", { until: job.until });
@@ -188,7 +188,7 @@ async function extractDump(job: StagedExtraction, signal: AbortSignal): Promise<
     }
   }
   const tail = new DumpTail();
-  const file = await open(join(staging, DUMP), "wx", 0o600);
+  const file = await open(join(staging, DUMP_FILE), "wx", 0o600);
   try {
     await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
       for await (const chunk of text) {

@@ -21,9 +21,9 @@ export type Extraction =
   });
 
 /** Names in the output folder. */
-export const DATA = "data";
-export const LOGS = "binlogs";
-export const DUMP = "dump.sql";
+export const DATA_FOLDER = "data";
+export const LOGS_FOLDER = "binlogs";
+export const DUMP_FILE = "dump.sql";
 
 /** An extra account, because the Cluster's passwords may have been lost with Kubernetes. */
 const USER = "mysql_extract";
@@ -35,18 +35,21 @@ const lines = (...all: readonly (string | false)[]): string =>
   all.filter((line) => line !== false).map((line) => `${line}\n`).join("");
 
 export function dumpCommands(output: string): string[] {
-  return [`mysql --binary-mode --user=root --password < ${quoteForShell(`${output}/${DUMP}`)}`];
+  return [
+    `mysql --binary-mode --user=root --password < ${quoteForShell(`${output}/${DUMP_FILE}`)}`,
+  ];
 }
 
 export function serverCommands(output: string, { hasLogs }: { hasLogs: boolean }): string[] {
   const enter = `cd ${quoteForShell(output)}`;
-  const start = `mysqld --defaults-file=server.cnf --datadir="$PWD/${DATA}" --user="$(id -un)" ` +
+  const start =
+    `mysqld --defaults-file=server.cnf --datadir="$PWD/${DATA_FOLDER}" --user="$(id -un)" ` +
     "--daemonize";
   if (!hasLogs) return [enter, start];
   return [
     enter,
     // The server deletes each log that it has applied.
-    `cp -R ${LOGS}/. ${DATA}`,
+    `cp -R ${LOGS_FOLDER}/. ${DATA_FOLDER}`,
     start,
     `${CLIENT} --skip-column-names --unbuffered < ${REPLAY_FILE}`,
     `${CLIENT} --skip-column-names --raw < ${EVENTS_FILE} | ${CLIENT} --binary-mode`,
@@ -90,7 +93,7 @@ export function renderServerFiles(
     ),
     "client.cnf": lines(
       "[client]",
-      `socket=${DATA}/mysqld.sock`,
+      `socket=${DATA_FOLDER}/mysqld.sock`,
       `user=${USER}`,
       `password=${password}`,
       "default-character-set=utf8mb4",
@@ -102,7 +105,7 @@ export function renderExtraction(extraction: Extraction): string {
   const { commands, location, output } = extraction;
   const indented = commands.map((command) => `  ${command}`);
   if (extraction.type === "dump") {
-    const title = `Extracted ${location} to ${output}/${DUMP}.`;
+    const title = `Extracted ${location} to ${output}/${DUMP_FILE}.`;
     return [title, "", "Load it into a running server:", "", ...indented].join("\n");
   }
   const { gtidExecuted, logs, serverVersion, time } = extraction;
