@@ -2,8 +2,8 @@
 
 import { dirname, join } from "node:path";
 
-/** Floor of each folder of src; files directly in src are the top floor. */
-const FLOORS: Readonly<Record<string, number>> = {
+/** The layer of each folder of src. Files directly in src are in the top layer. */
+const LAYERS: Readonly<Record<string, number>> = {
   base: 0,
   kube: 1,
   mysql: 1,
@@ -17,12 +17,23 @@ const FLOORS: Readonly<Record<string, number>> = {
   plugin: 3,
   cli: 4,
 };
-const TOP_FLOOR = 4;
+const TOP_LAYER = 4;
 
-/** Rooms of src/agent: each knows those before it. What lies in the folder itself comes first, the loop last. */
-const ROOMS = ["", "init", "decide", "observe", "publish", "act", "tasks", "loop"];
+/**
+ * Folders with an inner order, lowest first: a part imports only itself and the parts before it.
+ * "" stands for the files directly in the folder, unless they are listed by name.
+ */
+const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
+  "src/agent/": ["", "init", "decide", "observe", "publish", "act", "tasks", "loop.ts"],
+  "src/controllers/cluster/": ["model", "render", "operations", "status", "observe", ""],
+};
 
-/** The operator never dials MySQL: of src/mysql, floors that it is built from may only use these. */
+const MAX_FILES_PER_FOLDER = 15;
+const MAX_LINES_PER_FILE = 350;
+/** Tables of test cases may be longer. */
+const CASE_TABLE = /^test\/.*\/(table-[\w-]+|[\w-]+-cases)\.ts$/;
+
+/** The operator never connects to MySQL, so it may import only these files of src/mysql. */
 const PURE_MYSQL = [
   "config/my-cnf.ts",
   "replication/gtid.ts",
@@ -30,15 +41,14 @@ const PURE_MYSQL = [
   "replication/view-id.ts",
 ];
 
-const LOADERS = /^src\/(base\/(load|http-agent)|cli\/config)\.ts$/;
-/** Who may touch what is outside the process. */
-const DOORS: readonly { what: RegExp; name: string; files: RegExp }[] = [
+/** APIs that only the listed files may use. */
+const RESTRICTED: readonly { what: RegExp; name: string; files: RegExp }[] = [
   {
     name: "undici",
     what: /"(undici|node:http2)["/]/,
-    files: /^src\/(base\/http-agent|kube\/(transport|dispatcher)|objectstore\/s3-keys)\.ts$/,
+    files: /^src\/(kube\/(transport|dispatcher)|objectstore\/s3(-exchange|-keys)?)\.ts$/,
   },
-  { name: "packages by name", what: /createRequire|\/load\.ts"/, files: LOADERS },
+  { name: "require(), which hides an import", what: /\bcreateRequire\b/, files: /^$/ },
   { name: "mysql2", what: /from "mysql2/, files: /^src\/mysql\/session\.ts$/ },
   {
     name: "child_process",
@@ -56,7 +66,7 @@ const DOORS: readonly { what: RegExp; name: string; files: RegExp }[] = [
     files: /^src\/(cli\/config|main|kubectl-mysql)\.ts$/,
   },
   {
-    name: "time and chance",
+    name: "the clock, timers or Math.random",
     what:
       /\b(Date\.now|new Date\(\)|setTimeout|setInterval|setImmediate|Math\.random|performance\.now)\b/,
     files: /^src\/base\/clock\.ts$/,
@@ -69,81 +79,109 @@ const DOORS: readonly { what: RegExp; name: string; files: RegExp }[] = [
   { name: "the console", what: /\bconsole\.\w+\(/, files: /^$/ },
 ];
 
-/** Files that decide, build or describe: no waiting, no outside, no clock. */
-const PURE = [
-  /^src\/base\/backoff\.ts$/,
-  /^src\/kube\/(request|watcher|watch-input|resource|api-error)\.ts$/,
-  /^src\/mysql\/\w+\/(request|output|failure|group-view|gtid|my-cnf|accounts)\.ts$/,
-  /^src\/api\//,
-  /^src\/backup\/create\/donor\.ts$/,
-  /^src\/controllers\/(?!write)\w+\/((render|status)\/.*|plan|classify|status)\.ts$/,
-  /^src\/agent\/(decide\/.*|publish\/(probe|report))\.ts$/,
-];
-const IMPURE = /\basync\b|\bawait\b|from "node:(fs|net|http|https|http2|child_process|crypto)/;
+/**
+ * Folders of pure code, which has no I/O and no asynchronous functions. A file elsewhere is held to
+ * the same rule if its header comment says "Pure".
+ */
+const PURE_FOLDERS =
+  /^src\/(api|agent\/decide|controllers\/cluster\/(model|operations|status|render))\//;
+const IMPURE = /\basync\b|\bawait\b|from "node:(fs|net|http|https|http2|child_process)/;
+/** Hashing is deterministic, so only the random part of node:crypto is impure. */
+const RANDOM = /\b(random(Bytes|Fill\w*|Int|UUID)|getRandomValues|generateKey\w*)\b/;
 
-export const DISHONEST_NAME = /(^|\/)(utils?|helpers?|common|misc|shared|lib|types)(\.ts)?(\/|$)/;
-export const NOT_ERASABLE =
+const VAGUE_NAME = /(^|\/)(utils?|helpers?|common|misc|shared|lib|types)(\.ts)?(\/|$)/;
+const NOT_ERASABLE =
   /^\s*(export\s+)?(const\s+)?enum\s|^\s*(export\s+)?namespace\s|^\s*(await )?using\s/m;
 
 export type Source = { path: string; text: string };
 
+/** The targets of static and dynamic imports. */
 function imports(source: Source): string[] {
-  return [
-    ...source.text.matchAll(/^\s*(?:import|export)\b[^;]*?from "([^"]+)"|^import "([^"]+)"/gms),
-  ]
-    .map((match) => match[1] ?? match[2] ?? "");
+  const pattern =
+    /^\s*(?:import|export)\b[^;]*?from "([^"]+)"|^import "([^"]+)"|\bimport\("([^"]+)"\)/gms;
+  return [...code(source).matchAll(pattern)].map((match) => match[1] ?? match[2] ?? match[3] ?? "");
 }
 
-/** Code without comments and string contents' newlines: what rules about identifiers look at. */
-export function code(source: Source): string {
+/** The source without its comments. */
+function code(source: Source): string {
   return source.text.replace(/\/\*[\s\S]*?\*\//g, "").replace(/(^|\s)\/\/.*$/gm, "$1");
+}
+
+function mustBePure({ path, text }: Source): boolean {
+  const header = /^(\/\/.*\n)*/.exec(text)?.[0] ?? "";
+  return PURE_FOLDERS.test(path) || /\bPure\b/.test(header);
 }
 
 function folderOf(path: string): string {
   return path.split("/")[1]?.replace(/\.ts$/, "") ?? "";
 }
 
-function floorOf(path: string): number {
-  return path.split("/").length === 2 ? TOP_FLOOR : FLOORS[folderOf(path)] ?? Number.NaN;
+function layerOf(path: string): number {
+  return path.split("/").length === 2 ? TOP_LAYER : LAYERS[folderOf(path)] ?? Number.NaN;
 }
 
-/** The room of a file of the agent; -1 for any other file. */
-function roomOf(path: string): number {
-  const match = /^src\/agent\/(?:(\w+)\/|(loop)\.ts$)?/.exec(path);
-  return match === null ? -1 : ROOMS.indexOf(match[1] ?? match[2] ?? "");
+/** The position of a file in the inner order of `folder`; -1 if its subfolder is not listed. */
+function innerLayerOf(path: string, folder: string): number {
+  const order = INNER_LAYERS[folder] ?? [];
+  const [part = "", ...below] = path.slice(folder.length).split("/");
+  return order.indexOf(below.length > 0 || order.includes(part) ? part : "");
 }
 
-/** Every way in which one source breaks the rules, as sentences. */
+const orderedFolderOf = (path: string): string | undefined =>
+  Object.keys(INNER_LAYERS).find((folder) => path.startsWith(folder));
+
+/** One message for each rule that a file of src breaks. */
 export function violations(source: Source): string[] {
-  const found: string[] = [];
-  const floor = floorOf(source.path);
-  if (Number.isNaN(floor)) {
-    found.push(`${source.path} is on no floor: src/${folderOf(source.path)}`);
+  const { path } = source;
+  const found = fileViolations(source);
+  const ordered = orderedFolderOf(path);
+  if (Number.isNaN(layerOf(path)) || ordered && innerLayerOf(path, ordered) < 0) {
+    found.push(`${path} is in no layer`);
   }
   for (const target of imports(source)) found.push(...importViolations(source, target));
   const text = code(source);
-  for (const door of DOORS) {
-    if (door.what.test(text) && !door.files.test(source.path)) {
-      found.push(`${source.path} reaches ${door.name} past its door`);
-    }
+  for (const { files, name, what } of RESTRICTED) {
+    if (what.test(text) && !files.test(path)) found.push(`${path} may not use ${name}`);
   }
-  if (PURE.some((rule) => rule.test(source.path)) && IMPURE.test(text)) {
-    found.push(`${source.path} must be pure: ${IMPURE.exec(text)?.[0]}`);
-  }
-  if (NOT_ERASABLE.test(text)) found.push(`${source.path} has syntax that cannot be erased`);
-  if (DISHONEST_NAME.test(source.path)) {
-    found.push(`${source.path} has a name that says nothing`);
-  }
-  const lines = source.text.split("\n").length - 1;
-  if (lines > 350) found.push(`${source.path} has ${lines} lines: it is two concepts`);
+  const impurity = mustBePure(source) && (IMPURE.exec(text) ?? RANDOM.exec(text));
+  if (impurity) found.push(`${path} must be pure: ${impurity[0]}`);
   return found;
 }
+
+/** The rules that also apply to fixtures, scripts and tests. */
+export function fileViolations(source: Source): string[] {
+  const { path, text } = source;
+  const found: string[] = [];
+  if (NOT_ERASABLE.test(code(source))) found.push(`${path} has syntax that cannot be erased`);
+  if (VAGUE_NAME.test(path)) found.push(`${path} has a name that says nothing`);
+  const lines = text.split("\n").length - 1;
+  if (lines > MAX_LINES_PER_FILE && !CASE_TABLE.test(path)) {
+    found.push(`${path} has ${lines} lines; the limit is ${MAX_LINES_PER_FILE}`);
+  }
+  return found;
+}
+
+/** One message for each folder with too many source files directly in it. */
+export function crowdedFolders(sources: readonly Source[]): string[] {
+  return [...Map.groupBy(sources, ({ path }) => dirname(path))]
+    .filter(([, files]) => files.length > MAX_FILES_PER_FOLDER)
+    .map(([folder, { length }]) =>
+      `${folder} has ${length} source files; the limit is ${MAX_FILES_PER_FOLDER}`
+    );
+}
+
+/** Subpaths that a package documents as entry points. */
+const PUBLIC_SUBPATHS = ["mysql2/promise"];
 
 function importViolations(source: Source, target: string): string[] {
   if (!target.startsWith(".")) {
     const builtin =
       /^(fs|path|os|http|https|http2|net|tls|crypto|child_process|url|events|stream)(\/|$)/;
-    return builtin.test(target) ? [`${source.path} imports ${target} without node:`] : [];
+    if (builtin.test(target)) return [`${source.path} imports ${target} without node:`];
+    const isSubpath = !target.startsWith("node:") && /^(@[^/]+\/)?[^@/][^/]*\//.test(target);
+    // This package has only type declarations, one file for each API group.
+    const isPublic = PUBLIC_SUBPATHS.includes(target) || target.startsWith("kubernetes-types/");
+    return isSubpath && !isPublic ? [`${source.path} imports the internal path ${target}`] : [];
   }
   if (!target.endsWith(".ts") && !target.endsWith(".json")) {
     return [`${source.path} imports ${target} without .ts`];
@@ -152,26 +190,31 @@ function importViolations(source: Source, target: string): string[] {
   if (!path.startsWith("src/")) {
     return path === "package.json" ? [] : [`${source.path} imports ${path}`];
   }
-  const [from, to] = [floorOf(source.path), floorOf(path)];
-  if (roomOf(path) > roomOf(source.path) && roomOf(source.path) >= 0) {
-    return [`${source.path} imports from a later room: ${path}`];
+  const from = layerOf(source.path);
+  const to = layerOf(path);
+  const ordered = orderedFolderOf(source.path);
+  if (
+    ordered && path.startsWith(ordered) &&
+    innerLayerOf(path, ordered) > innerLayerOf(source.path, ordered)
+  ) {
+    return [`${source.path} imports from a higher layer of ${ordered}: ${path}`];
   }
-  if (folderOf(source.path) === folderOf(path) && from !== TOP_FLOOR) return [];
-  if (from === TOP_FLOOR && to === TOP_FLOOR) return [];
+  if (folderOf(source.path) === folderOf(path) && from !== TOP_LAYER) return [];
+  if (from === TOP_LAYER && to === TOP_LAYER) return [];
   if (to >= from) return [`${source.path} imports up or sideways: ${path}`];
   const mysqlFile = /^src\/mysql\/(.*)$/.exec(path)?.[1];
   if (
     mysqlFile && !["agent", "backup", "plugin"].includes(folderOf(source.path)) &&
-    from !== TOP_FLOOR &&
+    from !== TOP_LAYER &&
     !PURE_MYSQL.includes(mysqlFile)
   ) {
-    return [`${source.path} would let the operator dial MySQL: ${path}`];
+    return [`${source.path} would let the operator connect to MySQL: ${path}`];
   }
   return [];
 }
 
-/** Files that import each other, in a circle, as one sentence each. Imports of types count. */
-export function circles(sources: readonly Source[]): string[] {
+/** One message for each file in an import cycle. Type imports count too. */
+export function importCycles(sources: readonly Source[]): string[] {
   const targets = new Map(sources.map((source) => [
     source.path,
     imports(source).filter((to) => to.startsWith(".")).map((to) => join(dirname(source.path), to)),

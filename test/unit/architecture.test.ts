@@ -1,17 +1,15 @@
-// The architecture of src/README.md as data, and the check that the sources keep to it: imports
-// point down, each outside thing has one door, pure files stay pure, files and folders have honest
-// names and sizes. The rules are tried on small made-up sources first, so that a rule which no
-// longer catches anything fails too.
+// Checks the sources against the architecture in src/README.md: imports point down, external APIs
+// are used only in their designated files, pure code stays pure, and files and folders stay small.
+// Each rule is first tried on a made-up source, so that a rule that stops working fails too.
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
 import {
-  circles,
-  code,
-  DISHONEST_NAME,
-  NOT_ERASABLE,
+  crowdedFolders,
+  fileViolations,
+  importCycles,
   type Source,
   violations,
 } from "./architecture-rules.ts";
@@ -41,23 +39,48 @@ t.test("each rule catches a source that breaks it", async (t) => {
       path: "src/kube/x.ts",
       text: 'import type {\n  A,\n} from "../api/group.ts";\n',
     }, /up or sideways/],
-    ["a decision that looks for itself", {
+    ["a decision that imports an observer", {
       path: "src/agent/decide/x.ts",
       text: 'import { a } from "../observe/local.ts";\n',
-    }, /later room/],
-    ["the operator dialling MySQL", {
+    }, /higher layer of src\/agent/],
+    ["a model that imports an operation", {
+      path: "src/controllers/cluster/model/x.ts",
+      text: 'import { a } from "../operations/stop.ts";\n',
+    }, /higher layer of src\/controllers\/cluster/],
+    ["a status that imports the plan", {
+      path: "src/controllers/cluster/status/x.ts",
+      text: 'import type { A } from "../plan.ts";\n',
+    }, /higher layer/],
+    ["an unknown subfolder", { path: "src/controllers/cluster/x/y.ts", text: "\n" }, /no layer/],
+    ["a package's internal path", {
+      path: "src/kube/dispatcher.ts",
+      text: 'import Agent from "undici/lib/dispatcher/agent.js";\n',
+    }, /internal path/],
+    ["a dynamic import of an internal path", {
+      path: "src/x.ts",
+      text: 'await import("yaml/dist/index.js");\n',
+    }, /internal path/],
+    ["I/O in a pure folder", {
+      path: "src/controllers/cluster/operations/restore/x.ts",
+      text: 'import { a } from "node:fs";\n',
+    }, /must be pure/],
+    ["randomness in a file whose header says Pure", {
+      path: "src/backup/x.ts",
+      text: "// Picks a name.\n// Pure.\n\nrandomUUID();\n",
+    }, /must be pure/],
+    ["the operator connecting to MySQL", {
       path: "src/controllers/x.ts",
       text: 'import { a } from "../mysql/session.ts";\n',
-    }, /dial MySQL/],
+    }, /connect to MySQL/],
     ["undici outside the transport", {
       path: "src/kube/x.ts",
       text: 'import { Agent } from "undici";\n',
     }, /undici/],
-    ["loading past a door", { path: "src/x.ts", text: "createRequire();\n" }, /by name/],
+    ["a hidden import", { path: "src/x.ts", text: "createRequire();\n" }, /hides an import/],
     [
       "a clock outside base",
       { path: "src/agent/x.ts", text: "const now = Date.now();\n" },
-      /time and chance/,
+      /clock, timers/,
     ],
     [
       "the environment outside config",
@@ -88,14 +111,14 @@ t.test("each rule catches a source that breaks it", async (t) => {
       { path: "src/agent/x.ts", text: 'import fs from "fs";\n' },
       /without node:/,
     ],
-    ["a dishonest name", { path: "src/agent/utils.ts", text: "\n" }, /says nothing/],
+    ["a vague name", { path: "src/agent/utils.ts", text: "\n" }, /says nothing/],
     ["an enum", { path: "src/agent/x.ts", text: "export enum A { B }\n" }, /erased/],
-    ["a folder on no floor", { path: "src/stuff/x.ts", text: "\n" }, /no floor/],
+    ["a folder in no layer", { path: "src/stuff/x.ts", text: "\n" }, /no layer/],
     ["fixtures in the product", {
       path: "src/agent/x.ts",
       text: 'import { a } from "../../fixtures/a.ts";\n',
     }, /imports fixtures/],
-    ["a file of two concepts", { path: "src/agent/x.ts", text: "\n".repeat(351) }, /351 lines/],
+    ["a long file", { path: "src/agent/x.ts", text: "\n".repeat(351) }, /351 lines/],
   ];
   for (const [name, source, expected] of rows) {
     t.match(violations(source).join("\n"), expected, name);
@@ -104,7 +127,7 @@ t.test("each rule catches a source that breaks it", async (t) => {
     path: `src/${from}.ts`,
     text: `import type { X } from "./${to}.ts";\n`,
   }));
-  t.strictSame(circles(circle), [
+  t.strictSame(importCycles(circle), [
     "src/b.ts imports itself by way of src/c.ts",
     "src/c.ts imports itself by way of src/b.ts",
   ]);
@@ -116,21 +139,28 @@ t.test("each rule catches a source that breaks it", async (t) => {
   );
 });
 
+t.test("the limits on sizes", async (t) => {
+  const files = (count: number): Source[] =>
+    Array.from({ length: count }, (_, n) => ({ path: `src/api/${n}.ts`, text: "" }));
+  t.strictSame(crowdedFolders([...files(15), { path: "src/api/a/b.ts", text: "" }]), []);
+  t.strictSame(crowdedFolders(files(16)), ["src/api has 16 source files; the limit is 15"]);
+  const text = "\n".repeat(351);
+  t.strictSame(fileViolations({ path: "test/unit/agent/table-join.ts", text }), []);
+  t.match(fileViolations({ path: "test/unit/agent/join.test.ts", text }), [/351 lines/]);
+  t.match(fileViolations({ path: "src/agent/table-join.ts", text }), [/351 lines/]);
+});
+
 t.test("src keeps to the rules", async (t) => {
   const sources = sourcesUnder("src");
-  t.strictSame(circles(sources), []);
+  t.strictSame(importCycles(sources), []);
+  t.strictSame(crowdedFolders(sources), []);
   t.ok(sources.length > 30, `${sources.length} sources`);
   t.strictSame(sources.flatMap(violations), []);
 });
 
 t.test("fixtures, scripts and tests keep to the rules of names and sizes", async (t) => {
   const sources = ["fixtures", "scripts", "test"].flatMap(sourcesUnder);
-  const found = sources.flatMap((source) => [
-    ...(source.text.split("\n").length > 351 ? [`${source.path} is over 350 lines`] : []),
-    ...(DISHONEST_NAME.test(source.path) ? [`${source.path} has a name that says nothing`] : []),
-    ...(NOT_ERASABLE.test(code(source)) ? [`${source.path} cannot be erased`] : []),
-  ]);
-  t.strictSame(found, []);
+  t.strictSame(sources.flatMap(fileViolations), []);
 });
 
 t.test("the top folders are the agreed ones", async (t) => {
