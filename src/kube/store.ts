@@ -1,7 +1,7 @@
 // The cache of watched objects, fed by one watch or by one watch per namespace.
 //
 // Readers always see a consistent state: a relist is collected separately and swapped in at once,
-// and objects unsynced from it are reported as deleted. A malformed object keeps its last valid
+// and objects missing from it are reported as deleted. A malformed object keeps its last valid
 // version and is marked as unreadable. Deferred fields (lazy-json.ts) are parsed when the object is
 // read, so change notifications and index functions see only its metadata.
 //
@@ -49,7 +49,7 @@ type Entry<T extends KubeObject> = {
 };
 
 export class StoreWriter<T extends KubeObject> {
-  readonly #entry = new Map<string, Entry<T>>();
+  readonly #entries = new Map<string, Entry<T>>();
   readonly #indexes: Indexes<T>;
   readonly #indexed = new Map<string, Set<string>>(); // "index\0value" → object keys; no set is empty
   /** The relists in progress, by namespace ("" for all namespaces). */
@@ -63,18 +63,18 @@ export class StoreWriter<T extends KubeObject> {
     this.#unsynced = new Set(namespaces);
   }
 
-  /** True from the moment when the first list of every namespace is withDeferred. */
+  /** True from the moment when the first list of every namespace is complete. */
   get synced(): boolean {
     return this.#unsynced.size === 0;
   }
 
   get(key: string): T | undefined {
-    const entry = this.#entry.get(key);
+    const entry = this.#entries.get(key);
     return entry && this.#withDeferred(entry);
   }
 
   list(): readonly T[] {
-    return [...this.#entry.values()].flatMap((entry) => this.#withDeferred(entry) ?? []);
+    return [...this.#entries.values()].flatMap((entry) => this.#withDeferred(entry) ?? []);
   }
 
   /** The objects for which the named index function returns `value`. */
@@ -89,7 +89,7 @@ export class StoreWriter<T extends KubeObject> {
    */
   unreadable(key: string): string | undefined {
     this.get(key);
-    return this.#entry.get(key)?.unreadable;
+    return this.#entries.get(key)?.unreadable;
   }
 
   /** Applies one event of a namespace's watch and returns the changes that readers can now see. */
@@ -125,13 +125,13 @@ export class StoreWriter<T extends KubeObject> {
     this.#incoming.delete(namespace);
     this.#unsynced.delete(namespace);
     const prefix = namespace === "" ? "" : `${namespace}/`;
-    const old = [...this.#entry.keys()].filter((key) => key.startsWith(prefix));
+    const old = [...this.#entries.keys()].filter((key) => key.startsWith(prefix));
     return [...old.filter((key) => !incoming.has(key)), ...incoming.keys()]
       .flatMap((key) => this.#set(key, incoming.get(key)));
   }
 
   #set(key: string, event: ObjectEvent<T> | undefined): StoreChange<T>[] {
-    const entry = this.#entry.get(key);
+    const entry = this.#entries.get(key);
     const before = entry?.valid ?? entry?.newest;
     if (event?.type !== "apply") {
       this.#replace(key, entry, undefined);
@@ -182,7 +182,7 @@ export class StoreWriter<T extends KubeObject> {
       const keys = this.#indexed.get(indexKey) ?? new Set();
       this.#indexed.set(indexKey, keys.add(key));
     }
-    if (next) this.#entry.set(key, next);
-    else this.#entry.delete(key);
+    if (next) this.#entries.set(key, next);
+    else this.#entries.delete(key);
   }
 }

@@ -87,7 +87,7 @@ function start({ elects = true } = {}) {
 
 const IN_ORDER = ["told to end", "last pass ended", "Events sent"];
 
-t.test("work() as the leader ends in order when it is told to", async (t) => {
+t.test("runWithLeaderElection() as the leader ends in order when it is told to", async (t) => {
   const { told, gauge, ended, free, pass, stop } = start();
   await settle();
   t.same(told, [], "a standby does nothing");
@@ -102,7 +102,7 @@ t.test("work() as the leader ends in order when it is told to", async (t) => {
   t.same(told, [...IN_ORDER, "Lease given up"]);
 });
 
-t.test("work() as a standby ends without having begun", async (t) => {
+t.test("runWithLeaderElection() as a standby ends without having begun", async (t) => {
   const { told, ended, pass, stop } = start();
   await settle();
   stop();
@@ -111,7 +111,7 @@ t.test("work() as a standby ends without having begun", async (t) => {
   t.same(told, IN_ORDER);
 });
 
-t.test("work() without an election begins at once", async (t) => {
+t.test("runWithLeaderElection() without an election begins at once", async (t) => {
   const { told, ended, pass, stop } = start({ elects: false });
   await settle();
   t.same(told.splice(0), ["begins"]);
@@ -121,7 +121,7 @@ t.test("work() without an election begins at once", async (t) => {
   t.same(told, IN_ORDER);
 });
 
-t.test("work() that lost the Lease ends everything and fails", async (t) => {
+t.test("runWithLeaderElection() that lost the Lease ends everything and fails", async (t) => {
   const { told, ended, free, pass, lost } = start();
   free.resolve();
   await settle();
@@ -132,7 +132,7 @@ t.test("work() that lost the Lease ends everything and fails", async (t) => {
   await t.rejects(ended, { message: /^Lost the leader election Lease/, cause: /not renewed/ });
 });
 
-t.test("work() that loses the Lease while it stops has stopped as it was told to", async (t) => {
+t.test("runWithLeaderElection() that loses the Lease while it stops has stopped as it was told to", async (t) => {
   const { told, ended, free, pass, lost, stop } = start();
   free.resolve();
   await settle();
@@ -144,7 +144,7 @@ t.test("work() that loses the Lease while it stops has stopped as it was told to
   t.same(told, ["begins", ...IN_ORDER, "Lease given up"]);
 });
 
-t.test("work() does not wait for ever for a pass that hangs, and says so", async (t) => {
+t.test("runWithLeaderElection() does not wait for ever for a pass that hangs, and says so", async (t) => {
   const { told, clock, ended, free, stop } = start();
   free.resolve();
   await settle();
@@ -157,7 +157,7 @@ t.test("work() does not wait for ever for a pass that hangs, and says so", async
 });
 
 for (const leads of [false, true]) {
-  t.test(`work() ends everything when a task fails ${leads ? "while it leads" : "before"}`, async (t) => {
+  t.test(`runWithLeaderElection() ends everything when a task fails ${leads ? "while it leads" : "before"}`, async (t) => {
     const { told, ended, free, pass } = start();
     if (leads) free.resolve();
     await settle();

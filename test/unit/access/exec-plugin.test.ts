@@ -16,7 +16,7 @@ const plugin: ExecPlugin = { apiVersion, command: "aws", args: ["eks"], env: {} 
 
 for (
   const { name, stdout, says } of [
-    { name: "text that is no JSON", stdout: "tok-secret", says: /answer is not JSON$/ },
+    { name: "text that is no JSON", stdout: "tok-secret", says: /output is not JSON$/ },
     { name: "no kind", stdout: "{}", says: /not a valid ExecCredential/ },
     {
       name: "no status",

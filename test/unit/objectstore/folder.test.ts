@@ -36,7 +36,7 @@ t.test("an error of the volume says what to do", async (t) => {
   const store = new FolderStore(root);
   await t.rejects(store.put("a/b", bodyOf(Buffer.from("")), signal), {
     code: "OBJECT_STORE",
-    message: /cannot write a\/b on the backup volume: (EEXIST|ENOTDIR); see what/,
+    message: /cannot write a\/b on the backup volume: (EEXIST|ENOTDIR); check the volume/,
   });
   t.strictSame(readdirSync(root), ["a"]);
 });

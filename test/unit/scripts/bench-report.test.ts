@@ -13,7 +13,7 @@ import {
 t.test("median() of runs in any order", async (t) => {
   const rows: [number[], number][] = [[[3], 3], [[3, 1, 2], 2], [[10, 9, 1, 2], 5.5]];
   for (const [values, expected] of rows) t.equal(median(values), expected, values.join());
-  t.throws(() => median([]), /nothing/);
+  t.throws(() => median([]), /empty list/);
 });
 
 t.test("spread() shows the median and the extremes", async (t) => {
