@@ -67,7 +67,7 @@ t.test("changes of a Cluster", async (t) => {
 
     await patch(namespace, { members: 1 });
     const leaving = await world.untilCondition(namespace, "Ready", "False Leaving");
-    t.match(leaving.message, /main-2, main-1 leave the group/);
+    t.match(leaving.message, /removing main-2, main-1 from the group/);
     t.equal((await statefulSet(namespace)).spec.replicas, 3, "no Pod goes before its member");
     await patch(namespace, { members: 3, version: "8.4.7" });
     await world.untilCondition(namespace, "Ready", "False ChangeRefused");

@@ -8,7 +8,7 @@ import t from "tap";
 import { parseClusterSpec } from "../../src/api/cluster/cluster.ts";
 import { backups, backupSchedules, clusters, restores } from "../../src/api/group.ts";
 import { pods } from "../../src/api/kinds.ts";
-import { askedOf } from "../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { podSpecHash } from "../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const WAIT_MS = 60_000;
@@ -89,7 +89,7 @@ t.test("a server-side apply can remove the last entry of every map", async (t) =
       const stored = await world.client.of(clusters).apply(object, { fieldManager: "helm" }, LIMIT);
       const parsed = parseClusterSpec(stored.spec);
       if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues));
-      return askedOf(parsed.spec);
+      return podSpecHash(parsed.spec);
     };
     await apply(before);
     const first = await apply(after);

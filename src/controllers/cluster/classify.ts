@@ -1,34 +1,27 @@
-// What may be done with a Cluster in this pass: a ladder, the first rung that fits decides. Pure.
+// Decides which writes are allowed for a Cluster in this reconcile. The first match wins:
 //
-//   deleting   nothing but what operations/delete-volumes.ts says of the volumes: garbage collection removes what we made
-//   invalid    nothing: the spec (an older, looser schema may have let it in) or the name is refused
-//   paused     nothing is changed
-//   blocked    nothing: a name that we need is taken by an object that is not ours
-//   waiting    everything but the StatefulSet: something that its Pods mount is not there, or no server would start with it
-//   free       everything
-// Why this matters: a Service or Secret of somebody else under our name would make the members talk to
-// strangers or lock us out, so a collision stops every write, also those that would not collide.
+//   deleting: only the volume handling in operations/delete-volumes.ts. Garbage collection removes
+//     the other objects.
+//   invalid: none. The name or the spec is invalid (an older, looser schema may have let it in).
+//   paused: none.
+//   blocked: none. An object that the Cluster does not own has a name that the Cluster needs.
+//   waiting: everything except the StatefulSet. A Secret, ConfigMap or volume that the Pods mount
+//     is missing, or mysqld would not start with the configuration.
+//   free: everything.
+//
+// A name conflict stops every write, not only the conflicting one: a foreign Service or Secret
+// could send members to the wrong servers or lock the agents out.
 
 import { clusterNameIssues } from "../../api/cluster/cluster.ts";
-import type { Reason } from "../../api/conditions.ts";
 import { CLUSTER_LABEL } from "../../api/labels.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { ignoredSettings } from "./model/server-settings.ts";
 import { generatedSecrets, idOf } from "./model/owned-objects.ts";
-import { isOwn } from "./model/ownership.ts";
+import { isOwnedBy } from "./model/ownership.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./model/snapshot.ts";
-
-export type ClusterVerdict =
-  | { readonly state: "free" }
-  | {
-    readonly state: "deleting" | "invalid" | "paused" | "blocked" | "waiting";
-    readonly reason: Reason;
-    readonly message: string;
-    /** Blocked: the objects in the way, each as `Service db/main`. */
-    readonly foreign?: readonly string[];
-  };
+import { alreadyExists, type ClusterVerdict } from "./model/verdict.ts";
 
 export function classifyCluster(snapshot: ClusterSnapshot): ClusterVerdict {
   const { cluster, parsed } = snapshot;
@@ -41,33 +34,28 @@ export function classifyCluster(snapshot: ClusterSnapshot): ClusterVerdict {
     return { state: "invalid", reason: "InvalidSpec", message };
   }
   if (parsed.spec.paused) {
-    const message = "spec.paused is set: nothing is changed until it is removed";
+    const message = "spec.paused is set: the operator makes no changes until it is removed";
     return { state: "paused", reason: "Paused", message };
   }
-  return blocked(snapshot) ?? waiting(snapshot) ?? { state: "free" };
+  return checkNameConflicts(snapshot) ?? checkPrerequisites(snapshot) ?? { state: "free" };
 }
 
-function blocked({ cluster, live }: ClusterSnapshot): ClusterVerdict | undefined {
+function checkNameConflicts({ cluster, live }: ClusterSnapshot): ClusterVerdict | undefined {
   const taken = [...live.values()]
-    .filter((object) => !isOwn(object, cluster));
+    .filter((object) => !isOwnedBy(object, cluster));
   const foreign = taken.filter((object) => !isLeftover(object, cluster)).map(describeObject);
   if (foreign.length > 0) {
-    const message = `${foreign.map(alreadyExists).join("; ")}. Nothing is changed until ` +
-      "they are renamed or deleted, or the Cluster gets another name";
+    const message = `${foreign.map(alreadyExists).join("; ")}. The operator makes no ` +
+      "changes until these objects are renamed or deleted, or the Cluster gets another name";
     return { state: "blocked", reason: "ResourceExists", message, foreign };
   }
   if (taken.length === 0) return undefined;
-  const message = `Waiting until ${taken.map(describeObject).join(", ")} of the deleted Cluster ` +
-    "of the same name is removed by garbage collection";
+  const message = "Waiting for garbage collection to remove the objects of a deleted Cluster " +
+    `with the same name: ${taken.map(describeObject).join(", ")}`;
   return { state: "blocked", reason: "Creating", message };
 }
 
-/** The sentence of the original operator's Event. */
-export function alreadyExists(object: string): string {
-  return `${object} already exists and is not managed by Cluster`;
-}
-
-/** Of an earlier Cluster of the same name, soon removed by garbage collection. */
+/** True for an object of a deleted Cluster with the same name, awaiting garbage collection. */
 function isLeftover(object: KubeObject, cluster: KubeObject): boolean {
   const controller = object.metadata.ownerReferences?.find((reference) => reference.controller);
   return controller?.apiVersion === cluster.apiVersion && controller.kind === cluster.kind &&
@@ -78,29 +66,29 @@ function describeObject({ kind, metadata }: KubeObject): string {
   return `${kind} ${metadata.namespace}/${metadata.name}`;
 }
 
-function waiting(snapshot: ClusterSnapshot): ClusterVerdict | undefined {
-  const sentences = [...snapshot.missingReferences, ...lostSecrets(snapshot)];
-  if (sentences.length > 0) {
-    return { state: "waiting", reason: "ReferenceMissing", message: sentences.join(". ") };
+function checkPrerequisites(snapshot: ClusterSnapshot): ClusterVerdict | undefined {
+  const problems = [...snapshot.missingReferences, ...describeLostSecrets(snapshot)];
+  if (problems.length > 0) {
+    return { state: "waiting", reason: "ReferenceMissing", message: problems.join(". ") };
   }
-  // Members that run go on without such a line, and so does whoever joins them.
+  // An invalid my.cnf line blocks only a new Cluster. An existing Cluster runs without the line.
   const refused = ownStatefulSet(snapshot) === undefined ? ignoredSettings(snapshot, true) : [];
   if (refused.length === 0) return undefined;
   return { state: "waiting", reason: "InvalidConfig", message: refused.join(". ") };
 }
 
 /**
- * Generated Secrets that are gone although the group exists: the passwords are in the members' data, so
- * making new ones would lock out the agents and everybody who knows the old.
+ * One message for each generated Secret that was deleted after the group was created. Its password
+ * is stored in the members' data, so a new password would lock out the agents and clients.
  */
-function lostSecrets({ cluster, parsed, live }: ClusterSnapshot): string[] {
+function describeLostSecrets({ cluster, parsed, live }: ClusterSnapshot): string[] {
   if (cluster.status?.bootstrap === undefined || !parsed.ok) return [];
   const { namespace, name } = cluster.metadata;
   return generatedSecrets(name, parsed.spec)
     .filter((secret) => !live.has(idOf("Secret", secret)))
     .map((secret) =>
-      `Secret ${namespace}/${secret} is gone and is not generated anew, because its password is in the ` +
-      `members' data: create it again with the old password under the key ${PASSWORD_KEY} and the ` +
-      `label ${CLUSTER_LABEL}=${name}`
+      `Secret ${namespace}/${secret} is missing and cannot be regenerated, because the members ` +
+      `still use its password. Recreate it with the old password under the key ${PASSWORD_KEY} ` +
+      `and the label ${CLUSTER_LABEL}=${name}`
     );
 }

@@ -1,8 +1,9 @@
-// What is watched for Clusters, which Cluster each watched object concerns, and how a key becomes a pass.
+// The Cluster controller: defines the watches, maps each watched object to its Cluster, and calls
+// the reconciler. Also counts Clusters, under the metric names of oracle/mysql-operator.
 //
-// Everything that we make carries the Cluster's label, so the watches are limited to objects with it; an
-// object is mapped to its Cluster by that label and by its controller, so that the loss of either is seen.
-// Secrets are not watched. Also counts Clusters, under the original operator's metric names.
+// Every object that the operator creates has the Cluster label, so the watches select by that
+// label. An object is mapped to a Cluster both by label and by owner reference, so that the loss of
+// either is noticed. Secrets are not watched.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
@@ -14,59 +15,62 @@ import { pods } from "../../api/kinds.ts";
 import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { KubeObject } from "../../kube/object.ts";
-import { Controller, type Source } from "../../runtime/controller.ts";
+import { Controller, type WatchSource } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
-import { Overruled } from "../write/overruled.ts";
+import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { SeenSecrets } from "../seen-secrets.ts";
 import { WATCHED_KINDS } from "./model/owned-objects.ts";
-import { labelledCluster, PODS_BY_CLUSTER } from "./observe/observe.ts";
+import { clusterKeyFromLabel, PODS_BY_CLUSTER } from "./observe/observe.ts";
 import type { PlanOptions } from "./plan.ts";
 import { type ClusterReconciler, reconcileCluster } from "./reconcile.ts";
 
 /**
- * Between two passes over one Cluster: while one comes up, there are dozens of changes a second, and every pass asks the API
- * server anew for what is not watched.
+ * The minimum time between two reconciles of one Cluster. A starting Cluster causes dozens of watch
+ * events a second, and each reconcile reads the unwatched objects from the API server.
  */
-const REST_MS = 500;
+const MIN_RECONCILE_INTERVAL_MS = 500;
 
 export type ClusterControllerOptions = ControllerOptions & {
   readonly plan: Omit<PlanOptions, "passwords">;
-  readonly census: ClusterCensus;
+  readonly counter: ClusterCounter;
 };
 
-/** The controller for the Clusters that are watched. */
 export function createClusterController(options: ClusterControllerOptions): Controller {
-  const { availability, client, recorder, clock, plan, census } = options;
+  const { availability, client, recorder, clock, plan, counter } = options;
   const stores = {
     clusters: options.stores.of(clusters),
     pods: options.stores.of(pods),
     of: (type: ResourceType<KubeObject>) => options.stores.of(type),
   };
   const reconciler: ClusterReconciler = {
-    ...{ client, recorder, clock, options: plan, stores },
+    client,
+    recorder,
+    clock,
+    options: plan,
+    stores,
     recent: new RecentWrites(clock),
-    overruled: new Overruled(clock),
+    overruled: new AdmissionOverrides(clock),
     secrets: new SeenSecrets(clock, plan.resyncMs),
   };
   const controller = new Controller({
     ...options,
     name: "cluster",
-    restMs: REST_MS,
+    debounceMs: MIN_RECONCILE_INTERVAL_MS,
     sources: SOURCES,
     async reconcile(key, { log, retryWithin }, signal) {
       const why = stores.clusters.unreadable(key);
       if (why !== undefined) {
-        // The state that was last read may be just what somebody has changed.
-        const remedy = "nothing is done about it until it is written again";
+        // Do not act on the cached version: the unreadable update may have changed it.
+        const remedy = "it is not reconciled until it is written again";
         throw new TerminalError(`Cluster ${key} cannot be read (${why}): ${remedy}`);
       }
       const stored = stores.clusters.get(key);
       if (stored === undefined) {
-        census.gone(key);
+        counter.gone(key);
         return {};
       }
-      census.seen(stored);
+      counter.seen(stored);
       const subject = { stored, retryWithin, log: log.with({ cluster: key }) };
       const settings = { ...plan.settings, areBackupsDisabled: availability.isDisabled };
       const current = { ...reconciler, options: { ...plan, settings } };
@@ -81,32 +85,35 @@ export function createClusterController(options: ClusterControllerOptions): Cont
   return controller;
 }
 
-/** Clusters themselves, and everything with the Cluster's label; of all namespaces if none is named. */
+/** Watches Clusters and all objects with the Cluster label. An empty list means all namespaces. */
 export function clusterWatches(namespaces: readonly string[]): Watched[] {
   const labelled = { namespaces, labelSelector: CLUSTER_LABEL, deferred: true, compressed: true };
   return [
     { namespaces, type: clusters, compressed: true },
-    { ...labelled, type: pods, indexes: { [PODS_BY_CLUSTER]: labelledCluster } },
+    { ...labelled, type: pods, indexes: { [PODS_BY_CLUSTER]: clusterKeyFromLabel } },
     ...WATCHED_KINDS.map((type) => ({ ...labelled, type })),
   ];
 }
 
-const SOURCES: readonly Source[] = [
+const SOURCES: readonly WatchSource[] = [
   { type: clusters, keys: (cluster) => [keyOf(cluster)] },
-  ...[pods, ...WATCHED_KINDS].map((type) => ({ type, keys: concernedClusters })),
+  ...[pods, ...WATCHED_KINDS].map((type) => ({ type, keys: clusterKeysOf })),
 ];
 
-/** Keys of the Clusters that an object belongs to, by its label and by its controller. */
-export function concernedClusters(object: KubeObject): string[] {
+/** The keys of the Clusters that an object belongs to, by label and by owner reference. */
+export function clusterKeysOf(object: KubeObject): string[] {
   const controller = object.metadata.ownerReferences?.find((reference) => reference.controller);
   const owned = controller?.kind === clusters.kind &&
     controller.apiVersion.startsWith(`${clusters.group}/`);
   const owner = owned ? [`${object.metadata.namespace}/${controller.name}`] : [];
-  return [...new Set([...labelledCluster(object), ...owner])];
+  return [...new Set([...clusterKeyFromLabel(object), ...owner])];
 }
 
-/** Counts Clusters across namespaces; a restarted operator counts what it finds as managed, not as created. */
-export class ClusterCensus {
+/**
+ * Maintains the Cluster count metrics. After an operator restart, existing Clusters count as
+ * managed but not as created.
+ */
+export class ClusterCounter {
   readonly #known = new Map<string, { ready: boolean }>();
   readonly #managed: (count: number) => void;
   readonly #created: () => void;
@@ -121,7 +128,7 @@ export class ClusterCensus {
     this.#managed(0);
   }
 
-  /** A Cluster counts as created when its group has come into being while we looked. */
+  /** A Cluster counts as created when this process sees its group being bootstrapped. */
   seen(cluster: Cluster): void {
     const key = keyOf(cluster);
     const ready = cluster.status?.bootstrap?.at !== undefined;

@@ -1,5 +1,5 @@
-// Draws passwords from the system's source of randomness. The only chance in the controllers, and the
-// only thing here that is not a function of what was observed; the plan gets the result as a value.
+// Generates passwords from the system's secure random source. This is the only randomness in the
+// controllers; the planner receives the passwords as values, so it stays pure.
 
 import { randomInt } from "node:crypto";
 import { Secret } from "../../base/secret.ts";
@@ -8,7 +8,7 @@ import { Secret } from "../../base/secret.ts";
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 const LENGTH = 24; // 142 bits
 
-export function drawPassword(): Secret {
+export function generatePassword(): Secret {
   const letters = Array.from({ length: LENGTH }, () => ALPHABET[randomInt(ALPHABET.length)]);
   return new Secret(letters.join(""));
 }

@@ -1,8 +1,7 @@
-// One pass over one Cluster, as a story: observe → plan → act → status.
+// One reconcile of one Cluster: observe, plan, write, update the status.
 //
-// Level-triggered and stateless: everything is looked at anew, and a pass that was cut off anywhere is
-// completed by the next one. What may be done is decided in plan.ts, how it looks in status/status.ts; this file
-// only puts the steps in their order and is the only one that writes the status.
+// Reconciles are level-triggered and stateless, so the next one completes one that was interrupted.
+// plan.ts decides the writes and status/status.ts derives the status; this file runs the steps.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
@@ -12,15 +11,16 @@ import type { Logger } from "../../base/log.ts";
 import { isAlreadyExists, isConflict } from "../../kube/api-error.ts";
 import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
-import { perform, type Performed } from "../write/apply.ts";
+import { perform, type WriteResults } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
 import { eventsOf } from "./status/events.ts";
+import { findPendingChanges } from "./status/pending-changes.ts";
 import { observeCluster, type Observer } from "./observe/observe.ts";
 import { observeAdmittedAgentImage } from "./observe/admission.ts";
-import { drawPassword } from "./passwords.ts";
+import { generatePassword } from "./passwords.ts";
 import { planCluster, type PlanOptions } from "./plan.ts";
 import { ownStatefulSet } from "./model/snapshot.ts";
-import { deriveClusterStatus, type OwnStatus, statusDiffers } from "./status/status.ts";
+import { deriveClusterStatus, type OperatorStatus, statusDiffers } from "./status/status.ts";
 
 export type ClusterReconciler = Observer & {
   readonly clock: Clock;
@@ -28,10 +28,10 @@ export type ClusterReconciler = Observer & {
   readonly options: Omit<PlanOptions, "passwords">;
 };
 
-/** Nothing tells of a StorageClass or a quota that somebody has put right. */
-const LONGEST_RETRY_MS = 30_000;
+/** Caps the retry backoff, because no watch event reports a corrected StorageClass or quota. */
+const MAX_RETRY_DELAY_MS = 30_000;
 
-type Subject = {
+type ReconcileRequest = {
   readonly stored: Cluster;
   readonly log: Logger;
   readonly retryWithin: (ms: number) => void;
@@ -39,33 +39,36 @@ type Subject = {
 
 export async function reconcileCluster(
   reconciler: ClusterReconciler,
-  { stored, log, retryWithin }: Subject,
+  { stored, log, retryWithin }: ReconcileRequest,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const { clock, options, recent } = reconciler;
   const cluster = recent.latest(stored);
-  const look = async (mayRemember: boolean) => {
-    const snapshot = await observeCluster(reconciler, { cluster, mayRemember }, signal);
+  const observeAndPlan = async (mayUseSecretCache: boolean) => {
+    const snapshot = await observeCluster(reconciler, { cluster, mayUseSecretCache }, signal);
     const passwords = {
-      root: drawPassword(),
-      agent: drawPassword(),
-      exporter: drawPassword(),
+      root: generatePassword(),
+      agent: generatePassword(),
+      exporter: generatePassword(),
     };
     const plan = planCluster(snapshot, { ...options, passwords });
     const statefulSet = ownStatefulSet(snapshot);
     const replacesAgent = plan.actions.some(({ event }) => event === "AgentReplaced");
-    const isFinal = !snapshot.remembers;
-    if (!replacesAgent || !isFinal || statefulSet === undefined) return { snapshot, plan };
+    const isFresh = !snapshot.usedSecretCache;
+    if (!replacesAgent || !isFresh || statefulSet === undefined) return { snapshot, plan };
     const image = await observeAdmittedAgentImage(reconciler.client, statefulSet, signal);
     const admitted = { ...snapshot, admittedAgentImage: image };
     return { snapshot: admitted, plan: planCluster(admitted, { ...options, passwords }) };
   };
-  const first = await look(true);
-  // Nothing is written, and nobody is told to wait, upon what was only remembered: a member that is restarted needs its Secrets.
+  const first = await observeAndPlan(true);
+  // Cached Secret lookups are trusted only if there is nothing to do. Before writing or reporting a
+  // wait, read the Secrets again: a restarted member needs them to exist.
   const isSteady = first.plan.verdict.state === "free" && first.plan.actions.length === 0;
-  const { plan, snapshot } = first.snapshot.remembers && !isSteady ? await look(false) : first;
+  const { plan, snapshot } = first.snapshot.usedSecretCache && !isSteady
+    ? await observeAndPlan(false)
+    : first;
   const performed = await perform(plan.actions, { ...reconciler, log }, signal);
-  const failure = failureOf(performed);
+  const failure = describeFailure(performed);
   const status = deriveClusterStatus({
     snapshot,
     plan,
@@ -76,26 +79,24 @@ export async function reconcileCluster(
     const written = { type: clusters, object: cluster, status };
     if (await writeStatus(reconciler, written, signal)) logTransitions(cluster, status, log);
   }
-  for (
-    const event of eventsOf({
-      before: cluster.status,
-      after: status,
-      verdict: plan.verdict,
-      performed,
-    })
-  ) {
-    reconciler.recorder.emit(cluster, event);
-  }
+  const events = eventsOf({
+    before: cluster.status,
+    after: status,
+    verdict: plan.verdict,
+    performed,
+    pending: findPendingChanges(snapshot),
+  });
+  for (const event of events) reconciler.recorder.emit(cluster, event);
   if (performed.failure !== undefined) {
-    // A write that is refused for good must not hold up what no watch tells of, such as the end of a trial.
-    retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, LONGEST_RETRY_MS));
+    // A write that keeps failing must not delay polling, for example of the preflight Pod.
+    retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, MAX_RETRY_DELAY_MS));
     throw performed.failure.error;
   }
   return plan.recheckAfterMs === undefined ? {} : { requeueAfterMs: plan.recheckAfterMs };
 }
 
-/** For people; undefined also for a lost race, which the next pass settles at once. */
-function failureOf({ failure }: Performed): string | undefined {
+/** The failure message for the status. Undefined for a conflict, which a retry resolves. */
+function describeFailure({ failure }: WriteResults): string | undefined {
   if (failure === undefined || isConflict(failure.error) || isAlreadyExists(failure.error)) {
     return undefined;
   }
@@ -103,7 +104,7 @@ function failureOf({ failure }: Performed): string | undefined {
   return remedy === undefined ? describeError(error) : `${describeError(error)}; ${remedy}`;
 }
 
-function logTransitions(cluster: Cluster, status: OwnStatus, log: Logger): void {
+function logTransitions(cluster: Cluster, status: OperatorStatus, log: Logger): void {
   for (const { type, status: to, reason, message } of status.conditions) {
     const before = cluster.status?.conditions?.find((condition) => condition.type === type);
     if (before?.status === to && before.reason === reason) continue;

@@ -90,7 +90,7 @@ function others(issue: Issue): Record<string, Change> {
     },
     "stopped and started": async (database) => {
       await patchSpec(database, { stopped: true });
-      await untilTold(database, /no member runs/, RIGHT_MS);
+      await untilTold(database, /no member is running/, RIGHT_MS);
       await patchSpec(database, { stopped: false });
       return byTheSpec;
     },

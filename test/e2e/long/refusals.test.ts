@@ -82,7 +82,7 @@ async function volumes(t: Test, database: Database): Promise<void> {
   t.teardown(() => allow(true));
   await allow(false);
   const grown = await resizeVolumes(database, "3Gi");
-  await untilTold(database, /allowVolumeExpansion: set that, or put 2Gi back/);
+  await untilTold(database, /allowVolumeExpansion .*: enable it, or .* back to 2Gi/);
   await waitFor("a setting in all members", RIGHT_MS, await ROLLED["spec.mysqld"](database, 1));
   t.not(await grown(), true, "a class that cannot grow holds up nothing else");
 

@@ -1,7 +1,7 @@
-// Which objects a Cluster needs: kind and name of each, in the order in which they are made. Pure.
+// Lists the kind and name of each object that a Cluster owns, in creation order.
 //
-// This one table drives what is watched, what is looked for, what may collide with somebody else's
-// object, and what is made. The StatefulSet is last, because its Pods need all the others.
+// The list determines what is watched, read and checked for name conflicts. The StatefulSet is
+// last, because its Pods depend on the other objects.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import {
@@ -36,9 +36,9 @@ import {
 import { leases, type ResourceType } from "../../../kube/resource.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 
-export type Needed = { readonly type: ResourceType<KubeObject>; readonly name: string };
+export type ObjectIdentity = { readonly type: ResourceType<KubeObject>; readonly name: string };
 
-/** The kinds of objects that we make and watch; Secrets are never watched, so never cached. */
+/** The owned kinds that are watched. Secrets are not, so their values are never cached. */
 export const WATCHED_KINDS: readonly ResourceType<KubeObject>[] = [
   serviceAccounts,
   roles,
@@ -51,15 +51,15 @@ export const WATCHED_KINDS: readonly ResourceType<KubeObject>[] = [
   statefulSets,
 ];
 
-/** The resource type of an object that we make. */
+/** The resource type of an object that a Cluster owns. */
 export function typeOf(object: Pick<KubeObject, "kind">): ResourceType<KubeObject> {
   const type = [...WATCHED_KINDS, secrets, serviceMonitors]
     .find(({ kind }) => kind === object.kind);
-  if (type === undefined) throw new Error(`No Cluster needs a ${object.kind}`);
+  if (type === undefined) throw new Error(`A Cluster does not own objects of kind ${object.kind}`);
   return type;
 }
 
-/** `Service main`: how live and desired objects of one Cluster are matched. */
+/** The key that matches a live object to a desired one, for example `Service main`. */
 export function objectId(object: KubeObject): string {
   return idOf(object.kind, object.metadata.name);
 }
@@ -68,7 +68,7 @@ export function idOf(kind: string, name: string): string {
   return `${kind} ${name}`;
 }
 
-/** Names of the Secrets whose passwords we generate once: members know them. */
+/** Names of the Secrets that are generated only once, because the members store their passwords. */
 export function generatedSecrets(clusterName: string, spec: ClusterSpec): string[] {
   const agent = agentSecretName(clusterName);
   return spec.rootPasswordSecret === undefined
@@ -76,12 +76,12 @@ export function generatedSecrets(clusterName: string, spec: ClusterSpec): string
     : [agent];
 }
 
-/** And of the one whose password members take whenever it is made. */
+/** The name of the exporter's Secret, if needed. It can be regenerated at any time. */
 export function exporterSecrets(clusterName: string, { metrics }: ClusterSpec): string[] {
   return metrics === undefined ? [] : [exporterSecretName(clusterName)];
 }
 
-export function neededObjects(clusterName: string, spec: ClusterSpec): Needed[] {
+export function neededObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
   const n = clusterName;
   return [
     { type: serviceAccounts, name: agentServiceAccountName(n) },
@@ -101,18 +101,18 @@ export function neededObjects(clusterName: string, spec: ClusterSpec): Needed[] 
   ];
 }
 
-const networkPolicyOf = (clusterName: string): Needed => ({
+const networkPolicyOf = (clusterName: string): ObjectIdentity => ({
   type: networkPolicies,
   name: networkPolicyName(clusterName),
 });
 
-const monitorOf = (clusterName: string): Needed => ({
+const monitorOf = (clusterName: string): ObjectIdentity => ({
   type: serviceMonitors,
   name: serviceMonitorName(clusterName),
 });
 
-/** What an earlier spec may have needed. */
-export function formerObjects(clusterName: string, spec: ClusterSpec): Needed[] {
+/** Optional objects that the current spec does not need, and that are deleted if they exist. */
+export function obsoleteObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
   return [
     ...spec.ipAllowlist === undefined ? [networkPolicyOf(clusterName)] : [],
     ...spec.metrics?.serviceMonitor ? [] : [monitorOf(clusterName)],

@@ -1,8 +1,9 @@
-// Which objects under the names that a Cluster needs are its own. Pure.
+// Decides whether an existing object belongs to a Cluster.
 //
-// Control is an owner reference with the Cluster's uid; a name or a label alone proves nothing. One that we have made and
-// that has lost its owner is taken back: a backup tool restores objects without it, and `kubectl delete --cascade=orphan`
-// removes it. It is known by what only we write.
+// Ownership is a controller reference with the Cluster's uid; a name or a label alone is not
+// enough. An orphan that the operator created is adopted again: backup tools restore objects
+// without owner references, and `kubectl delete --cascade=orphan` removes them. Orphans are
+// recognised by the labels and the annotation that only the operator writes.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { APP_MANAGED_BY_LABEL, CLUSTER_LABEL, MANAGED_BY } from "../../../api/labels.ts";
@@ -10,7 +11,7 @@ import { isControlledBy } from "../../../api/owner.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { APPLIED_ANNOTATION } from "../../write/fingerprint.ts";
 
-export function isOwn(object: KubeObject, cluster: Cluster): boolean {
+export function isOwnedBy(object: KubeObject, cluster: Cluster): boolean {
   return isControlledBy(object, cluster) || isOrphan(object, cluster);
 }
 
@@ -18,8 +19,9 @@ function isOrphan({ kind, metadata }: KubeObject, cluster: Cluster): boolean {
   const { annotations, labels = {}, ownerReferences = [] } = metadata;
   if (ownerReferences.some((reference) => reference.controller)) return false;
   if (labels[CLUSTER_LABEL] !== cluster.metadata.name) return false;
-  const isMade = labels[APP_MANAGED_BY_LABEL] === MANAGED_BY;
-  // Somebody may have put one back by hand for a group that exists. Secrets are used and never written.
-  if (kind === "Secret") return isMade || cluster.status?.bootstrap !== undefined;
-  return isMade && annotations?.[APPLIED_ANNOTATION] !== undefined;
+  const isManagedByOperator = labels[APP_MANAGED_BY_LABEL] === MANAGED_BY;
+  // A user may have recreated a Secret by hand for an existing group. Accepting it is safe, because
+  // the operator never updates Secrets.
+  if (kind === "Secret") return isManagedByOperator || cluster.status?.bootstrap !== undefined;
+  return isManagedByOperator && annotations?.[APPLIED_ANNOTATION] !== undefined;
 }

@@ -1,12 +1,14 @@
-// What may be said of a server's settings without the server: which of the user's do not count, and what a change of one
-// needs. Pure.
+// Checks server settings without a server: which of the user's settings are ignored, and how a
+// changed setting can take effect.
 
-import { ROOT_PASSWORD } from "../../../api/agent/instance-report.ts";
+import { PENDING_ROOT_PASSWORD } from "../../../api/agent/instance-report.ts";
 import { parseVersion, seriesOf } from "../../../api/cluster/version.ts";
 import { readUserSettings } from "../../../mysql/config/my-cnf.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
-/** The user's settings that do not count, as sentences; `fatal`: only those that mysqld would not start with. */
+/**
+ * One message per ignored setting. With `fatal`, only those that would keep mysqld from starting.
+ */
 export function ignoredSettings(
   { cluster, parsed, userText }: ClusterSnapshot,
   fatal = false,
@@ -21,48 +23,46 @@ export function ignoredSettings(
   );
 }
 
-/** Decided when the data directory is made. */
-const FIXED = new Set([
+/** Variables that are fixed when the data directory is initialised. */
+const FIXED_AT_INITIALIZATION = new Set([
   "innodb_data_file_path",
   "innodb_page_size",
   "lower_case_table_names",
 ]);
 
-/** Group Replication lets in no member with another value than the group's. */
+/** Group Replication rejects a member whose value differs from the group's. */
 export const FIXED_FOR_GROUP: ReadonlySet<string> = new Set(["default_table_encryption"]);
-/** A server is cloned only from one with the same value. */
-export const EQUAL_FOR_CLONES: ReadonlySet<string> = new Set([
+/** Cloning requires the donor and the recipient to have the same value. */
+export const MUST_MATCH_FOR_CLONE: ReadonlySet<string> = new Set([
   "character_set_filesystem",
   "character_set_server",
   "collation_server",
 ]);
 
-/** What helps, for changes that no new Pod brings. */
-const ADVICE: ReadonlyMap<string, (change: string) => boolean> = new Map([
-  [
-    "a server with data never starts with the new value: put the old one back",
-    (change) => FIXED.has(change),
-  ],
-  [
-    "the group takes back no member with the new value: put the old one back",
-    (change) => FIXED_FOR_GROUP.has(change),
-  ],
-  [
-    "the server keeps its password until ALTER USER 'root'@'%' gives it the one of the Secret",
-    (change) => change === ROOT_PASSWORD,
-  ],
-]);
+/** How a changed setting can take effect on a member that already has data. */
+export type ChangeKind =
+  /** The member picks it up when its Pod is recreated. */
+  | "needsRestart"
+  /** Never: mysqld would not start on its existing data directory. */
+  | "fixedAtInitialization"
+  /** Never: the group would not accept the restarted member. */
+  | "fixedForGroup"
+  /** Through ALTER USER; a restart does not change a password. */
+  | "rootPassword";
 
-export function adviceFor(changes: readonly string[]): string[] {
-  return [...ADVICE].flatMap(([text, of]) => changes.some(of) ? [text] : []);
+/** `change` is an entry of an instance report's `pending` list. */
+export function kindOfChange(change: string): ChangeKind {
+  if (FIXED_AT_INITIALIZATION.has(change)) return "fixedAtInitialization";
+  if (FIXED_FOR_GROUP.has(change)) return "fixedForGroup";
+  return change === PENDING_ROOT_PASSWORD ? "rootPassword" : "needsRestart";
 }
 
-/** Whether the next Pod of a member has it. */
 export function isAppliedByRestart(change: string): boolean {
-  return ![...ADVICE.values()].some((of) => of(change));
+  return kindOfChange(change) === "needsRestart";
 }
 
-/** Whether a member that starts with it would not come back. */
-export function isHarmful(change: string): boolean {
-  return FIXED.has(change) || FIXED_FOR_GROUP.has(change);
+/** True if a member that restarts with this change would not come back. */
+export function preventsRejoin(change: string): boolean {
+  const kind = kindOfChange(change);
+  return kind === "fixedAtInitialization" || kind === "fixedForGroup";
 }

@@ -1,6 +1,6 @@
-// Everything that one pass knows about a Cluster, gathered once and never changed afterwards.
+// The immutable input of one reconcile: everything that was read about a Cluster.
 //
-// The decisions (classify.ts, plan.ts, status/status.ts) see nothing else: no store, no client, no clock.
+// Classification, planning and status derivation use only this, never a cache, client or clock.
 
 import type { Backup } from "../../../api/backup/backup.ts";
 import type { Cluster, ParsedSpec } from "../../../api/cluster/cluster.ts";
@@ -11,76 +11,82 @@ import type { Restore } from "../../../api/backup/restore.ts";
 import type { Job, Node, PersistentVolumeClaim, Pod, StatefulSet } from "../../../api/kinds.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { idOf } from "./owned-objects.ts";
-import { isOwn } from "./ownership.ts";
-import type { Warnings } from "./pod-warnings.ts";
+import { isOwnedBy } from "./ownership.ts";
+import type { PodWarnings } from "./pod-warnings.ts";
 
-/** When a ConfigMap was made and last changed, in whole seconds. */
+/** When a ConfigMap was created and last changed, as RFC 3339 times in whole seconds. */
 export type ConfigChange = {
   readonly name: string;
   readonly created: string;
   readonly changed: string;
 };
 
-/** What is looked at only while a backup is to be restored. */
+/** The objects that are read only while spec.initFrom is being restored. */
 export type RestoreFacts = {
-  /** That spec.initFrom names. */
+  /** The Backup named in spec.initFrom. */
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
-  /** The Cluster that the Backup names; read only for `until.latest`. */
+  /** The Cluster that the Backup was taken from. Read only for `until.latest`. */
   readonly sourceCluster?: Cluster | undefined;
   readonly job?: Job | undefined;
   readonly pods: readonly Pod[];
-  /** Claims under the names of the members' volumes. */
+  /** The existing volume claims that the members would use. */
   readonly claims: readonly PersistentVolumeClaim[];
-  /** What the storage needs and is missing, as sentences. */
+  /** One message for each missing Secret or claim that the backup storage needs. */
   readonly missing: readonly string[];
 };
 
-/** A change that waits for Kubernetes, with the cause and the remedy. */
-export type Wait = { readonly reason: Reason; readonly message: string };
+/** A change that is waiting for Kubernetes. The message gives the cause and the remedy. */
+export type PendingOperation = { readonly reason: Reason; readonly message: string };
 
 export type ClusterSnapshot = {
   /** Milliseconds since 1970. */
   readonly now: number;
   readonly cluster: Cluster;
-  /** The stored spec, checked; nobody reads cluster.spec itself. */
+  /** The validated spec with defaults. Use this instead of cluster.spec. */
   readonly parsed: ParsedSpec;
-  /** What is live under each name that the Cluster needs, ours or not, by objectId; Secrets without values. */
+  /**
+   * The existing object for each name that the Cluster needs, whether the Cluster owns it or not,
+   * by objectId. Secrets have no values.
+   */
   readonly live: ReadonlyMap<string, KubeObject>;
-  /** By objectId, the intent of each write that admission changed and that is futile to repeat. */
+  /** By objectId, the hash of each write that admission control altered. It is not repeated. */
   readonly overruled?: ReadonlyMap<string, string>;
-  /** The agent image that admission gives a new Pod; read only before an agent is replaced. */
+  /** The agent image after admission control. Read only before an in-place agent upgrade. */
   readonly admittedAgentImage?: string | undefined;
-  /** Secrets and ConfigMaps that the spec names and that are missing or lack a key, as sentences. */
+  /** One message for each referenced Secret or ConfigMap that is missing or lacks a key. */
   readonly missingReferences: readonly string[];
-  /** Whether Secrets may have gone since. */
-  readonly remembers?: boolean;
-  /** Of Kubernetes' controllers, about Pods that do not come up. */
-  readonly warnings: Warnings;
-  /** The my.cnf that spec.config names. */
+  /** True if cached Secret lookups were allowed, so a Secret may have been deleted since. */
+  readonly usedSecretCache?: boolean;
+  /** Warning Events about Pods that do not start. */
+  readonly warnings: PodWarnings;
+  /** The content of my.cnf in the ConfigMap named by spec.config. */
   readonly userText?: string | undefined;
-  /** The members' volume claims. Looked at only when they may have to change: the Cluster is being deleted, or wants larger ones. */
+  /** The members' volume claims. Read only for Cluster deletion and volume expansion. */
   readonly claims: readonly PersistentVolumeClaim[];
   /** Finished Job Pods that keep a deleted claim from being removed. */
   readonly claimHolders?: readonly Pod[];
-  /** The Pod in which a change is tried; looked at only while a member may have to be restarted. */
-  readonly trialPod?: Pod | undefined;
-  /** Only while the Cluster is to start from a backup and has no members yet. */
+  /** The preflight Pod. Read only while a rolling restart may be needed. */
+  readonly preflightPod?: Pod | undefined;
+  /** Set only while a Cluster with spec.initFrom has no members yet. */
   readonly restore?: RestoreFacts | undefined;
-  /** The Restore for which the members are stopped; undefined also if it does not exist any more. */
+  /** The in-place Restore for which the members are stopped; undefined if it was deleted. */
   readonly restoring?: Restore | undefined;
-  /** The ConfigMaps that the Pods are made from. Looked at only while a Pod does not start. */
+  /** Change times of the ConfigMaps that the Pods mount. Read only while a Pod fails to start. */
   readonly configChanges: readonly ConfigChange[];
-  /** Pods of the Cluster by label, in no order. */
+  /** The Pods with the Cluster's label, unordered. */
   readonly pods: readonly Pod[];
-  /** What the Pods' agents reported last, by the Pods' names. */
+  /** The latest report of each agent, by Pod name. */
   readonly reports: ReadonlyMap<string, InstanceReport>;
-  /** By name; only those of Pods that a plan would leave behind, and only where Nodes may be read. */
+  /**
+   * By name, the Nodes of members that need a restart or that a recovery plan lists as absent.
+   * Empty if the operator may not read Nodes.
+   */
   readonly nodes: ReadonlyMap<string, Node>;
 };
 
-/** The Cluster's live StatefulSet; one under its name that is somebody else's counts as none. */
+/** The live StatefulSet; undefined if it is missing or the Cluster does not own it. */
 export function ownStatefulSet({ cluster, live }: ClusterSnapshot): StatefulSet | undefined {
   const found = live.get(idOf("StatefulSet", statefulSetName(cluster.metadata.name)));
-  return found && isOwn(found, cluster) ? found as StatefulSet : undefined;
+  return found && isOwnedBy(found, cluster) ? found as StatefulSet : undefined;
 }

@@ -1,22 +1,23 @@
-// Whether the mysqld of a Pod is known to have ended, although nobody can ask it. Pure.
+// Decides whether an unreachable member's mysqld is known to have exited.
 //
-// Only two things prove it: a kubelet that lives says that the container ended, or somebody who knows gave the
-// node the out-of-service taint. A NotReady node, an unreachable address, a Pod object that is missing or was
-// deleted by force prove nothing: two members that the API server cannot see may be the majority, and go on.
+// Only two things prove it: the kubelet of a Ready node reports that the container exited, or an
+// administrator has given the node the out-of-service taint. A NotReady node, an unreachable
+// address, or a missing or force-deleted Pod proves nothing: two members that the API server cannot
+// see may still form a majority and accept writes.
 
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
 
 const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
 
-/** The proof as a sentence; undefined without one. */
-export function stoppedBy(pod: Pod | undefined, node: Node | undefined): string | undefined {
+/** Describes the evidence that mysqld has exited; undefined if there is none. */
+export function findStopEvidence(pod: Pod | undefined, node: Node | undefined): string | undefined {
   if (pod === undefined || node === undefined) return undefined;
   const { name } = node.metadata;
   const alive = node.status?.conditions?.some(({ type, status }) =>
     type === "Ready" && status === "True"
   );
-  // Kubernetes, too, heeds the taint only while the node is not Ready.
+  // Like Kubernetes, honour the taint only while the node is not Ready.
   if (!alive && node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE)) {
     return `node ${name} is not Ready and has the taint ${OUT_OF_SERVICE}`;
   }
@@ -24,11 +25,11 @@ export function stoppedBy(pod: Pod | undefined, node: Node | undefined): string 
   const { state = {}, lastState = {} } = container ?? {};
   const ended = state.terminated ?? (state.waiting && lastState.terminated);
   if (alive !== true || ended === undefined) return undefined;
-  return `the kubelet of ${name} reported the end of its mysqld`;
+  return `the kubelet of ${name} reported that mysqld exited`;
 }
 
-/** Names of the Pods that a plan would leave behind, by what the agents report. */
-export function leftBehind(reports: readonly InstanceReport[]): Set<string> {
+/** Names of the members that a reported recovery plan lists as absent. */
+export function absentFromRecoveryPlans(reports: readonly InstanceReport[]): Set<string> {
   return new Set(
     reports.flatMap((report) => report.plan?.members ?? [])
       .filter(({ fate }) => fate === "Absent").map(({ name }) => name),

@@ -3,8 +3,8 @@
 // pull the image under its original name.
 
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
-import { trialPodName } from "../../../api/names.ts";
-import { ApiError, isTooMany } from "../../../kube/api-error.ts";
+import { preflightPodName } from "../../../api/names.ts";
+import { ApiError, isTooManyRequests } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import type { KubeRequest } from "../../../kube/request.ts";
 import { resourcePath } from "../../../kube/resource.ts";
@@ -23,23 +23,25 @@ export async function observeAdmittedAgentImage(
     path: resourcePath(pods, { namespace }),
     query: { dryRun: "All" },
     headers: { "content-type": "application/json" },
-    body: JSON.stringify(renderSample(statefulSet)),
+    body: JSON.stringify(renderDryRunPod(statefulSet)),
   };
   try {
     const { spec } = await client.raw<Pod>(request, signal);
     return spec.initContainers?.find(({ name }) => name === "agent")?.image;
   } catch (error) {
-    if (error instanceof ApiError && error.httpStatus < 500 && !isTooMany(error)) return undefined;
+    if (error instanceof ApiError && error.httpStatus < 500 && !isTooManyRequests(error)) {
+      return undefined;
+    }
     throw error;
   }
 }
 
-/** A member's Pod with the agent's small requests throughout, so that it fits into a quota. */
-function renderSample(statefulSet: StatefulSet): object {
+/** A member Pod in which every container has the agent's small resources, to fit any quota. */
+function renderDryRunPod(statefulSet: StatefulSet): object {
   const { template } = statefulSet.spec;
   const { containers, initContainers = [], volumes = [] } = template.spec;
   const { resources } = containerOf(template, "agent");
-  const generateName = `${trialPodName(statefulSet.metadata.name)}-`;
+  const generateName = `${preflightPodName(statefulSet.metadata.name)}-`;
   return {
     apiVersion: "v1",
     kind: "Pod",

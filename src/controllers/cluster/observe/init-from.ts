@@ -1,5 +1,5 @@
-// Reads what restore/init-from-backup.ts decides by. Neither Jobs nor Backups are needed for anything else here, so they are requested here:
-// a Cluster without spec.initFrom works also where the operator may not read them.
+// Reads the input of operations/restore/init-from-backup.ts. Jobs and Backups are read directly
+// instead of watched, so a Cluster without spec.initFrom needs no permission to read them.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusters } from "../../../api/group.ts";
@@ -45,7 +45,9 @@ export async function observeRestore(
   const sourceName = initFrom?.until?.latest ? backup?.spec?.cluster.name : undefined;
   return {
     sourceCluster: sourceName ? await client.of(clusters).get(of(sourceName), signal) : undefined,
-    ...{ backup, job: live, pods: await podsOf(client, live === undefined ? [] : [live], signal) },
+    backup,
+    job: live,
+    pods: await podsOf(client, live === undefined ? [] : [live], signal),
     areBackupsDisabled,
     claims: found.flatMap((claim) => claim ?? []),
     missing: await missingReferences(client, { namespace, references }, signal),

@@ -1,26 +1,20 @@
-// Gathers everything that one pass knows: from the stores, and by GET where no watch sees it, that is
-// Secrets (never watched, so that no process holds them all), what the spec names, and any object that
-// the stores lack, because one without our label may stand under the name that we need.
+// Builds the snapshot for one reconcile. It only reads.
 //
-// Reads only. Of Secrets only names and keys are kept, and while all members run they are not asked for in every pass.
+// Watched objects come from the caches. The rest is read with GET: Secrets (never watched, so the
+// operator does not hold them all), objects that the spec refers to, and objects missing from the
+// caches, because an object without the Cluster label may have the needed name. Only the names and
+// keys of Secrets are kept, and while all members run, these lookups are cached.
 
 import { type Cluster, parseClusterSpec } from "../../../api/cluster/cluster.ts";
 import {
+  hashConfigTexts,
   type InstanceReport,
-  markOfTexts,
   parseInstanceReport,
-  ROOT_PASSWORD,
+  PENDING_ROOT_PASSWORD,
 } from "../../../api/agent/instance-report.ts";
 import { restores } from "../../../api/group.ts";
 import { CLUSTER_LABEL, INSTANCE_ANNOTATION, RESTORE_ANNOTATION } from "../../../api/labels.ts";
-import {
-  configMapName,
-  dataClaimName,
-  MAX_MEMBERS,
-  podName,
-  statefulSetName,
-  trialPodName,
-} from "../../../api/names.ts";
+import { configMapName, preflightPodName, statefulSetName } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { isForbidden, isUnknownKind } from "../../../kube/api-error.ts";
@@ -30,8 +24,6 @@ import {
   configMaps,
   type Node,
   nodes,
-  type PersistentVolumeClaim,
-  persistentVolumeClaims,
   type Pod,
   pods,
   secrets,
@@ -42,30 +34,30 @@ import {
 import type { ResourceType } from "../../../kube/resource.ts";
 import type { Store } from "../../../kube/store.ts";
 import type { KubeObject } from "../../../kube/object.ts";
-import type { Overruled } from "../../write/overruled.ts";
+import type { AdmissionOverrides } from "../../write/overruled.ts";
 import type { RecentWrites } from "../../write/recent-writes.ts";
 import type { SeenSecrets } from "../../seen-secrets.ts";
 import { EXPORTER } from "../render/exporter.ts";
 import { SETTINGS_KEY } from "../render/objects.ts";
-import { FINALIZER } from "../operations/delete-volumes.ts";
-import { grownClaims } from "../operations/expand-volumes.ts";
-import { observeReferences, type Reading, type ReadingSecrets } from "./references.ts";
+import { expandedClaimSizes } from "../operations/expand-volumes.ts";
+import { observeReferences, type ReadContext, type SecretReadContext } from "./references.ts";
 import { observeRestore } from "./init-from.ts";
 import {
-  formerObjects,
   idOf,
-  type Needed,
   neededObjects,
   objectId,
+  type ObjectIdentity,
+  obsoleteObjects,
 } from "../model/owned-objects.ts";
 import { podProblem } from "../../pod-problem.ts";
 import type { ClusterSnapshot, ConfigChange } from "../model/snapshot.ts";
-import { observeClaimHolders } from "../operations/restore/release-claim.ts";
+import { getClaims, observeClaimHolders, observeClaimsToDelete } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
-import { leftBehind } from "../model/stop-proof.ts";
-import { isAwaited, observeWarnings } from "../model/pod-warnings.ts";
+import { absentFromRecoveryPlans } from "../model/stop-proof.ts";
+import { hasUnstartedPods } from "../model/pod-warnings.ts";
+import { observeWarnings } from "./pod-warnings.ts";
 
-/** Read access to what is watched. */
+/** Read access to the watch caches. */
 export type ClusterStores = {
   readonly clusters: Store<Cluster>;
   readonly pods: Store<Pod>;
@@ -77,37 +69,40 @@ export type Observer = {
   readonly client: KubeClient;
   readonly stores: ClusterStores;
   readonly recent: RecentWrites;
-  readonly overruled: Overruled;
+  readonly overruled: AdmissionOverrides;
   readonly secrets: SeenSecrets;
 };
 
-/** Index of the Pod store: the Cluster's key. */
+/** The name of the Pod cache's index by Cluster key. */
 export const PODS_BY_CLUSTER = "cluster";
 
 /** `namespace/name` of the Cluster whose label an object carries. */
-export function labelledCluster({ metadata }: KubeObject): string[] {
+export function clusterKeyFromLabel({ metadata }: KubeObject): string[] {
   const name = metadata.labels?.[CLUSTER_LABEL];
   return name === undefined ? [] : [`${metadata.namespace}/${name}`];
 }
 
-/** With `mayRemember`, Secrets are not asked for that were there a while ago. */
+/** With `mayUseSecretCache`, Secrets that were seen recently are not read again. */
 export async function observeCluster(
   observer: Observer,
-  { cluster, mayRemember }: { readonly cluster: Cluster; readonly mayRemember: boolean },
+  { cluster, mayUseSecretCache }: {
+    readonly cluster: Cluster;
+    readonly mayUseSecretCache: boolean;
+  },
   signal: AbortSignal,
 ): Promise<ClusterSnapshot> {
   const parsed = parseClusterSpec(cluster.spec);
   const pods = observePods(observer, cluster);
   const seen = { now: observer.clock.now(), cluster, parsed, pods, reports: reportsOf(pods) };
-  const isLeaving = cluster.metadata.deletionTimestamp !== undefined;
+  const isDeleting = cluster.metadata.deletionTimestamp !== undefined;
   const { namespace, name } = cluster.metadata;
   const stored = storedStatefulSet(observer, cluster);
-  if (!parsed.ok || isLeaving) {
+  if (!parsed.ok || isDeleting) {
     return {
       ...seen,
       live: new Map(stored && [[objectId(stored), stored]]),
       claims: parsed.ok
-        ? await observeOwnClaims(observer.client, cluster, { spec: parsed.spec, signal })
+        ? await observeClaimsToDelete(observer.client, cluster, { spec: parsed.spec, signal })
         : [],
       missingReferences: [],
       nodes: new Map(),
@@ -115,10 +110,15 @@ export async function observeCluster(
       configChanges: [],
     };
   }
-  // A Pod that is to start needs them as they are now.
-  const remembers = mayRemember && stored !== undefined && !isAwaited(pods, stored);
+  // While a Pod is starting, read the Secrets afresh: it cannot start without them.
+  const usedSecretCache = mayUseSecretCache && stored !== undefined &&
+    !hasUnstartedPods(pods, stored);
   const getSecret = (name: string) =>
-    observer.secrets.get(observer.client, { namespace, name, mustBeNew: !remembers }, signal);
+    observer.secrets.get(
+      observer.client,
+      { namespace, name, bypassCache: !usedSecretCache },
+      signal,
+    );
   const reading = { spec: parsed.spec, getSecret, signal };
   const [live, { missingReferences, userText }, nodes, configChanges] = await Promise.all([
     observeLive(observer, cluster, reading),
@@ -129,77 +129,89 @@ export async function observeCluster(
   const statefulSet = live.get(idOf(statefulSets.kind, statefulSetName(name))) as
     | StatefulSet
     | undefined;
-  const reports = withoutStale(seen.reports, {
+  const reports = dropStalePendingChanges(seen.reports, {
     settings: (live.get(idOf(configMaps.kind, configMapName(name))) as ConfigMap | undefined)
       ?.data?.[SETTINGS_KEY],
     userText,
   });
-  const names = statefulSet === undefined ? [] : [...grownClaims(parsed.spec, statefulSet).keys()];
+  const names = statefulSet === undefined
+    ? []
+    : [...expandedClaimSizes(parsed.spec, statefulSet).keys()];
   const claims = await getClaims(observer.client, { namespace, names }, signal);
-  const isToRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
+  const needsInitialRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
     cluster.status?.bootstrap === undefined;
-  const backup = isToRestore
+  const backup = needsInitialRestore
     ? await observeRestore(observer.client, cluster, parsed.spec, signal)
     : undefined;
-  const asked = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
-  const restoring = asked === undefined
+  const restoreName = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
+  const restoring = restoreName === undefined
     ? undefined
-    : await observer.client.of(restores).get({ namespace, name: asked }, signal);
+    : await observer.client.of(restores).get({ namespace, name: restoreName }, signal);
   const subject = { cluster, spec: parsed.spec, members: pods };
   const claimHolders = await observeClaimHolders(observer.client, subject, signal);
-  const late = { pods, statefulSet, now: seen.now };
-  const warnings = await observeWarnings(observer.client, late, signal);
+  const starting = { pods, statefulSet, now: seen.now };
+  const warnings = await observeWarnings(observer.client, starting, signal);
   const restart = await observeRestart(observer.client, { ...seen, reports, statefulSet }, signal);
   return {
-    ...{ ...seen, reports, live, claims, warnings, missingReferences, userText, configChanges },
+    ...seen,
+    reports,
+    live,
+    claims,
+    warnings,
+    missingReferences,
+    userText,
+    configChanges,
     overruled: observer.overruled.intentsOf([...live.values(), ...pods], objectId),
-    remembers,
+    usedSecretCache,
     claimHolders,
     nodes: new Map([...nodes, ...restart.nodes]),
-    trialPod: restart.trialPod,
+    preflightPod: restart.preflightPod,
     ...(backup !== undefined && { restore: backup }),
     ...(restoring !== undefined && { restoring }),
   };
 }
 
-/** Changes that an agent has found by texts which are no longer the present ones may have been taken back. */
-export function withoutStale(
+/**
+ * Drops the pending settings that an agent computed from an outdated ConfigMap, because the user
+ * may have reverted them since. A pending root password does not depend on the ConfigMap.
+ */
+export function dropStalePendingChanges(
   reports: ReadonlyMap<string, InstanceReport>,
   { settings = "", userText = "" }: {
     settings?: string | undefined;
     userText?: string | undefined;
   },
 ): Map<string, InstanceReport> {
-  const by = markOfTexts(settings, userText);
+  const currentHash = hashConfigTexts(settings, userText);
   return new Map([...reports].map(([pod, report]) => {
-    const isStale = report.pendingBy !== undefined && report.pendingBy !== by;
-    const pending = report.pending?.filter((one) => one === ROOT_PASSWORD) ?? [];
+    const isStale = report.pendingBy !== undefined && report.pendingBy !== currentHash;
+    const pending = report.pending?.filter((one) => one === PENDING_ROOT_PASSWORD) ?? [];
     return [pod, isStale ? { ...report, pending } : report];
   }));
 }
 
-/** What a restart of members needs to know: how the trial goes, and whether their nodes have room. */
+/** Reads the preflight Pod and the members' Nodes, if a rolling restart may be needed. */
 async function observeRestart(
   client: KubeClient,
   seen: Pick<ClusterSnapshot, "cluster" | "pods" | "reports"> & {
     statefulSet: StatefulSet | undefined;
   },
   signal: AbortSignal,
-): Promise<Pick<ClusterSnapshot, "nodes" | "trialPod">> {
+): Promise<Pick<ClusterSnapshot, "nodes" | "preflightPod">> {
   const { cluster: { metadata, status }, pods: members, reports, statefulSet } = seen;
-  const late = members.filter((pod) =>
+  const outdated = members.filter((pod) =>
     statefulSet && reasonToRestart(pod, reports.get(pod.metadata.name), statefulSet)
   );
-  if (late.length === 0 && status?.trial === undefined) return { nodes: new Map() };
-  const target = { namespace: metadata.namespace, name: trialPodName(metadata.name) };
-  const [trialPod, nodes] = await Promise.all([
+  if (outdated.length === 0 && status?.trial === undefined) return { nodes: new Map() };
+  const target = { namespace: metadata.namespace, name: preflightPodName(metadata.name) };
+  const [preflightPod, nodes] = await Promise.all([
     client.of(pods).get(target, signal),
-    getNodes(client, late.flatMap(({ spec }) => spec.nodeName ?? []), signal),
+    getNodes(client, outdated.flatMap(({ spec }) => spec.nodeName ?? []), signal),
   ]);
-  return { trialPod, nodes };
+  return { preflightPod, nodes };
 }
 
-/** What the agents of these Pods reported last, by the Pods' names. */
+/** The latest report of each Pod's agent, by Pod name. */
 export function reportsOf(pods: readonly Pod[]): Map<string, InstanceReport> {
   return new Map(pods.flatMap(({ metadata: { name, annotations } }) => {
     const report = parseInstanceReport(annotations?.[INSTANCE_ANNOTATION]);
@@ -207,42 +219,13 @@ export function reportsOf(pods: readonly Pod[]): Map<string, InstanceReport> {
   }));
 }
 
-/** Those that may go with a Cluster that is being deleted; also of members that left it. */
-async function observeOwnClaims(
-  client: KubeClient,
-  { metadata: { name, namespace, finalizers } }: Cluster,
-  { spec, signal }: Reading,
-): Promise<PersistentVolumeClaim[]> {
-  if (!finalizers?.includes(FINALIZER)) return [];
-  const templates = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
-  const names = templates.flatMap((template) =>
-    template === undefined ? [] : Array.from(
-      { length: MAX_MEMBERS },
-      (_, ordinal) => dataClaimName(template.metadata.name, podName(name, ordinal)),
-    )
-  );
-  const found = await getClaims(client, { namespace, names }, signal);
-  return found.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] === name);
-}
-
-async function getClaims(
-  client: KubeClient,
-  { namespace, names }: { namespace: string | undefined; names: readonly string[] },
-  signal: AbortSignal,
-): Promise<PersistentVolumeClaim[]> {
-  const found = await Promise.all(
-    names.map((name) => client.of(persistentVolumeClaims).get({ namespace, name }, signal)),
-  );
-  return found.flatMap((claim) => claim ?? []);
-}
-
 async function observeNodes(
   client: KubeClient,
   { pods, reports }: Pick<ClusterSnapshot, "pods" | "reports">,
   signal: AbortSignal,
 ): Promise<Map<string, Node>> {
-  const left = leftBehind([...reports.values()]);
-  const names = pods.filter(({ metadata }) => left.has(metadata.name))
+  const absent = absentFromRecoveryPlans([...reports.values()]);
+  const names = pods.filter(({ metadata }) => absent.has(metadata.name))
     .flatMap(({ spec }) => spec.nodeName ?? []);
   return await getNodes(client, names, signal);
 }
@@ -256,7 +239,7 @@ async function getNodes(
     try {
       return await client.of(nodes).get({ name }, signal) ?? [];
     } catch (error) {
-      if (isForbidden(error)) return []; // limited to namespaces: then nothing is proven
+      if (isForbidden(error)) return []; // a namespaced operator may not read Nodes
       throw error;
     }
   }));
@@ -266,14 +249,15 @@ async function getNodes(
 async function observeConfigChanges(
   client: KubeClient,
   { cluster: { metadata: { name, namespace } }, pods }: Pick<ClusterSnapshot, "cluster" | "pods">,
-  { spec, signal }: Reading,
+  { spec, signal }: ReadContext,
 ): Promise<ConfigChange[]> {
   if (!pods.some((pod) => podProblem(pod) !== undefined)) return [];
   const names = [configMapName(name), ...spec.config === undefined ? [] : [spec.config.name]];
   const found = await Promise.all(names.map(async (name) => {
     const configMap = await client.of(configMaps).get({ namespace, name }, signal);
     if (configMap === undefined) return [];
-    // Kubernetes keeps no time of the last change, but one for everybody who has made one.
+    // Kubernetes records no modification time, but each field manager has the time of its last
+    // write.
     const { creationTimestamp: created = "", managedFields = [] } = configMap
       .metadata as KubeObject["metadata"] & { managedFields?: { time?: string }[] };
     const changed = managedFields.reduce(
@@ -293,7 +277,7 @@ function storedStatefulSet(
   return found as StatefulSet | undefined;
 }
 
-/** Pods with the label, without those that still run for a deleted Cluster of the same name. */
+/** The Pods with the Cluster's label, except those of a deleted Cluster with the same name. */
 function observePods(observer: Observer, cluster: Cluster): Pod[] {
   const { recent, stores } = observer;
   const { name, namespace } = cluster.metadata;
@@ -307,17 +291,17 @@ function observePods(observer: Observer, cluster: Cluster): Pod[] {
 async function observeLive(
   observer: Observer,
   cluster: Cluster,
-  { spec, getSecret, signal }: ReadingSecrets,
+  { spec, getSecret, signal }: SecretReadContext,
 ): Promise<Map<string, KubeObject>> {
   const { client, stores, recent } = observer;
   const { name, namespace } = cluster.metadata;
-  // Not watched: where the kind is unknown, that would fail for ever.
+  // ServiceMonitors are not watched, because the watch would fail forever without their CRD.
   const getMonitor = (name: string) =>
     client.of(serviceMonitors).get({ name, namespace }, signal).catch((error: unknown) => {
       if (isUnknownKind(error) || isForbidden(error)) return undefined;
       throw error;
     });
-  const read = async (needed: Needed): Promise<KubeObject | undefined> => {
+  const read = async (needed: ObjectIdentity): Promise<KubeObject | undefined> => {
     const ref = { name: needed.name, ...(namespace !== undefined && { namespace }) };
     if (needed.type.kind === secrets.kind) return await getSecret(needed.name);
     if (needed.type.kind === serviceMonitors.kind) return await getMonitor(needed.name);
@@ -326,12 +310,13 @@ async function observeLive(
       ? await client.of(needed.type).get(ref, signal)
       : recent.latest(stored);
   };
-  // Only beside an exporter there was one, and its StatefulSet changes after all else.
+  // A ServiceMonitor can be left over only while the StatefulSet still has an exporter, because the
+  // StatefulSet is updated after obsolete objects are deleted.
   const hadMonitor = storedStatefulSet(observer, cluster)?.spec.template.spec.containers
     .some((container) => container.name === EXPORTER);
   const found = await Promise.all(neededObjects(name, spec).map(read));
   const former = await Promise.all(
-    formerObjects(name, spec).map(async ({ type, name }) => {
+    obsoleteObjects(name, spec).map(async ({ type, name }) => {
       if (type.kind === serviceMonitors.kind) return hadMonitor && await getMonitor(name);
       return stores.of(type).get(`${namespace}/${name}`);
     }),

@@ -1,4 +1,4 @@
-// Reads the Secrets and ConfigMaps that a Cluster's spec names: the Pods mount them.
+// Checks the Secrets, ConfigMaps and claims that a Cluster's spec refers to and its Pods mount.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import {
@@ -17,30 +17,35 @@ import { missingReferences, type Reference, storageReferences } from "../../refe
 import { describeUnsharedClaim } from "../model/archive-claim.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
-export type Reading = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
-/** Without values. */
-export type ReadingSecrets = Reading & {
+export type ReadContext = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
+/** `getSecret` returns a Secret's keys without their values. */
+export type SecretReadContext = ReadContext & {
   readonly getSecret: (name: string) => Promise<Secret | undefined>;
 };
 
 export async function observeReferences(
   client: KubeClient,
   { metadata: { namespace } }: Cluster,
-  { spec, getSecret, running, signal }: ReadingSecrets & {
+  { spec, getSecret, running, signal }: SecretReadContext & {
     readonly running: StatefulSet | undefined;
   },
 ): Promise<Pick<ClusterSnapshot, "missingReferences" | "userText">> {
   let userText: string | undefined;
-  let unshared: string | undefined;
+  let unsharedClaimMessage: string | undefined;
   const seen = ({ field, type }: Reference, object: Partial<ConfigMap>) => {
     if (type === persistentVolumeClaims) {
-      unshared = describeUnsharedClaim(object as PersistentVolumeClaim, spec, running);
+      unsharedClaimMessage = describeUnsharedClaim(object as PersistentVolumeClaim, spec, running);
     }
     if (field === "spec.config") userText = textOf(object, "my.cnf");
   };
   const asked = { namespace, references: referencesOf(spec), getSecret, seen };
   const missing = await missingReferences(client, asked, signal);
-  return { missingReferences: unshared === undefined ? missing : [...missing, unshared], userText };
+  return {
+    missingReferences: unsharedClaimMessage === undefined
+      ? missing
+      : [...missing, unsharedClaimMessage],
+    userText,
+  };
 }
 
 function referencesOf(spec: ClusterSpec): Reference[] {

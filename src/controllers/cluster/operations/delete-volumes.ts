@@ -1,8 +1,9 @@
-// Volumes follow `spec.deletionPolicy` as it stands when the Cluster is deleted. Pure.
+// Deletes or keeps the volumes according to `spec.deletionPolicy` at the time of deletion.
 //
-// Kubernetes removes a volume claim with the object that owns it. So nothing owns one while the Cluster lives: whoever
-// chooses Retain is safe at once, also if the Cluster is paused or no operator runs. A Cluster that says Delete has a
-// finalizer: when it is deleted it first becomes the owner of its claims, and goes then.
+// Kubernetes deletes a volume claim together with its owner, so the claims have no owner while the
+// Cluster exists. A change to Retain is therefore safe at once, even if the Cluster is paused or no
+// operator is running. With Delete, the Cluster has a finalizer: on deletion, the operator makes
+// the Cluster the owner of its claims and then removes the finalizer.
 
 import { clusters } from "../../../api/group.ts";
 import { persistentVolumeClaims, statefulSets } from "../../../api/kinds.ts";
@@ -10,31 +11,31 @@ import type { KubeObject } from "../../../kube/object.ts";
 import type { Action } from "../../write/apply.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
-/** Its name is what people see when they ask why a Cluster does not go. */
+/** Users see this name when they check why a Cluster's deletion is pending. */
 export const FINALIZER = "mysql.oracle.com/delete-volumes";
-/** Of Kubernetes: `kubectl delete --cascade=orphan` leaves everything behind. */
-const ORPHAN = "orphan";
+/** The finalizer that `kubectl delete --cascade=orphan` adds. All objects are then kept. */
+const ORPHAN_FINALIZER = "orphan";
 
-/** The few writes that happen in every state of a Cluster, paused or not. */
-export function guardVolumes(snapshot: ClusterSnapshot): Action[] {
+/** Manages the finalizer and claim ownership. Runs in every state, even when paused. */
+export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
   const { cluster, parsed, claims } = snapshot;
   const { finalizers = [], deletionTimestamp } = cluster.metadata;
-  const isHeld = finalizers.includes(FINALIZER);
+  const hasFinalizer = finalizers.includes(FINALIZER);
   const others = finalizers.filter((one) => one !== FINALIZER);
-  // A spec that cannot be read deletes nothing.
+  // With an invalid spec, the volumes are kept.
   const deletes = parsed.ok && parsed.spec.deletionPolicy === "Delete";
   if (deletionTimestamp === undefined) {
-    const disowned = disown(snapshot);
-    if (deletes === isHeld) return disowned;
+    const retentionPatches = retainClaimsOfStatefulSet(snapshot);
+    if (deletes === hasFinalizer) return retentionPatches;
     const next = deletes ? [...others, FINALIZER] : others;
     return [
-      ...disowned,
-      finalize(cluster, next, `deletionPolicy is ${deletes ? "Delete" : "Retain"}`),
+      ...retentionPatches,
+      setFinalizers(cluster, next, `deletionPolicy is ${deletes ? "Delete" : "Retain"}`),
     ];
   }
-  if (!isHeld) return [];
+  if (!hasFinalizer) return [];
   const { apiVersion, kind, metadata: { name, uid = "" } } = cluster;
-  const owned = !deletes || finalizers.includes(ORPHAN) ? [] : claims
+  const owned = !deletes || finalizers.includes(ORPHAN_FINALIZER) ? [] : claims
     .filter(({ metadata }) => !metadata.ownerReferences?.some((owner) => owner.uid === uid))
     .map((claim): Action => {
       const owner = { apiVersion, kind, name, uid };
@@ -43,20 +44,23 @@ export function guardVolumes(snapshot: ClusterSnapshot): Action[] {
       const reason = "deletionPolicy is Delete";
       return { type: "patch", resource: persistentVolumeClaims, object: claim, body, reason };
     });
-  return [...owned, { ...finalize(cluster, others, "its volumes go as it says"), needsAll: true }];
+  return [...owned, {
+    ...setFinalizers(cluster, others, "deletionPolicy has been applied"),
+    skipAfterFailure: true,
+  }];
 }
 
-/** Earlier versions let the StatefulSet own the claims. */
-function disown(snapshot: ClusterSnapshot): Action[] {
+/** Older operator versions made the StatefulSet own the claims. This reverts that setting. */
+function retainClaimsOfStatefulSet(snapshot: ClusterSnapshot): Action[] {
   const statefulSet = ownStatefulSet(snapshot);
   const { whenDeleted } = statefulSet?.spec.persistentVolumeClaimRetentionPolicy ?? {};
   if (statefulSet === undefined || whenDeleted !== "Delete") return [];
   const body = { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain" } } };
-  const reason = "volumes do not go with it";
+  const reason = "deleting it must not delete the volumes";
   return [{ type: "patch", resource: statefulSets, object: statefulSet, body, reason }];
 }
 
-function finalize(cluster: KubeObject, finalizers: readonly string[], reason: string): Action {
+function setFinalizers(cluster: KubeObject, finalizers: readonly string[], reason: string): Action {
   return {
     type: "patch",
     resource: clusters,

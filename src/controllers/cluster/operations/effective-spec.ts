@@ -1,16 +1,16 @@
-// From what the spec asks for to what may be asked of a Cluster that already runs. Pure.
+// Computes the effective spec: the part of the desired spec that can be applied now.
 //
-// Some changes need the agents' help (leaving the group before a Pod goes) or cannot be made at all (another kind of
-// volume, an older version). They are not carried out half: the live value stays, and a sentence says so until the spec
-// is put back.
+// Some changes must wait for the agents (a member leaves the group before its Pod is deleted), and
+// some are impossible (another kind of volume, a downgrade). Such a change is never applied in
+// part: the live value stays, and the status explains why.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { BACKUPS_DISABLED } from "../../backup/availability.ts";
 import { firstDifference } from "../../write/difference.ts";
-import { asMade } from "./expand-volumes.ts";
-import { membersWhileLeaving } from "./scale-down.ts";
+import { withLiveSizeAndLabels } from "./expand-volumes.ts";
+import { planScaleDown } from "./scale-down.ts";
 import { DOMAIN_VARIABLE } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
@@ -18,37 +18,37 @@ import { chooseRepository, renderedImageOf } from "./repository.ts";
 import { startsFirstMemberAlone } from "./restore/in-place.ts";
 import { planShutdown, type Stop } from "./stop.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
-import { upgradeObstacles, versionsOf, whyNotTo } from "./upgrade-mysql.ts";
+import { upgradeObstacles, versionsOf, whyVersionChangeRefused } from "./upgrade-mysql.ts";
 
 const ARCHIVE_WITHOUT_BACKUPS = "Without Backups, spec.archive allows no point-in-time recovery " +
   `and is never pruned. ${BACKUPS_DISABLED}`;
 
-export type SettleSettings = RenderSettings & {
+export type EffectiveSpecSettings = RenderSettings & {
   /** The operator was given no --mysql-server-image. */
   readonly hasDefaultRepository?: boolean;
   readonly areBackupsDisabled?: boolean;
 };
 
-export type Settled = {
+export type EffectiveSpec = {
   readonly context: RenderContext;
   readonly statefulSet: StatefulSet;
-  /** Changes that are not made, as sentences with what to do. */
+  /** One message, with its remedy, for each refused change. */
   readonly refusals: readonly string[];
-  /** Members that the spec wants no longer and that are still there. */
-  readonly leaving?: string;
-  /** All are to stop, and how far that is. */
+  /** Describes the scale-down, while removed members are still in the group. */
+  readonly scaleDown?: string;
+  /** Set while all members are stopping or stopped; describes the progress. */
   readonly stopping?: Pick<Stop, "reason" | "message">;
-  /** Some members already run a version from which there is no way to the wanted one. */
+  /** True if the version change is refused while the members run different versions. */
   readonly isBetweenVersions?: boolean;
-  /** A warning: the spec has an archive, and there can be no Backup to replay it on. */
+  /** A warning, set if spec.archive is configured while Backups are disabled. */
   readonly backupsDisabled?: string;
 };
 
-export function settleSpec(
+export function computeEffectiveSpec(
   snapshot: ClusterSnapshot,
   spec: ClusterSpec,
-  settings: SettleSettings,
-): Settled {
+  settings: EffectiveSpecSettings,
+): EffectiveSpec {
   const { cluster } = snapshot;
   const running = ownStatefulSet(snapshot);
   const refusals: string[] = [];
@@ -56,13 +56,13 @@ export function settleSpec(
   const shutdown = planShutdown(snapshot, spec, replicas);
   const stop = shutdown !== undefined && "replicas" in shutdown ? shutdown : undefined;
   if (shutdown !== undefined && "refusal" in shutdown) refusals.push(shutdown.refusal);
-  // Who is stopped belongs to the group all the same, and can leave it only when the others are there.
+  // Stopped members still belong to the group, and can leave it only while it is running.
   const { bootstrap, members: knownMembers = 0, stopped } = cluster.status ?? {};
-  const isResting = bootstrap?.at !== undefined && (stop !== undefined || stopped !== undefined);
-  const { members, message: leaving } = membersWhileLeaving(
+  const isStopped = bootstrap?.at !== undefined && (stop !== undefined || stopped !== undefined);
+  const { members, message: scaleDown } = planScaleDown(
     snapshot,
     spec.members,
-    isResting ? Math.max(replicas, knownMembers) : replicas,
+    isStopped ? Math.max(replicas, knownMembers) : replicas,
   );
   const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;
   const wantedImage = serverImage(chooseRepository(snapshot, spec, flag), spec.version);
@@ -73,27 +73,27 @@ export function settleSpec(
     spec: kept === undefined ? spec : { ...spec, version: versionOf(kept.image) },
     members,
     serverImage: kept?.image ?? wantedImage,
-    // The members know each other by it.
+    // The members' host names contain the domain, so it must not change.
     settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },
   };
   const rendered = renderStatefulSet(context);
   const limit = stop?.replicas ?? (startsFirstMemberAlone(snapshot, replicas) ? 1 : undefined);
-  const settled = {
+  const effective = {
     context,
     statefulSet: limit === undefined
       ? rendered
       : { ...rendered, spec: { ...rendered.spec, replicas: limit } },
     refusals,
-    ...(leaving !== undefined && stop === undefined && { leaving }),
+    ...(scaleDown !== undefined && stop === undefined && { scaleDown }),
     ...(stop !== undefined && { stopping: stop }),
     ...(kept?.isBetweenVersions && { isBetweenVersions: true }),
     ...(settings.areBackupsDisabled && spec.archive &&
       { backupsDisabled: ARCHIVE_WITHOUT_BACKUPS }),
   };
-  return keepClaims(settled, running);
+  return keepClaims(effective, running);
 }
 
-/** The image that stays, because there is no way from what runs to the wanted version; undefined: there is. */
+/** If the version change is not allowed, returns the image to keep and the refusal message. */
 function keepVersion(
   { cluster, reports }: ClusterSnapshot,
   { running, version, wantedImage }: {
@@ -105,36 +105,36 @@ function keepVersion(
   const image = renderedImageOf(running);
   const isSame = image === undefined || versionOf(image) === versionOf(wantedImage);
   if (isSame || cluster.status?.bootstrap === undefined) return undefined;
-  const ran = versionsOf(reports.values());
-  const from = ran.length > 0 ? ran : [versionOf(image)];
-  const why = whyNotTo(version, from, upgradeObstacles(reports.values()));
+  const runningVersions = versionsOf(reports.values());
+  const from = runningVersions.length > 0 ? runningVersions : [versionOf(image)];
+  const why = whyVersionChangeRefused(version, from, upgradeObstacles(reports.values()));
   if (why === undefined) return undefined;
-  const refusal = `spec.version ${version}: ${why}. They keep ${image}; ` +
-    `set spec.version to ${versionOf(image)} again`;
-  return { image, refusal, isBetweenVersions: ran.length > 1 };
+  const refusal = `spec.version ${version}: ${why}. The members keep the image ${image}; ` +
+    `set spec.version back to ${versionOf(image)}`;
+  return { image, refusal, isBetweenVersions: runningVersions.length > 1 };
 }
 
-/** Claim templates can never change: the live ones are sent, and a difference is refused. */
-function keepClaims(settled: Settled, running: StatefulSet | undefined): Settled {
-  if (running === undefined) return settled;
-  const { volumeClaimTemplates: wanted = [], ...spec } = settled.statefulSet.spec;
+/** Claim templates are immutable, so this keeps the live ones and refuses any difference. */
+function keepClaims(effective: EffectiveSpec, running: StatefulSet | undefined): EffectiveSpec {
+  if (running === undefined) return effective;
+  const { volumeClaimTemplates: wanted = [], ...spec } = effective.statefulSet.spec;
   const { volumeClaimTemplates: live = [] } = running.spec;
-  const same = asMade(wanted, live);
+  const same = withLiveSizeAndLabels(wanted, live);
   const change = firstDifference({ template: same }, { template: live });
-  // One that was taken away.
+  // The reverse comparison finds a label that was removed.
   const difference = change ??
     firstDifference({ labels: labelsOf(live) }, { labels: labelsOf(wanted) });
   const refusal = difference &&
     `spec.volumeClaimTemplate: the volumes of a running Cluster can only become larger ` +
-      `(${difference}); put the old value back`;
+      `(${difference}); revert the change`;
   const templates = change === undefined ? same : live;
   return {
-    ...settled,
+    ...effective,
     statefulSet: {
-      ...settled.statefulSet,
+      ...effective.statefulSet,
       spec: templates.length === 0 ? spec : { ...spec, volumeClaimTemplates: templates },
     },
-    refusals: refusal === undefined ? settled.refusals : [...settled.refusals, refusal],
+    refusals: refusal === undefined ? effective.refusals : [...effective.refusals, refusal],
   };
 }
 
@@ -147,7 +147,7 @@ function domainOf(statefulSet: StatefulSet | undefined): string | undefined {
     .find(({ name }) => name === DOMAIN_VARIABLE)?.value;
 }
 
-/** The tag: what stands after the last colon of the last part, without a digest. */
+/** Returns the image's tag, ignoring a registry port and a digest. */
 function versionOf(image: string): string {
   const last = image.split("@")[0]?.split("/").at(-1) ?? "";
   return last.split(":")[1] ?? "";

@@ -1,18 +1,21 @@
-// Volumes that become larger: the claims of a StatefulSet's template never change with the spec, so each is changed
-// itself, while its member runs. Pure.
+// Volume expansion. A StatefulSet's claim templates are immutable, so each claim is patched
+// directly while its member keeps running.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { persistentVolumeClaims, type StatefulSet } from "../../../api/kinds.ts";
 import { dataClaimName, podName } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import type { Action } from "../../write/apply.ts";
-import type { ClusterSnapshot, Wait } from "../model/snapshot.ts";
+import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
 
 type Templates = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>;
 type Size = string | number | undefined;
 
-/** Size by the name of the claim, for each that the spec wants larger than its StatefulSet made it. */
-export function grownClaims(spec: ClusterSpec, statefulSet: StatefulSet): Map<string, string> {
+/** The desired size by claim name, where the spec's size exceeds the StatefulSet's template. */
+export function expandedClaimSizes(
+  spec: ClusterSpec,
+  statefulSet: StatefulSet,
+): Map<string, string> {
   const { replicas = 0, volumeClaimTemplates = [] } = statefulSet.spec;
   const wanted = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
   return new Map(volumeClaimTemplates.flatMap((template) => {
@@ -28,19 +31,19 @@ export function grownClaims(spec: ClusterSpec, statefulSet: StatefulSet): Map<st
   }));
 }
 
-/** The writes that give each claim its size. A class that cannot grow refuses them; nothing else waits for that. */
-export function growClaims(
+/** Patches each claim that is too small. A failed patch does not block other writes. */
+export function expandClaims(
   { claims }: ClusterSnapshot,
   sizes: ReadonlyMap<string, string>,
 ): Action[] {
   return claims.flatMap((claim) => {
     const storage = sizes.get(claim.metadata.name);
     if (storage === undefined || !isLarger(storage, sizeOf(claim))) return [];
-    if (claim.status?.phase === "Pending") return []; // Kubernetes changes none before it has a volume
+    if (claim.status?.phase === "Pending") return []; // an unbound claim cannot be resized
     const body = { spec: { resources: { requests: { storage } } } };
     const reason = `storage ${sizeOf(claim)} → ${storage}`;
-    const remedy = "a volume grows only if its StorageClass has allowVolumeExpansion: " +
-      `set that, or put ${sizeOf(claim)} back into the spec`;
+    const remedy = "volume expansion requires allowVolumeExpansion in the StorageClass: " +
+      `enable it, or set the size in the spec back to ${sizeOf(claim)}`;
     return [{
       type: "patch",
       resource: persistentVolumeClaims,
@@ -52,37 +55,39 @@ export function growClaims(
   });
 }
 
-/** The claims whose volume is still smaller than they request. */
-export function expansionWaits({ claims, cluster }: ClusterSnapshot): Wait[] {
+/** Reports the claims whose capacity is still below their requested size. */
+export function expansionWaits({ claims, cluster }: ClusterSnapshot): PendingOperation[] {
   const { name, namespace } = cluster.metadata;
-  return claims.flatMap((claim): Wait[] => {
+  return claims.flatMap((claim): PendingOperation[] => {
     const { capacity, conditions = [] } = claim.status ?? {};
     const has = capacity?.["storage"];
     if (has === undefined || !isLarger(sizeOf(claim), has)) return [];
-    const held = conditions.filter(({ status }) => status === "True");
-    const error = held.find(({ type }) => type.endsWith("ResizeError"));
+    const activeConditions = conditions.filter(({ status }) => status === "True");
+    const error = activeConditions.find(({ type }) => type.endsWith("ResizeError"));
     const cause = error !== undefined
-      ? `${error.type}: ${error.message ?? "no message"}. Remove the cause; Kubernetes tries again`
-      : held.some(({ type }) => type === "FileSystemResizePending")
-      ? "the node has yet to expand its file system (FileSystemResizePending). If that lasts, " +
-        `the driver needs a restart: kubectl -n ${namespace} rollout restart statefulset ${name}`
-      : "the storage driver has not expanded it yet. If that lasts, see the claim's Events";
+      ? `${error.type}: ${error.message ?? "no message"}. Fix the cause; Kubernetes will retry`
+      : activeConditions.some(({ type }) => type === "FileSystemResizePending")
+      ? "the node has yet to expand its file system (FileSystemResizePending). If this persists, " +
+        "the driver needs the Pods restarted: " +
+        `kubectl -n ${namespace} rollout restart statefulset ${name}`
+      : "the storage driver has not expanded it yet. If this persists, see the claim's Events";
     const message = `Volume claim ${claim.metadata.name} has ${has} of ${sizeOf(claim)}: ${cause}`;
     return [{ reason: "VolumeExpansionPending", message }];
   });
 }
 
 /**
- * The wanted templates as they were made: a larger size is no change of them, and a label that is missing stays. Without
- * what the API server has added, so that the same is sent each time.
+ * Returns the desired claim templates with the live size (unless the desired size is smaller) and
+ * any live labels that they lack, so that an expansion does not count as a template change.
+ * Defaults added by the API server are left out, so that every apply sends the same object.
  */
-export function asMade(wanted: Templates, live: Templates): Templates {
+export function withLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
   return wanted.map((template) => {
-    const made = live.find(({ metadata }) => metadata?.name === template.metadata?.name);
-    if (made === undefined) return template;
+    const liveTemplate = live.find(({ metadata }) => metadata?.name === template.metadata?.name);
+    if (liveTemplate === undefined) return template;
     const { metadata = {}, spec = {} } = template;
-    const labels = { ...made.metadata?.labels, ...metadata.labels };
-    const size = sizeOf(made);
+    const labels = { ...liveTemplate.metadata?.labels, ...metadata.labels };
+    const size = sizeOf(liveTemplate);
     const grows = size !== undefined && !isLarger(size, sizeOf(template));
     const requests = { ...spec.resources?.requests, ...(grows && { storage: size }) };
     return {

@@ -1,75 +1,94 @@
-// A change is tried before a member is restarted for it: a Pod of its own, with the very image and files and on no member's
-// volume, runs `mysqld --validate-config`. It finds an image that cannot be pulled, an option that this version does not
-// know, a value that it refuses. Pure.
-// Why this matters: a restart is the end of a member that does not come back from it.
+// The preflight check before a rolling restart (`status.trial`). A separate Pod with the new image
+// and configuration, and without any member's volume, runs `mysqld --validate-config`. This catches
+// an image that cannot be pulled, an unknown option or an invalid value before a member is taken
+// down for it.
 
 import type { Trial } from "../../../api/cluster/status.ts";
 import { configMaps, type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
-import { TRIED_ANNOTATION } from "../../../api/labels.ts";
-import { configMapName, trialPodName } from "../../../api/names.ts";
+import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
+import { configMapName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
-import { PLACES } from "../../../api/agent/pod-paths.ts";
+import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import type { Action } from "../../write/apply.ts";
-import { emptyClaimVolumes, filesContainer, serverContainer } from "../../jobs/job-pod.ts";
+import { configContainer, emptyClaimVolumes, serverContainer } from "../../jobs/job-pod.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 import { idOf } from "../model/owned-objects.ts";
-import { placeOf, sharedMetadata } from "../../placement.ts";
+import { basePodSpec, sharedMetadata } from "../../placement.ts";
 import { containerOf, podProblem } from "../../pod-problem.ts";
-import type { Rollout } from "./rolling-restart.ts";
+import { type RestartBlocker, type Rollout, waiting } from "./rolling-restart.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
-export type TrialPlan = {
+export type PreflightPlan = {
   readonly trial?: Trial;
   readonly actions: readonly Action[];
-  /** Why no member is restarted yet. */
-  readonly hold?: string;
+  /** Set until the check has passed. */
+  readonly blocker?: RestartBlocker;
 };
 
-/** The next step of a trial; none is needed while nobody could be restarted anyway. */
-export function planTrial(snapshot: ClusterSnapshot, rollout: Rollout | undefined): TrialPlan {
-  const { cluster: { status }, trialPod } = snapshot;
+/** Plans the next step of the check. It does not advance while the restart is blocked anyway. */
+export function planPreflight(
+  snapshot: ClusterSnapshot,
+  rollout: Rollout | undefined,
+): PreflightPlan {
+  const { cluster: { metadata, status }, preflightPod } = snapshot;
   const known = status?.trial;
   const statefulSet = ownStatefulSet(snapshot);
-  if (rollout === undefined || statefulSet === undefined) return { actions: remove(trialPod) };
-  if (rollout.hold !== undefined) return { actions: [], ...(known && { trial: known }) };
-  const of = keyOf(snapshot, statefulSet);
+  if (rollout === undefined || statefulSet === undefined) {
+    return { actions: evictPreflightPod(preflightPod) };
+  }
+  if (rollout.blocker !== undefined) return { actions: [], ...(known && { trial: known }) };
+  const of = preflightHash(snapshot, statefulSet);
   if (known?.of === of && known.state !== "Running") {
     const failed = known.state === "Failed" &&
-      `once this is put right, which a trial has found: ${known.message}`;
-    return { trial: known, actions: remove(trialPod), ...(failed && { hold: failed }) };
+      waiting(`The restart is paused because the preflight check failed: ${known.message}`);
+    return {
+      trial: known,
+      actions: evictPreflightPod(preflightPod),
+      ...(failed && { blocker: failed }),
+    };
   }
-  const hold = `once that has been tried in Pod ${trialPodName(cluster(snapshot))}`;
+  const message = `Waiting for the preflight check in Pod ${preflightPodName(metadata.name)}`;
+  const blocker = waiting(message);
   const running = { of, state: "Running" } as const;
-  if (trialPod === undefined) {
-    const object = renderTrial(snapshot, statefulSet, of);
-    const reason = "a change is tried before members are restarted";
-    return { trial: running, actions: [{ type: "create", resource: pods, object, reason }], hold };
+  if (preflightPod === undefined) {
+    const object = renderPreflightPod(snapshot, statefulSet, of);
+    const reason = "preflight check before a rolling restart";
+    return {
+      trial: running,
+      actions: [{ type: "create", resource: pods, object, reason }],
+      blocker,
+    };
   }
-  if (trialPod.metadata.annotations?.[TRIED_ANNOTATION] !== of) {
-    return { trial: running, actions: remove(trialPod), hold };
+  if (preflightPod.metadata.annotations?.[PREFLIGHT_HASH_ANNOTATION] !== of) {
+    return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
   }
-  const problem = podProblem(trialPod);
+  const problem = podProblem(preflightPod);
   // An injected container may keep the Pod running, or fail by itself.
-  const exitCode = containerOf(trialPod, "mysql")?.state?.terminated?.exitCode;
-  if (exitCode === 0 || trialPod.status?.phase === "Succeeded") {
-    return { trial: { of, state: "Passed" }, actions: remove(trialPod), hold };
+  const exitCode = containerOf(preflightPod, "mysql")?.state?.terminated?.exitCode;
+  if (exitCode === 0 || preflightPod.status?.phase === "Succeeded") {
+    return { trial: { of, state: "Passed" }, actions: evictPreflightPod(preflightPod), blocker };
   }
-  if (exitCode !== undefined || trialPod.status?.phase === "Failed") {
-    // Killed, or its node went away: that says nothing of the change.
-    if (!hasEndedByItself(trialPod)) return { trial: running, actions: remove(trialPod), hold };
-    const message = problem ?? "the Pod has failed";
-    return { trial: { of, state: "Failed", message }, actions: remove(trialPod), hold };
+  if (exitCode !== undefined || preflightPod.status?.phase === "Failed") {
+    // A Pod that was killed or lost its node says nothing about the change, so run the check again.
+    if (!hasFailedByItself(preflightPod)) {
+      return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
+    }
+    const failure = problem ?? "the Pod has failed";
+    return {
+      trial: { of, state: "Failed", message: failure },
+      actions: evictPreflightPod(preflightPod),
+      blocker,
+    };
   }
-  const why = problem === undefined ? "" : `, and ${problem}`;
   return {
     trial: { ...running, ...(problem !== undefined && { message: problem }) },
     actions: [],
-    hold: `${hold}${why}`,
+    blocker: problem === undefined ? blocker : waiting(`${message}: ${problem}`),
   };
 }
 
-/** From 128 on an exit code is a signal. */
-function hasEndedByItself({ status }: Pod): boolean {
+/** True if a container failed by itself. Exit codes of 128 and above mean a signal. */
+function hasFailedByItself({ status }: Pod): boolean {
   const { containerStatuses = [], initContainerStatuses = [] } = status ?? {};
   return [...initContainerStatuses, ...containerStatuses].some(({ state }) => {
     const code = state?.terminated?.exitCode ?? 0;
@@ -77,28 +96,32 @@ function hasEndedByItself({ status }: Pod): boolean {
   });
 }
 
-const cluster = ({ cluster: { metadata } }: ClusterSnapshot): string => metadata.name;
-
-/** Whatever the next server is made from; another wish for a restart is another trial. */
-function keyOf(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
-  const config = snapshot.live.get(idOf(configMaps.kind, configMapName(cluster(snapshot))));
+/** Hashes the Pod template and configuration. A new restart request changes the hash too. */
+function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
+  const name = configMapName(snapshot.cluster.metadata.name);
+  const config = snapshot.live.get(idOf(configMaps.kind, name));
   const data = (config as { data?: object } | undefined)?.data ?? {};
   return fingerprint({ pod: spec.template, data, text: snapshot.userText });
 }
 
-function remove(pod: Pod | undefined): Action[] {
+function evictPreflightPod(pod: Pod | undefined): Action[] {
   if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
-  return [{ type: "evict", resource: pods, object: pod, reason: "the trial is over" }];
+  return [{
+    type: "evict",
+    resource: pods,
+    object: pod,
+    reason: "the preflight Pod is no longer needed",
+  }];
 }
 
-/** Small, so that it finds a place beside the members. */
+/** Small requests, so that the preflight Pod can be scheduled next to the members. */
 const RESOURCES = {
   requests: { cpu: "20m", memory: "128Mi" },
   limits: { cpu: "1", memory: "512Mi" },
 };
-const VALIDATE = `exec mysqld --defaults-file=${PLACES.run}/my.cnf --validate-config`;
+const VALIDATE_COMMAND = `exec mysqld --defaults-file=${POD_PATHS.run}/my.cnf --validate-config`;
 
-function renderTrial(snapshot: ClusterSnapshot, statefulSet: StatefulSet, of: string): Pod {
+function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet, of: string): Pod {
   const { spec } = statefulSet;
   const { metadata: { name, namespace } } = snapshot.cluster;
   const { annotations, labels } = sharedMetadata(spec.template);
@@ -106,16 +129,16 @@ function renderTrial(snapshot: ClusterSnapshot, statefulSet: StatefulSet, of: st
     apiVersion: "v1",
     kind: "Pod",
     metadata: {
-      name: trialPodName(name),
+      name: preflightPodName(name),
       ...(namespace !== undefined && { namespace }),
       ...(Object.keys(labels).length > 0 && { labels }),
-      annotations: { ...annotations, [TRIED_ANNOTATION]: of },
+      annotations: { ...annotations, [PREFLIGHT_HASH_ANNOTATION]: of },
       ownerReferences: [controllerRef(snapshot.cluster)],
     },
     spec: {
-      ...placeOf(spec.template),
-      initContainers: [filesContainer(spec.template, name, RESOURCES)],
-      containers: [serverContainer(spec.template, VALIDATE, RESOURCES)],
+      ...basePodSpec(spec.template),
+      initContainers: [configContainer(spec.template, name, RESOURCES)],
+      containers: [serverContainer(spec.template, VALIDATE_COMMAND, RESOURCES)],
       volumes: [...spec.template.spec.volumes ?? [], ...emptyClaimVolumes(statefulSet)],
     },
   };

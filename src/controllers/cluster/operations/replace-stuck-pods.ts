@@ -1,61 +1,77 @@
-// Pods that do not start, and that were made before what they are made of was changed. Pure.
+// Replaces Pods that fail to start and were created before the last configuration change.
 //
-// Kubernetes leaves them alone for ever. The StatefulSet restarts nobody (OnDelete), and a container that crashes is
-// started again with the files that were written when its Pod was made: a corrected my.cnf never reaches it. Such a Pod
-// is evicted, and the StatefulSet makes it anew; its volume stays.
-// Why this matters: a mysqld that has run may hold what nobody else has, where the data lives in its Pod, and may still
-// count in the group. Only a Pod in which none ever ran may go unasked, and one at a time.
+// Kubernetes never replaces them: the StatefulSet uses OnDelete, and a crashed container restarts
+// with the files written at Pod creation, so a corrected my.cnf never reaches it. The operator
+// evicts such a Pod and the StatefulSet recreates it on the same volume.
+//
+// Only Pods in which mysqld has never run are replaced, one at a time. A mysqld that has run may
+// still be a group member and, without a persistent volume, may hold the only copy of some data.
 
-import type { Container, Pod } from "../../../api/kinds.ts";
+import { type Container, type Pod, pods as podResource } from "../../../api/kinds.ts";
 import { AGENT_IMAGE_ANNOTATION, SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
+import type { Action } from "../../write/apply.ts";
 import { firstDifference } from "../../write/difference.ts";
 import { containerOf, podProblem, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
 export type OutdatedPod = {
   readonly pod: Pod;
-  /** Replaced: in this pass. Next: another one is first. Kept: a person has to decide. */
+  /** Replaced: evicted now. Next: waits for another Pod. Kept: the user has to decide. */
   readonly fate: "Replaced" | "Next" | "Kept";
-  /** Which Pod, why, and what to do. */
+  /** Names the Pod, the cause and the remedy. */
   readonly message: string;
 };
 
 export function findOutdated(snapshot: ClusterSnapshot): OutdatedPod[] {
   const { pods } = snapshot;
-  let first = pods.find(isLeaving);
-  return pods.filter((pod) => !isLeaving(pod) && doesNotStart(pod))
+  let first = pods.find(isTerminating);
+  return pods.filter((pod) => !isTerminating(pod) && doesNotStart(pod))
     .toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1)
     .flatMap((pod): OutdatedPod[] => {
       const { name } = pod.metadata;
       const change = changeSince(pod, snapshot);
       if (change === undefined) return [];
-      const what = `${name} does not start and was made before ${change}`;
-      const doubt = whyKept(pod, snapshot);
-      if (doubt !== undefined) {
-        const message = `${what}. It is left alone, because ${doubt}. ${remedyFor(pod, snapshot)}`;
+      const what = `${name} does not start and was created before ${change}`;
+      const keepReason = reasonToKeep(pod, snapshot);
+      if (keepReason !== undefined) {
+        const message = `${what}. It is not replaced automatically, because ${keepReason}. ${
+          remedyFor(pod, snapshot)
+        }`;
         return [{ pod, fate: "Kept", message }];
       }
       if (first !== undefined) {
-        const message = `${what}: it is made anew after ${first.metadata.name}`;
+        const message = `${what}: it will be recreated after ${first.metadata.name}`;
         return [{ pod, fate: "Next", message }];
       }
       first = pod;
-      return [{ pod, fate: "Replaced", message: `${what}: it is made anew` }];
+      return [{ pod, fate: "Replaced", message: `${what}: it is being recreated` }];
     });
 }
 
-/** What has changed since the Pod was made; undefined if nothing has. */
+export function replaceStuckPod(outdated: readonly OutdatedPod[]): Action[] {
+  return outdated.filter(({ fate }) => fate === "Replaced").map(({ pod, message }) => ({
+    type: "evict",
+    resource: podResource,
+    object: pod,
+    reason: message,
+    skipAfterFailure: true,
+    event: "PodReplaced",
+  }));
+}
+
+/** Describes the change made since the Pod was created; undefined if there is none. */
 function changeSince(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   if (hasOldTemplate(pod, snapshot)) return "the StatefulSet's template was changed";
-  const made = pod.metadata.creationTimestamp ?? "";
-  // Of the same second, a change may have been the later; a ConfigMap that is new may not: the Pod waited for it.
+  const podCreatedAt = pod.metadata.creationTimestamp ?? "";
+  // Times have a resolution of one second. An update in the same second may have come after the
+  // Pod. A ConfigMap created in that second is current, because the Pod waited for it.
   const change = snapshot.configChanges.find(({ created, changed }) =>
-    changed > made || changed === made && changed > created
+    changed > podCreatedAt || changed === podCreatedAt && changed > created
   );
   return change && `ConfigMap ${change.name} was changed`;
 }
 
-/** Whether the StatefulSet would make the Pod otherwise today. */
+/** True if the Pod was created from an older revision of the StatefulSet's template. */
 export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): boolean {
   const statefulSet = ownStatefulSet(snapshot);
   const { observedGeneration, updateRevision } = statefulSet?.status ?? {};
@@ -67,9 +83,10 @@ export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): bo
 /**
  * Whether a running Pod differs from the template in a way that only a restart changes. Images and
  * resources are compared through the annotations, because admission may rewrite them in Pods alone.
- * Of a Pod from an earlier operator only the metadata is compared, which covers the user's changes.
+ * For a Pod created by an older operator, only the metadata is compared, which covers the
+ * user's changes.
  */
-export function runsOtherwise(pod: Pod, snapshot: ClusterSnapshot): boolean {
+export function differsFromTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownStatefulSet(snapshot)?.spec.template;
   if (template === undefined || !hasOldTemplate(pod, snapshot)) return false;
   const { metadata: { annotations: all = {}, labels } = {}, spec } = template;
@@ -78,13 +95,14 @@ export function runsOtherwise(pod: Pod, snapshot: ClusterSnapshot): boolean {
     delete annotations[SERVER_IMAGE_ANNOTATION];
     return firstDifference({ metadata: { annotations, labels } }, pod) !== undefined;
   }
-  const lasting = {
+  const comparableSpec = {
     containers: spec.containers.map(comparablePart),
     initContainers: sidecarsOf(spec).map(comparablePart),
     securityContext: spec.securityContext,
     volumes: spec.volumes,
   };
-  return firstDifference({ metadata: { annotations, labels }, spec: lasting }, pod) !== undefined;
+  return firstDifference({ metadata: { annotations, labels }, spec: comparableSpec }, pod) !==
+    undefined;
 }
 
 function comparablePart(container: Container): Container {
@@ -92,12 +110,12 @@ function comparablePart(container: Container): Container {
   return rest;
 }
 
-function whyKept(pod: Pod, { pods, reports }: ClusterSnapshot): string | undefined {
+function reasonToKeep(pod: Pod, { pods, reports }: ClusterSnapshot): string | undefined {
   const { name } = pod.metadata;
-  if (reports.get(name)?.serverVersion) return "its mysqld has run since";
-  // An agent that starts anew has forgotten what it saw.
+  if (reports.get(name)?.serverVersion) return "mysqld has already run in it";
+  // A restarted agent does not know whether mysqld ran before the restart.
   if (containerOf(pod, "agent")?.restartCount) {
-    return "its agent was restarted, and nobody knows whether its mysqld has run since";
+    return "its agent was restarted, so it is unknown whether mysqld has run in it";
   }
   const witness = pods.find((other) =>
     reports.get(other.metadata.name)?.members.some(({ host, state }) =>
@@ -109,15 +127,15 @@ function whyKept(pod: Pod, { pods, reports }: ClusterSnapshot): string | undefin
 
 function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSnapshot): string {
   const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
-  return `kubectl -n ${namespace} delete pod ${name} makes it anew, ` +
-    (isOnVolume ? "and its volume stays" : "and the data in it is lost");
+  return `To recreate it: kubectl -n ${namespace} delete pod ${name}. ` +
+    (isOnVolume ? "Its volume is kept" : "The data in it will be lost");
 }
 
-/** Another container may fail while mysqld runs. */
+/** Checks the mysql container too, because another container may fail while mysqld runs. */
 function doesNotStart(pod: Pod): boolean {
   return podProblem(pod) !== undefined && !containerOf(pod, "mysql")?.started;
 }
 
-function isLeaving({ metadata }: Pod): boolean {
+function isTerminating({ metadata }: Pod): boolean {
   return metadata.deletionTimestamp !== undefined;
 }

@@ -1,56 +1,86 @@
-// Which member is restarted next, because somebody has changed what it is made from, and why none is now. Pure.
+// Rolling restart: picks the next outdated member, or says why the restart is blocked.
 //
-// Secondaries first, the highest ordinal first; the primary last, because its Pod hands over before it stops. One goes only
-// while all others are ONLINE: a change that keeps a member from coming back stops at the first.
+// Secondaries restart first, by descending ordinal. The primary is last, and switches over before
+// it stops. A member restarts only while all others are ONLINE, so a bad change stops after one
+// member.
 //
-// What a newer operator would make otherwise restarts nobody: each Pod carries what was asked for when it was made, and only
-// that is compared. Pods of earlier versions get it when they are first seen.
-// Why this matters: an upgrade of the operator would else restart every database at once.
+// An operator upgrade must not restart every database. So each Pod carries a hash of the spec it
+// was created from (render/pod-spec-hash.ts), and only that hash is compared, not the rendered Pod.
+// Pods created by older operators get the hash when they are first seen.
 
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
-import { ASKED_ANNOTATION, BESIDES_RESOURCES_ANNOTATION } from "../../../api/labels.ts";
+import {
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+} from "../../../api/labels.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import type { Action } from "../../write/apply.ts";
-import { type Instance, primaryLast } from "../model/instances.ts";
+import { type Instance, restartOrder } from "../model/instances.ts";
 import { podProblem, sidecarsOf } from "../../pod-problem.ts";
 import { canBeResized } from "./resize-resources.ts";
-import { ignoredSettings, isAppliedByRestart, isHarmful } from "../model/server-settings.ts";
+import { ignoredSettings, isAppliedByRestart, preventsRejoin } from "../model/server-settings.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
-/** Of `kubectl rollout restart`. */
+/** `kubectl rollout restart` sets this annotation on the Pod template. */
 const RESTARTED_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
 
+/** Why a rolling restart cannot restart its next member now. */
+export type RestartBlocker = {
+  /** `refused` makes the condition Ready report ChangeRefused; `waiting` does not affect it. */
+  readonly kind: "waiting" | "refused";
+  /** One or more complete sentences for the user. */
+  readonly message: string;
+};
+
 export type Rollout = {
-  /** Whose Pods are to be made anew, in this order. */
+  /** The members to restart, in restart order. */
   readonly members: readonly { readonly pod: Pod; readonly why: string }[];
-  /** Why none of them is now. */
-  readonly hold?: string;
-  /** That does not pass by itself: somebody has to put the change right. */
-  readonly isRefused?: boolean;
-  /** The primary, if it is next and its agent is to check what would block the switchover. */
+  readonly blocker?: RestartBlocker;
+  /** The primary's name, if it is next and its agent must check that a switchover is possible. */
   readonly checking?: string;
 };
 
-/** Pods that do not say what was asked for when they were made: that was before this version, so it is what is asked now. */
-export function markPods(snapshot: ClusterSnapshot, wanted: StatefulSet): Action[] {
-  const restartedAt = notesOf(ownStatefulSet(snapshot)?.spec.template)[RESTARTED_ANNOTATION];
-  const now = notesOf(wanted.spec.template);
-  const besides = { [BESIDES_RESOURCES_ANNOTATION]: now[BESIDES_RESOURCES_ANNOTATION] };
+export function waiting(message: string): RestartBlocker {
+  return { kind: "waiting", message };
+}
+
+/** Evicts the Pod of the first member in the restart order, unless the restart is blocked. */
+export function restartNextMember(rollout: Rollout | undefined): Action[] {
+  const next = rollout?.members[0];
+  if (rollout?.blocker !== undefined || next === undefined) return [];
+  return [{
+    type: "evict",
+    resource: pods,
+    object: next.pod,
+    reason: `${next.pod.metadata.name} is restarted: ${next.why}`,
+    event: "MemberRestarted",
+    anyVersion: true,
+    skipAfterFailure: true,
+  }];
+}
+
+/** Adds the hashes to Pods that an older operator created, treating those Pods as up to date. */
+export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: StatefulSet): Action[] {
+  const restartedAt = annotationsOf(ownStatefulSet(snapshot)?.spec.template)[RESTARTED_ANNOTATION];
+  const desired = annotationsOf(wanted.spec.template);
+  const hashWithoutResources = {
+    [HASH_WITHOUT_RESOURCES_ANNOTATION]: desired[HASH_WITHOUT_RESOURCES_ANNOTATION],
+  };
   const all = {
-    [ASKED_ANNOTATION]: now[ASKED_ANNOTATION],
-    ...besides,
+    [POD_SPEC_HASH_ANNOTATION]: desired[POD_SPEC_HASH_ANNOTATION],
+    ...hashWithoutResources,
     ...(restartedAt !== undefined && { [RESTARTED_ANNOTATION]: restartedAt }),
   };
   return snapshot.pods.flatMap((object) => {
-    const own = notesOf(object);
-    const isKnown = own[ASKED_ANNOTATION] !== undefined;
-    // Of one that is to be made anew, nobody knows what else it was made from.
-    const isLate = own[ASKED_ANNOTATION] !== now[ASKED_ANNOTATION];
-    if (isKnown && (isLate || own[BESIDES_RESOURCES_ANNOTATION] !== undefined)) return [];
-    const body = { metadata: { annotations: isKnown ? besides : all } };
-    const reason = "made by an earlier version";
+    const own = annotationsOf(object);
+    const hasHash = own[POD_SPEC_HASH_ANNOTATION] !== undefined;
+    // The hash without resources cannot be reconstructed for an outdated Pod.
+    const isOutdated = own[POD_SPEC_HASH_ANNOTATION] !== desired[POD_SPEC_HASH_ANNOTATION];
+    if (hasHash && (isOutdated || own[HASH_WITHOUT_RESOURCES_ANNOTATION] !== undefined)) return [];
+    const body = { metadata: { annotations: hasHash ? hashWithoutResources : all } };
+    const reason = "created by an older operator version";
     return [{ type: "patch", resource: pods, object, body, reason }];
   });
 }
@@ -62,38 +92,43 @@ export function findRollout(
 ): Rollout | undefined {
   const statefulSet = ownStatefulSet(snapshot);
   if (statefulSet === undefined) return undefined;
-  const late = instances.flatMap((instance) => {
+  const outdated = instances.flatMap((instance) => {
     const why = reasonToRestart(instance.pod, instance.report, statefulSet);
     return instance.pod === undefined || why === undefined
       ? []
       : [{ instance, pod: instance.pod, why }];
-  }).toSorted((a, b) => turnOf(a.instance) - turnOf(b.instance));
-  if (late.length === 0) return undefined;
-  const members = late.map(({ pod, why }) => ({ pod, why }));
-  // Whoever puts the version back in the middle does not want the others to go on.
-  if (isBetweenVersions) return { members, hold: "once spec.version is put right" };
+  }).toSorted((a, b) => restartPriority(a.instance) - restartPriority(b.instance));
+  if (outdated.length === 0) return undefined;
+  const members = outdated.map(({ pod, why }) => ({ pod, why }));
+  // The user reverted spec.version in the middle of an upgrade, so upgrade no further members.
+  if (isBetweenVersions) {
+    return { members, blocker: waiting("The restart is paused until spec.version is corrected") };
+  }
   const { replicas = 0 } = statefulSet.spec;
-  const refusal = whyNever(snapshot, instances, late[0]?.pod);
-  if (refusal !== undefined) return { members, hold: refusal, isRefused: true };
+  const refusal = findRefusal(snapshot, instances, outdated[0]?.pod);
+  if (refusal !== undefined) return { members, blocker: { kind: "refused", message: refusal } };
   const staying = instances.filter(({ ordinal }) => ordinal < replicas);
-  const first = late[0]?.instance;
-  const hold = whyNotNow(statefulSet, staying, first) ?? whyUnsafe(snapshot, instances, first);
-  if (hold !== undefined) return { members, hold };
+  const first = outdated[0]?.instance;
+  const delay = findReasonToWait(statefulSet, staying, first) ??
+    findUnsafeFinding(snapshot, instances, first);
+  if (delay !== undefined) return { members, blocker: waiting(delay) };
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
-  // An agent of an earlier version does not answer.
+  // Older agents do not perform the switchover check.
   if (!switchesOver || first.report.switchover === undefined) return { members };
   const checking = first.name;
   if (first.report.switchover === "clear") return { members, checking };
   const blocked = first.report.findings?.find(({ reason }) => reason === "SwitchoverBlocked");
-  const when = blocked === undefined
-    ? "has checked that nothing blocks"
-    : "is no longer blocked from";
-  return { members, checking, hold: `once ${checking} ${when} a switchover` };
+  const message = blocked === undefined
+    ? `Waiting for ${checking} to check that a switchover is possible`
+    : `Waiting until the switchover from ${checking} is no longer blocked`;
+  return { members, checking, blocker: waiting(message) };
 }
 
-/** A member that is already outside the group loses nothing by its restart. */
-function whyUnsafe(
+/**
+ * Checks for findings that make a restart unsafe. They do not apply to a member that is offline.
+ */
+function findUnsafeFinding(
   { cluster }: ClusterSnapshot,
   instances: readonly Instance[],
   first: Instance | undefined,
@@ -103,84 +138,104 @@ function whyUnsafe(
     reason
   );
   if (reasons.includes("SchemasDiffer") || hasDifferingSchemas(cluster.status)) {
-    return "once the members' schemas are equal, because another primary might lack tables";
+    return "Waiting until the members' schemas are equal, " +
+      "because another primary might lack tables";
   }
   return reasons.includes("MetadataDamaged")
-    ? "once the metadata is repaired, because a restarted member could not rejoin"
+    ? "Waiting until the InnoDB Cluster metadata is repaired, " +
+      "because a restarted member could not rejoin"
     : undefined;
 }
 
-/** What has changed since the Pod was made; undefined if nothing has for which somebody asked. */
+/**
+ * The reason why the Pod needs a restart; undefined if the user has changed nothing that needs one.
+ */
 export function reasonToRestart(
   pod: Pod | undefined,
   report: InstanceReport | undefined,
   { spec }: StatefulSet,
 ): string | undefined {
-  const [own, wanted] = [notesOf(pod), notesOf(spec.template)];
-  const asked = own[ASKED_ANNOTATION];
-  if (asked === undefined) return undefined;
-  const isLate = wanted[ASKED_ANNOTATION] !== undefined && wanted[ASKED_ANNOTATION] !== asked;
-  if (isLate && !(pod && canBeResized(pod, spec.template))) {
-    return "the spec of its Pod was changed";
+  const own = annotationsOf(pod);
+  const wanted = annotationsOf(spec.template);
+  const podHash = own[POD_SPEC_HASH_ANNOTATION];
+  if (podHash === undefined) return undefined;
+  const isOutdated = wanted[POD_SPEC_HASH_ANNOTATION] !== undefined &&
+    wanted[POD_SPEC_HASH_ANNOTATION] !== podHash;
+  if (isOutdated && !(pod && canBeResized(pod, spec.template))) {
+    return "its Pod spec was changed";
   }
-  if (wanted[RESTARTED_ANNOTATION] !== own[RESTARTED_ANNOTATION]) return "a restart was asked for";
+  if (wanted[RESTARTED_ANNOTATION] !== own[RESTARTED_ANNOTATION]) return "a restart was requested";
   const settings = report?.pending?.filter(isAppliedByRestart) ?? [];
   return settings.length === 0 ? undefined : `settings were changed: ${settings.join(", ")}`;
 }
 
-/** The lowest goes first: who is not ONLINE, then the others. */
-function turnOf(instance: Instance): number {
-  return instance.state === "Online" ? primaryLast(instance) : -100;
+/** The sort key for the restart order, lowest first. Members that are not ONLINE come first. */
+function restartPriority(instance: Instance): number {
+  return instance.state === "Online" ? restartOrder(instance) : -100;
 }
 
-/** What has to be put right before a member may go. */
-function whyNever(
+/** Returns a message if the user must correct something before any member can restart. */
+function findRefusal(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
   first: Pod | undefined,
 ): string | undefined {
-  const changes = instances.flatMap(({ report }) => report?.pending ?? []).filter(isHarmful);
-  const [refused] = [...changes, ...ignoredSettings(snapshot, true)];
-  if (refused !== undefined) {
-    return `once this is put right, with which none would come back: ${refused}`;
+  const [variable] = instances.flatMap(({ report }) => report?.pending ?? []).filter(
+    preventsRejoin,
+  );
+  if (variable !== undefined) {
+    return `Rolling restart blocked: members would not come back with the new ${variable}. ` +
+      "Revert the change";
+  }
+  const [invalid] = ignoredSettings(snapshot, true);
+  if (invalid !== undefined) {
+    return `Rolling restart blocked: mysqld would not start with this configuration. ${invalid}`;
   }
   const { parsed } = snapshot;
   const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
   if (!isOnVolume && instances.length < 3) {
-    return "never by itself: without spec.volumeClaimTemplate the data of a Pod is lost with it, and too few others have it";
+    return "Rolling restart blocked: without spec.volumeClaimTemplate a restarted member loses " +
+      "its data, and with fewer than 3 members too few copies would remain";
   }
-  return first && lacksRoom(first, snapshot);
+  return first && checkNodeCapacity(first, snapshot);
 }
 
-function whyNotNow(
+function findReasonToWait(
   { metadata: { generation }, status }: StatefulSet,
   instances: readonly Instance[],
   first: Instance | undefined,
 ): string | undefined {
-  if (status?.observedGeneration !== generation) return "once Kubernetes has seen the change";
-  const leaving = instances.find(({ pod }) => pod?.metadata.deletionTimestamp !== undefined);
-  if (leaving !== undefined) return `after ${leaving.name}, which is being replaced`;
+  if (status?.observedGeneration !== generation) {
+    return "Waiting for Kubernetes to process the StatefulSet update";
+  }
+  const terminating = instances.find(({ pod }) => pod?.metadata.deletionTimestamp !== undefined);
+  if (terminating !== undefined) return `Waiting for Pod ${terminating.name} to be replaced`;
   const absent = instances.filter((instance) => instance !== first && instance.state !== "Online");
   if (absent.length > 0) {
     const names = absent.map(({ name }) => name).join(" and ");
-    return `once ${names} ${absent.length > 1 ? "are" : "is"} ONLINE`;
+    return `Waiting for ${names} to be ONLINE`;
   }
-  const unaware = first && instances.find((other) => mayBeDueBefore(other, first));
-  if (unaware) return `once Kubernetes has brought the changed settings to ${unaware.name} too`;
-  const comesBack = first !== undefined && first.state !== "Online" && !isStuck(first);
-  return comesBack ? `once ${first.name} is ONLINE` : undefined;
+  const unaware = first && instances.find((other) => mayNeedEarlierRestart(other, first));
+  if (unaware) return `Waiting for the changed ConfigMap to reach ${unaware.name}`;
+  const isRejoining = first !== undefined && first.state !== "Online" && !isFailing(first);
+  return isRejoining ? `Waiting for ${first.name} to be ONLINE` : undefined;
 }
 
-/** A ConfigMap reaches the Pods in any order: whose agent has not seen it yet cannot say that it needs a restart. */
-function mayBeDueBefore(other: Instance, first: Instance): boolean {
+/**
+ * True if `other` precedes `first` in the restart order but has not seen the changed ConfigMap. The
+ * update reaches Pods in any order, and until then an agent cannot report a pending setting.
+ */
+function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
   const seen = other.report?.pendingBy;
   const { pending = [], pendingBy = seen } = first.report ?? {};
-  return turnOf(other) < turnOf(first) && pending.some(isAppliedByRestart) &&
+  return restartPriority(other) < restartPriority(first) && pending.some(isAppliedByRestart) &&
     seen !== undefined && seen !== pendingBy;
 }
 
-/** A Pod that asks for more than its node has would not come back; its volume may hold it there. */
-function lacksRoom(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
+/**
+ * A Pod that requests more than its node can allocate may never start: its volume may pin it there.
+ */
+function checkNodeCapacity(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   const node = snapshot.nodes.get(pod.spec.nodeName ?? "");
   const spec = ownStatefulSet(snapshot)?.spec.template.spec ?? { containers: [] };
   const running = [...spec.containers, ...sidecarsOf(spec)];
@@ -190,27 +245,28 @@ function lacksRoom(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
       0,
     );
     if (wanted > (quantityValue(has) ?? Infinity)) {
-      return `once spec.resources asks for less ${what}: ${node?.metadata.name} has ${has} in all`;
+      return `Rolling restart blocked: the Pod would request more ${what} than node ` +
+        `${node?.metadata.name} can allocate (${has}). Lower the request in spec.resources`;
     }
   }
   return undefined;
 }
 
-/** It may wait for just the change that its restart would bring. */
-function isStuck({ pod, report }: Instance): boolean {
-  const stuck = [
+/** True for a failing member, which may need exactly the change that its restart applies. */
+function isFailing({ pod, report }: Instance): boolean {
+  const failureReasons = [
     "ActionFailed",
     "IncompatibleServer",
     "ServerDown",
     "ServerSlow",
     "TooManyConnections",
   ];
-  // It is in its group, and what stands beside its server does not run: a metrics exporter.
+  // The member is in the group, but another container, such as the metrics exporter, is failing.
   if (report?.state === "Online" && pod && podProblem(pod) !== undefined) return true;
-  return stuck.includes(report?.waiting?.reason ?? "");
+  return failureReasons.includes(report?.waiting?.reason ?? "");
 }
 
-function notesOf(
+function annotationsOf(
   object:
     | { readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> } }
     | undefined,

@@ -1,46 +1,48 @@
-// How many Pods there are while the spec asks for fewer members. Pure.
+// Scale-down: computes how many Pods must stay while members are being removed.
 //
-// The agents take the highest ordinals out of the group, one after the other; a Pod goes when its member is neither in the
-// group nor in its metadata any more. Its volume stays: a member that comes back needs no clone.
-// Why this matters: a Pod that goes earlier is a member that the group has lost, and may be one that it needs.
+// The agents remove the highest ordinals from the group, one at a time. A Pod is deleted only when
+// its member is in neither the group nor the metadata; deleting it earlier would count as a failure
+// and could cost the quorum. Its volume is kept, so a returning member needs no clone.
 
 import { podName } from "../../../api/names.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
-export type Leaving = {
+export type ScaleDown = {
   readonly members: number;
-  /** Who is to leave, and what it waits for; undefined: nobody. */
+  /** Names the members still to be removed, and the precondition. Undefined if there are none. */
   readonly message?: string;
 };
 
-export function membersWhileLeaving(
+export function planScaleDown(
   { cluster, reports }: Pick<ClusterSnapshot, "cluster" | "reports">,
   wanted: number,
   running: number,
-): Leaving {
+): ScaleDown {
   const { name } = cluster.metadata;
-  // Whoever spoke for the group before may be dead, and its report still there.
-  const [speaker] = [...reports.values()].filter((report) => report.quorum && report.registered)
+  // Use the newest report: a former primary may be dead and its report still present.
+  const [primaryReport] = [...reports.values()].filter((report) =>
+    report.quorum && report.registered
+  )
     .toSorted((a, b) => a.observedAt > b.observedAt ? -1 : 1);
-  // What it says of the metadata may be half a minute old: a member that is new is in the group all the same.
+  // The reported metadata can be 30 s old and miss a new member, so check the group view too.
   const isMember = (pod: string) =>
-    speaker?.members.some(({ host, serverUuid }) =>
+    primaryReport?.members.some(({ host, serverUuid }) =>
       host.split(".")[0] === pod || serverUuid === reports.get(pod)?.serverUuid
     );
   const hasLeft = (pod: string): boolean =>
-    speaker?.registered?.includes(pod) === false && !isMember(pod);
+    primaryReport?.registered?.includes(pod) === false && !isMember(pod);
   let members = running;
   while (members > wanted && hasLeft(podName(name, members - 1))) members--;
   if (members <= wanted) return { members: wanted };
-  const leavers = Array.from(
+  const membersToRemove = Array.from(
     { length: members - wanted },
     (_, n) => podName(name, members - 1 - n),
   );
-  const how = speaker === undefined
-    ? "once a primary with an agent of this version says who is in the group"
-    : "one after the other, while all who stay are ONLINE";
+  const precondition = primaryReport === undefined
+    ? "Waiting for a primary with an up-to-date agent to report the group's members"
+    : "Members are removed one at a time, while all remaining members are ONLINE";
   const message =
-    `spec.members is ${wanted}: ${leavers.join(", ")} ${leavers.length > 1 ? "leave" : "leaves"} ` +
-    `the group, ${how}. Their volumes stay`;
+    `spec.members is ${wanted}: removing ${membersToRemove.join(", ")} from the group. ` +
+    `${precondition}. The volumes are kept`;
   return { members, message };
 }

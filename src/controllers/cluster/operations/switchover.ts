@@ -1,52 +1,66 @@
-// A person may ask for another primary, by an annotation. The agent of the primary hands over; the wish ends when it is
-// fulfilled, or a later failover would be taken back. Pure.
+// The operator's part of a switchover. A user requests one with an annotation, and the primary's
+// agent performs it. The operator then removes the annotation, because it would otherwise undo a
+// later failover.
 
 import { clusters } from "../../../api/group.ts";
 import {
   FORCE_SWITCHOVER_ANNOTATION,
   RESTART_NEXT_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
-  TAKE_OVER_ANNOTATION,
+  UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../../api/labels.ts";
 import type { Action } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Rollout } from "./rolling-restart.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
-type Wish = Pick<ClusterSnapshot, "cluster">;
+type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
 
-/** The write that ends a wish that is fulfilled; our own (upgrade-agents.ts) ends also when it cannot be. */
-export function endWish({ cluster }: Wish, instances: readonly Instance[]): Action[] {
+/**
+ * Removes a switchover request that has been fulfilled. The operator's own request
+ * (upgrade-agents.ts) is also removed if its candidate is not ONLINE.
+ */
+export function clearSwitchoverRequest(
+  { cluster }: SwitchoverInput,
+  instances: readonly Instance[],
+): Action[] {
   const { annotations = {} } = cluster.metadata;
-  const ended: string[] = [SET_PRIMARY_ANNOTATION, TAKE_OVER_ANNOTATION].filter((wish) => {
-    if (annotations[wish] === undefined) return false;
-    const wanted = instances.find(({ name }) => name === annotations[wish]);
-    if (wanted?.state !== "Online") return wish === TAKE_OVER_ANNOTATION;
-    return wanted.report?.role === "primary";
-  });
+  const ended: string[] = [SET_PRIMARY_ANNOTATION, UPGRADE_SWITCHOVER_ANNOTATION].filter(
+    (annotation) => {
+      if (annotations[annotation] === undefined) return false;
+      const wanted = instances.find(({ name }) => name === annotations[annotation]);
+      if (wanted?.state !== "Online") return annotation === UPGRADE_SWITCHOVER_ANNOTATION;
+      return wanted.report?.role === "primary";
+    },
+  );
   if (ended.length === 0) return [];
-  const reason = `no other primary than ${annotations[ended[0] ?? ""]} is asked for any more`;
+  const reason = `the switchover request for ${annotations[ended[0] ?? ""]} has ended`;
   const wasForced = ended.includes(SET_PRIMARY_ANNOTATION) &&
     annotations[FORCE_SWITCHOVER_ANNOTATION] !== undefined;
   if (wasForced) ended.push(FORCE_SWITCHOVER_ANNOTATION);
   return [withoutAnnotations(cluster, ended, reason)];
 }
 
-/** The write that asks the primary's agent whether it can be restarted, or withdraws the question. */
-export function askBeforeRestart({ cluster }: Wish, rollout: Rollout | undefined): Action[] {
+/** Sets or removes the annotation that asks the primary's agent to check for a safe switchover. */
+export function requestSwitchoverCheck(
+  { cluster }: SwitchoverInput,
+  rollout: Rollout | undefined,
+): Action[] {
   const primary = rollout?.checking;
   if (primary === cluster.metadata.annotations?.[RESTART_NEXT_ANNOTATION]) return [];
   if (primary === undefined) {
-    return [withoutAnnotations(cluster, [RESTART_NEXT_ANNOTATION], "no primary is restarted next")];
+    return [
+      withoutAnnotations(cluster, [RESTART_NEXT_ANNOTATION], "the primary is not next to restart"),
+    ];
   }
   const body = { metadata: { annotations: { [RESTART_NEXT_ANNOTATION]: primary } } };
-  const reason = `${primary} is restarted next, and checks what would block its switchover`;
+  const reason = `${primary} is next to restart and must check that a switchover is possible`;
   return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
 }
 
-/** The write that takes them away. */
+/** A patch that removes the named annotations from the Cluster. */
 export function withoutAnnotations(
-  cluster: Wish["cluster"],
+  cluster: SwitchoverInput["cluster"],
   names: readonly string[],
   reason: string,
 ): Action {
@@ -54,19 +68,24 @@ export function withoutAnnotations(
   return { type: "patch", resource: clusters, object: cluster, body, reason };
 }
 
-/** Why a wish is not fulfilled yet. */
-export function unfulfilledWish({ cluster }: Wish, instances: readonly Instance[]): string[] {
+/** A message if the requested primary is not an ONLINE member. */
+export function describeBlockedSwitchover(
+  { cluster }: SwitchoverInput,
+  instances: readonly Instance[],
+): string[] {
   const name = cluster.metadata.annotations?.[SET_PRIMARY_ANNOTATION];
-  const wanted = wishOf(cluster, instances);
+  const wanted = requestedPrimary(cluster, instances);
   if (name === undefined || wanted?.state === "Online") return [];
-  const what = `The annotation ${SET_PRIMARY_ANNOTATION} asks for ${name} as the primary`;
+  const what = `The annotation ${SET_PRIMARY_ANNOTATION} requests a switchover to ${name}`;
   return [
-    `${what}, which is ${wanted === undefined ? "no member" : "not ONLINE"}: wait, or remove it`,
+    `${what}, which is ${
+      wanted === undefined ? "not a member" : "not ONLINE"
+    }: wait, or remove the annotation`,
   ];
 }
 
-function wishOf(
-  { metadata }: Wish["cluster"],
+function requestedPrimary(
+  { metadata }: SwitchoverInput["cluster"],
   instances: readonly Instance[],
 ): Instance | undefined {
   return instances.find(({ name }) => name === metadata.annotations?.[SET_PRIMARY_ANNOTATION]);

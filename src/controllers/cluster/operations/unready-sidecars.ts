@@ -1,4 +1,4 @@
-// Members that serve although a sidecar keeps their Pod unready. Pure.
+// Handles members whose mysqld is healthy while a sidecar keeps their Pod unready.
 
 import { type Pod, type Service, services } from "../../../api/kinds.ts";
 import { primaryServiceName } from "../../../api/names.ts";
@@ -12,27 +12,33 @@ import {
 import type { Action } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
 import { idOf } from "../model/owned-objects.ts";
-import type { Rollout } from "./rolling-restart.ts";
-import type { ClusterSnapshot, Wait } from "../model/snapshot.ts";
+import { type Rollout, waiting } from "./rolling-restart.ts";
+import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
 
-const hasUnready = (pod: Pod): boolean =>
+const hasUnreadySidecar = (pod: Pod): boolean =>
   pod.metadata.deletionTimestamp === undefined && unreadySidecars(pod).length > 0;
 
-/** Stops the restart if a member has the change and an unready sidecar: the change may be the cause. */
-export function holdForSidecars(
+/**
+ * Pauses the rolling restart if an updated member has an unready sidecar, which the change may have
+ * caused.
+ */
+export function blockOnUnreadySidecars(
   rollout: Rollout | undefined,
   instances: readonly Instance[],
 ): Rollout | undefined {
-  if (rollout === undefined || rollout.hold !== undefined) return rollout;
+  if (rollout === undefined || rollout.blocker !== undefined) return rollout;
   const { members } = rollout;
-  const isDue = (pod: Pod) => members.some((member) => member.pod === pod);
-  const blocker = instances.find(({ pod }) => pod && hasUnready(pod) && !isDue(pod));
-  if (blocker === undefined) return rollout;
-  return { members, hold: `once all containers of ${blocker.name} are ready` };
+  const needsRestart = (pod: Pod) => members.some((member) => member.pod === pod);
+  const unready = instances.find(({ pod }) => pod && hasUnreadySidecar(pod) && !needsRestart(pod));
+  if (unready === undefined) return rollout;
+  return { members, blocker: waiting(`Waiting for all containers of ${unready.name} to be ready`) };
 }
 
-/** The agents do this too, but a single member has no peer to notice that its agent is gone. */
-export function endOverride(
+/**
+ * Ends the primary Service's readiness override when it is no longer justified. The agents do this
+ * too, but a single member has no peer to notice that its agent has died.
+ */
+export function endReadinessOverride(
   { cluster, live, now, pods }: ClusterSnapshot,
   multiPrimary: boolean,
 ): Action[] {
@@ -46,14 +52,16 @@ export function endOverride(
   return [{ type: "patch", resource: services, object, body, reason }];
 }
 
-export function sidecarWaits(instances: readonly Instance[]): Wait[] {
-  return instances.flatMap(({ name, pod }): Wait[] => {
-    if (pod === undefined || !hasUnready(pod)) return [];
-    // The kubelet's reason alternates with every retry, and each change would be another Event.
+export function sidecarWaits(instances: readonly Instance[]): PendingOperation[] {
+  return instances.flatMap(({ name, pod }): PendingOperation[] => {
+    if (pod === undefined || !hasUnreadySidecar(pod)) return [];
+    // Omit the kubelet's reason: it alternates with every retry, and each change would emit an
+    // Event.
     const describe = `kubectl -n ${pod.metadata.namespace} describe pod ${name}`;
     const message = `${name} runs, but container ${unreadySidecars(pod).join(", ")} is not ready ` +
       `(${describe} shows why). Repair or remove that container: ` +
-      "until then the member gets clients only as a primary, and other members cannot be evicted";
+      "until then the member receives client traffic only if it is the primary, " +
+      "and other members cannot be evicted";
     return [{ reason: "SidecarNotReady", message }];
   });
 }

@@ -1,20 +1,21 @@
-// The agents of running Pods become those of this operator's version, and mysqld goes on: Kubernetes restarts a sidecar alone
-// when its image changes. Pure.
+// In-place agent upgrade. When a sidecar's image changes, Kubernetes restarts only that container,
+// so mysqld keeps running.
 //
-// One at a time, while all members are ONLINE. A Pod whose agent starts is not ready, and its Services leave it out: the
-// primary hands over first. A single member has nobody to hand over to, and keeps its agent until its Pod is made anew.
+// Agents are upgraded one at a time, while all members are ONLINE. A Pod is unready while its agent
+// restarts, so the primary switches over first. A single member cannot switch over, and keeps its
+// agent until its Pod is recreated.
 
 import { clusters } from "../../../api/group.ts";
 import { type Container, type Pod, pods, type PodSpec } from "../../../api/kinds.ts";
 import {
   AGENT_IMAGE_ANNOTATION,
-  EXCHANGED_ANNOTATION,
-  EXCHANGED_FROM_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
-  TAKE_OVER_ANNOTATION,
+  UPGRADE_SWITCHOVER_ANNOTATION,
+  UPGRADED_AGENT_ANNOTATION,
+  UPGRADED_FROM_ANNOTATION,
 } from "../../../api/labels.ts";
 import type { Action } from "../../write/apply.ts";
-import { type Instance, primaryLast } from "../model/instances.ts";
+import { type Instance, restartOrder } from "../model/instances.ts";
 import { containerOf, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
@@ -22,11 +23,13 @@ const AGENT = "agent";
 
 type Member = Instance & { readonly pod: Pod };
 
-/** `named` is the operator's name for the image, and `image` is what admission makes of that. */
+/**
+ * `named` is the image as the operator is configured; `image` is the same after admission control.
+ */
 type Target = { readonly named: string; readonly image: string };
 
-/** The next write on the way there; none if all are, or one is on its way. */
-export function exchangeAgents(
+/** Plans the next write; none if all agents are current or one is still restarting. */
+export function upgradeAgents(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
 ): Action[] {
@@ -41,79 +44,82 @@ export function exchangeAgents(
   if (old.length === 0) return [];
   const unchanged = old.filter(({ pod }) => agentOf(pod.spec)?.image === target.image);
   if (unchanged.length > 0) return unchanged.map(({ pod }) => annotate(pod, target));
-  // Its image cannot be pulled, or it ends again and again: there is nothing to wait for.
+  // An agent whose image cannot be pulled, or that is in a crash loop, is replaced at once.
   const broken = old.find(({ pod }) => containerOf(pod, AGENT)?.state?.waiting !== undefined);
-  if (broken !== undefined) return [exchange(broken.pod, target)];
-  const areWell = members.length === instances.length &&
-    members.every(({ pod, state }) => state === "Online" && !isOnItsWay(pod));
-  if (!areWell) return [];
+  if (broken !== undefined) return [upgradeAgent(broken.pod, target)];
+  const areAllHealthy = members.length === instances.length &&
+    members.every(({ pod, state }) => state === "Online" && !isAgentRestarting(pod));
+  if (!areAllHealthy) return [];
   const primaries = members.filter(({ report }) => report?.role === "primary");
   const isMulti = parsed.ok && parsed.spec.multiPrimary;
   if (!isMulti && primaries.length !== 1) return [];
   const [next] = old.filter((one) => isMulti || !primaries.includes(one))
-    .toSorted((a, b) => primaryLast(a) - primaryLast(b));
-  if (next !== undefined) return [exchange(next.pod, target)];
-  const heir = members.find((one) => !primaries.includes(one));
-  return heir === undefined ? [] : askFor(heir.name, snapshot);
+    .toSorted((a, b) => restartOrder(a) - restartOrder(b));
+  if (next !== undefined) return [upgradeAgent(next.pod, target)];
+  const candidate = members.find((one) => !primaries.includes(one));
+  return candidate === undefined ? [] : requestSwitchover(candidate.name, snapshot);
 }
 
-/** The annotation decides. An earlier operator neither writes it nor updates it in an exchange. */
+/**
+ * Compares the agent image annotation if it is reliable, otherwise the container's image. An older
+ * operator neither writes the annotation nor updates it when it upgrades an agent.
+ */
 function isOutdated(pod: Pod, { named, image }: Target): boolean {
   const agent = agentOf(pod.spec);
   if (agent === undefined) return false;
   const { annotations = {} } = pod.metadata;
   const isKnown = annotations[AGENT_IMAGE_ANNOTATION] !== undefined &&
-    annotations[EXCHANGED_ANNOTATION] === annotations[EXCHANGED_FROM_ANNOTATION]?.split(" ")[0];
+    annotations[UPGRADED_AGENT_ANNOTATION] === annotations[UPGRADED_FROM_ANNOTATION]?.split(" ")[0];
   return isKnown ? annotations[AGENT_IMAGE_ANNOTATION] !== named : agent.image !== image;
 }
 
-/** For a Pod that has the image already: the kubelet restarts nothing. */
+/** Records the agent image in the Pod's annotations. This alone restarts nothing. */
 function annotate(pod: Pod, { named }: Target): Action {
   const annotations = {
     [AGENT_IMAGE_ANNOTATION]: named,
-    [EXCHANGED_ANNOTATION]: containerOf(pod, AGENT)?.containerID ?? "",
-    [EXCHANGED_FROM_ANNOTATION]: identityOf(pod),
+    [UPGRADED_AGENT_ANNOTATION]: containerOf(pod, AGENT)?.containerID ?? "",
+    [UPGRADED_FROM_ANNOTATION]: agentIdentity(pod),
   };
   const reason = `${pod.metadata.name}'s agent already runs ${named}`;
   const body = { metadata: { annotations } };
   return { type: "patch", resource: pods, object: pod, body, reason };
 }
 
-function exchange(pod: Pod, target: Target): Action {
+function upgradeAgent(pod: Pod, target: Target): Action {
   const { image } = target;
   const initContainers = pod.spec.initContainers?.map((container) =>
     container.name === AGENT ? { ...container, image } : container
   );
   const patch = annotate(pod, target);
   const body = { ...patch.body, spec: { initContainers } };
-  const reason = `${pod.metadata.name}'s agent becomes ${image}, its mysqld goes on`;
+  const reason = `${pod.metadata.name}'s agent is upgraded to ${image} without restarting mysqld`;
   return { ...patch, body, reason, event: "AgentReplaced" };
 }
 
-function identityOf(pod: Pod): string {
+function agentIdentity(pod: Pod): string {
   return `${containerOf(pod, AGENT)?.containerID ?? ""} ${agentOf(pod.spec)?.image}`;
 }
 
-/** Its own agent does it: the primary's may be of a version that knows no such wish. */
-function askFor(name: string, { cluster }: ClusterSnapshot): Action[] {
+/** Requests a switchover that the candidate's agent performs, as the primary's may be too old. */
+function requestSwitchover(name: string, { cluster }: ClusterSnapshot): Action[] {
   const { annotations = {} } = cluster.metadata;
-  if (annotations[SET_PRIMARY_ANNOTATION] ?? annotations[TAKE_OVER_ANNOTATION]) return [];
-  const body = { metadata: { annotations: { [TAKE_OVER_ANNOTATION]: name } } };
-  const reason = `the primary's agent is replaced next: ${name} takes over`;
+  if (annotations[SET_PRIMARY_ANNOTATION] ?? annotations[UPGRADE_SWITCHOVER_ANNOTATION]) return [];
+  const body = { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: name } } };
+  const reason = `the primary's agent is upgraded next: switching over to ${name}`;
   return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
 }
 
-/** Whether the kubelet has not ended the container that was there, or the next one is not ready. */
-function isOnItsWay(pod: Pod): boolean {
+/** True while the old agent container is still running or the new one is not ready. */
+function isAgentRestarting(pod: Pod): boolean {
   const agent = containerOf(pod, AGENT);
   if (agent?.ready !== true) return true;
   const { annotations = {} } = pod.metadata;
-  // If admission has turned the new image into the old one, the kubelet has nothing to do.
-  const isUnchanged = annotations[EXCHANGED_FROM_ANNOTATION] === identityOf(pod);
-  return agent.containerID === annotations[EXCHANGED_ANNOTATION] && !isUnchanged;
+  // If admission control rewrote the new image to the old one, the kubelet restarts nothing.
+  const isUnchanged = annotations[UPGRADED_FROM_ANNOTATION] === agentIdentity(pod);
+  return agent.containerID === annotations[UPGRADED_AGENT_ANNOTATION] && !isUnchanged;
 }
 
-/** Only a sidecar can be exchanged. */
+/** Finds the agent among the native sidecars. Only those can be upgraded in place. */
 function agentOf(spec: PodSpec): Container | undefined {
   return sidecarsOf(spec).find(({ name }) => name === AGENT);
 }

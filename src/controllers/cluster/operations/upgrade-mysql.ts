@@ -1,8 +1,8 @@
-// Whether the members of a running group may become servers of another version. Pure.
+// Decides whether a running group may change to another MySQL version.
 //
-// MySQL opens data of its own series and of the one before it, never of a later one. Within a series a group takes members
-// back that are older than the others, but not within 8.0.
-// Why this matters: a server that has opened the data once has changed it, and no other image takes that back.
+// MySQL opens data of its own release series and of the previous one, never of a later one. Patch
+// downgrades work within a series, except in 8.0. An upgrade changes the data files, so it cannot
+// be undone by going back to the old image.
 
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import {
@@ -14,60 +14,65 @@ import {
 } from "../../../api/cluster/version.ts";
 
 const SERIES: readonly string[] = SUPPORTED_SERIES;
-/** How agents of every version begin the one obstacle that 8.4 can be configured to accept. */
+/**
+ * The prefix of the one upgrade obstacle that 8.4 can be configured to accept. The text is part of
+ * the instance report, which agents of all versions write, so it must not change.
+ */
 const NATIVE_PASSWORDS = "accounts that log in with mysql_native_password";
 
-/** What the servers say they are, without repetitions, the oldest first. */
+/** The distinct server versions in the reports, oldest first. */
 export function versionsOf(reports: Iterable<InstanceReport>): string[] {
   const versions = new Set([...reports].flatMap(({ serverVersion }) => serverVersion ?? []));
-  return [...versions].toSorted(inOrder);
+  return [...versions].toSorted(compareVersionStrings);
 }
 
-/** What the primary's agent found that the next series would not do for everybody any more. */
+/** Findings of the primary's agent that would break clients in the next release series. */
 export function upgradeObstacles(reports: Iterable<InstanceReport>): string[] {
   return [...reports].flatMap((report) => report.upgradeObstacles ?? []);
 }
 
-/** Why servers of these versions cannot become this one, with what to do; undefined: they can. */
-export function whyNotTo(
+/** Explains why the running versions cannot change to `wanted`; undefined if they can. */
+export function whyVersionChangeRefused(
   wanted: string,
   running: readonly string[],
   obstacles: readonly string[] = [],
 ): string | undefined {
   const next = parseVersion(wanted);
   for (const version of running) {
-    const now = parseVersion(version);
-    const why = now && next && refusal(now, next, obstacles);
+    const current = parseVersion(version);
+    const why = current && next && refusal(current, next, obstacles);
     if (why !== undefined) return `the members run ${running.join(" and ")}: ${why}`;
   }
   return undefined;
 }
 
-/** Where servers of this version can go, for people. */
-export function nextVersions(running: string): string {
-  const now = parseVersion(running);
-  const series = now === undefined ? "" : seriesOf(now);
+/** Describes the versions that `running` can change to, for the condition Upgradeable. */
+export function describeAllowedVersions(running: string): string {
+  const current = parseVersion(running);
+  const series = current === undefined ? "" : seriesOf(current);
   const after = SERIES[SERIES.indexOf(series) + 1];
   const within = series === "8.0" ? "a newer 8.0" : `another ${series}`;
   return after === undefined ? within : `${within} or ${after}`;
 }
 
 function refusal(
-  now: MysqlVersion,
+  current: MysqlVersion,
   next: MysqlVersion,
   obstacles: readonly string[],
 ): string | undefined {
-  const [from, to] = [seriesOf(now), seriesOf(next)];
+  const from = seriesOf(current);
+  const to = seriesOf(next);
   const steps = SERIES.indexOf(to) - SERIES.indexOf(from);
-  if (steps < 0) return `no ${to} opens data of ${from}`;
-  if (steps > 1) return `go to ${SERIES[SERIES.indexOf(from) + 1]} first`;
+  if (steps < 0) return `MySQL ${to} cannot open data of ${from}`;
+  if (steps > 1) return `upgrade to ${SERIES[SERIES.indexOf(from) + 1]} first`;
   const blocking = obstacles.filter((one) => to !== "8.4" || !one.startsWith(NATIVE_PASSWORDS));
   if (steps === 1 && blocking.length > 0) return blocking.join(". ");
-  const isBack = from === "8.0" && to === "8.0" && compareVersions(next, now) < 0;
-  return isBack ? "a group of 8.0 takes no older member" : undefined;
+  const isDowngrade = from === "8.0" && to === "8.0" && compareVersions(next, current) < 0;
+  return isDowngrade ? "an 8.0 group does not accept an older member" : undefined;
 }
 
-function inOrder(a: string, b: string): number {
-  const [first, second] = [parseVersion(a), parseVersion(b)];
+function compareVersionStrings(a: string, b: string): number {
+  const first = parseVersion(a);
+  const second = parseVersion(b);
   return first === undefined || second === undefined ? 0 : compareVersions(first, second);
 }

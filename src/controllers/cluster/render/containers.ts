@@ -1,27 +1,32 @@
-// The containers of a Pod. In order: `config` writes the instance's files, `initialize` makes the data
-// directory, `agent` (a native sidecar: up before mysqld and still there while it stops), `mysql`.
+// Renders a member's containers, in start order: `config` writes the instance's files, `initialize`
+// creates the data directory, `agent` is a native sidecar that starts before mysqld and stops after
+// it, and `mysql` runs the server.
 //
-// All of them fulfil the restricted Pod Security Standard. Nothing here may depend on the number of
-// members or on anything else that scaling changes: the Pod template must stay the same.
-// No container has a password in its arguments or environment.
+// All of them meet the restricted Pod Security Standard, and none has a password in its arguments
+// or environment. Nothing here may depend on the number of members: scaling must not change the Pod
+// template.
 
 import type { Container, EnvVar, Probe } from "../../../api/kinds.ts";
-import { AGENT_PORT, MYSQL_PORT, PLACES } from "../../../api/agent/pod-paths.ts";
-import { type RenderContext, RESTRICTED } from "./context.ts";
+import { AGENT_PORT, MYSQL_PORT, POD_PATHS } from "../../../api/agent/pod-paths.ts";
+import { type RenderContext, RESTRICTED_SECURITY_CONTEXT } from "./context.ts";
 import { agentMounts, settingsMounts, sharedMounts, tlsMounts } from "./volumes.ts";
 
 export const DOMAIN_VARIABLE = "CLUSTER_DOMAIN";
 
-/** What an idle member needs; with less a server of 9.7 is killed when its group begins. */
+/**
+ * What an idle member needs. With less memory, MySQL 9.7 is killed when Group Replication starts.
+ */
 const SERVER_REQUESTS = { requests: { cpu: "100m", memory: "640Mi" } };
 const AGENT_REQUESTS = { requests: { cpu: "20m", memory: "128Mi" } };
 
-/** Probes are answered by the agent over HTTP: the server image may hold no client at all. */
+/** The agent answers the probes over HTTP, because the server image may contain no MySQL client. */
 function probe(path: string, timing: Omit<Probe, "httpGet">): Probe {
   return { httpGet: { path, port: AGENT_PORT, scheme: "HTTP" }, timeoutSeconds: 3, ...timing };
 }
 
-/** Quick to say ready, so that the Services follow; two failures, so that one late answer is none. */
+/**
+ * A short period, so that Services update quickly. One slow response does not make a Pod unready.
+ */
 const READINESS = probe("/ready", { periodSeconds: 2, failureThreshold: 2 });
 
 function agentEnvironment({ cluster, settings }: RenderContext): EnvVar[] {
@@ -38,7 +43,7 @@ function agentEnvironment({ cluster, settings }: RenderContext): EnvVar[] {
   ];
 }
 
-/** In the template and no ConfigMap: a member that starts must not know less than its operator. */
+/** Passed in the Pod template, because a mounted ConfigMap could be out of date at startup. */
 function restoreEnvironment({ cluster }: RenderContext): EnvVar[] {
   const { restore } = cluster.status?.bootstrap ?? {};
   if (restore === undefined) return [];
@@ -56,7 +61,7 @@ function fromAgentImage(context: RenderContext): Omit<Container, "name"> {
     imagePullPolicy: settings.imagePullPolicy,
     env: agentEnvironment(context),
     resources: resourcesOf(spec.resources?.agent, AGENT_REQUESTS),
-    securityContext: RESTRICTED,
+    securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
   };
 }
@@ -66,26 +71,28 @@ function fromServerImage({ settings, spec, serverImage }: RenderContext): Omit<C
     image: serverImage,
     imagePullPolicy: settings.imagePullPolicy,
     resources: resourcesOf(spec.resources?.server, SERVER_REQUESTS),
-    securityContext: RESTRICTED,
+    securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
   };
 }
 
-/** The user's amounts as given, a plain number as the text that the API server makes of it. */
+/** The user's resources, with numbers converted to strings as the API server stores them. */
 function resourcesOf(
   given:
     | Readonly<Record<string, Readonly<Record<string, string | number>> | undefined>>
     | undefined,
-  otherwise: Container["resources"] & object,
+  defaults: Container["resources"] & object,
 ): Container["resources"] & object {
-  if (given === undefined) return otherwise;
+  if (given === undefined) return defaults;
   const kinds = Object.entries(given).flatMap(([kind, amounts]) =>
-    amounts === undefined ? [] : [[kind, asTexts(amounts)]]
+    amounts === undefined ? [] : [[kind, amountsAsStrings(amounts)]]
   );
   return Object.fromEntries(kinds);
 }
 
-function asTexts(amounts: Readonly<Record<string, string | number>>): Record<string, string> {
+function amountsAsStrings(
+  amounts: Readonly<Record<string, string | number>>,
+): Record<string, string> {
   return Object.fromEntries(Object.entries(amounts).map(([name, value]) => [name, String(value)]));
 }
 
@@ -100,7 +107,7 @@ export function renderInitContainers(context: RenderContext): Container[] {
   }, {
     name: "initialize",
     ...fromServerImage(context),
-    command: ["/bin/sh", `${PLACES.run}/initialize.sh`],
+    command: ["/bin/sh", `${POD_PATHS.run}/initialize.sh`],
     volumeMounts: sharedMounts(context),
   }, {
     name: "agent",
@@ -108,7 +115,7 @@ export function renderInitContainers(context: RenderContext): Container[] {
     args: ["agent", "run"],
     restartPolicy: "Always",
     ports: [{ name: "agent", containerPort: AGENT_PORT, protocol: "TCP" }],
-    // mysqld starts after the agent has started, so that is asked for often.
+    // mysqld starts only after this probe succeeds, so it runs every second.
     startupProbe: probe("/live", { periodSeconds: 1, failureThreshold: 120 }),
     livenessProbe: probe("/live", { periodSeconds: 10, failureThreshold: 6 }),
     readinessProbe: READINESS,
@@ -120,14 +127,14 @@ export function renderServerContainer(context: RenderContext): Container {
   return {
     name: "mysql",
     ...fromServerImage(context),
-    command: ["/bin/sh", `${PLACES.run}/mysqld.sh`],
+    command: ["/bin/sh", `${POD_PATHS.run}/mysqld.sh`],
     ports: [{ name: "mysql", containerPort: MYSQL_PORT, protocol: "TCP" }],
     // Crash recovery of a large database may take long: one hour before the kubelet gives up.
     startupProbe: probe("/startup", { periodSeconds: 1, failureThreshold: 3600 }),
     readinessProbe: READINESS,
-    // No liveness probe: a server that clones or recovers looks dead and must not be killed; one that
-    // died is started again by its own loop.
-    // The agent drains only on proof that the Pod is stopping (agent/act/drain-gate.ts).
+    // No liveness probe: a server that is cloning or recovering looks dead and must not be killed,
+    // and the container's script restarts a mysqld that exits. The agent handles /drain only after
+    // it has verified that the Pod is terminating (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
     volumeMounts: [...sharedMounts(context), ...tlsMounts(context)],
   };

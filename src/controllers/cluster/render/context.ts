@@ -1,8 +1,8 @@
-// What every renderer of this folder is given, and the metadata that every object of a Cluster has.
+// The input of all renderers, and the metadata that all objects of a Cluster share.
 //
-// Renderers are pure: the same Cluster gives the same objects, in the same order of keys, whatever the
-// operator did before. Nothing here may depend on what is live, on time or on chance, except `members`,
-// which the plan decides (a Cluster is never shrunk here) and which only replicas and roles may use.
+// Renderers are pure: the same Cluster always gives the same objects with the same key order. They
+// must not read live objects, the time or random numbers. Values that depend on live state come
+// from operations/effective-spec.ts; `members` may be used only for replicas and the Role.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusterLabels } from "../../../api/labels.ts";
@@ -10,7 +10,7 @@ import { controllerRef } from "../../../api/owner.ts";
 import { apiVersion, type ResourceType } from "../../../kube/resource.ts";
 import type { KubeObject, ObjectMeta } from "../../../kube/object.ts";
 
-/** The operator's settings as far as they reach objects. */
+/** The operator settings that affect rendered objects. */
 export type RenderSettings = {
   /** Server image without a tag, for Clusters that have no spec.repository. */
   readonly serverRepository: string;
@@ -25,26 +25,26 @@ export type RenderContext = {
   readonly cluster: Cluster;
   /** The spec with its defaults. */
   readonly spec: ClusterSpec;
-  /** Number of Pods: spec.members, or more while a smaller number is refused. */
+  /** The number of Pods: spec.members, or more while a scale-down is in progress. */
   readonly members: number;
-  /** The server's image, which an upgrade that is refused leaves as it is. */
+  /** The server image. It stays at the running version if an upgrade is refused. */
   readonly serverImage: string;
   readonly settings: RenderSettings;
 };
 
-/** Of every container: what the restricted Pod Security Standard asks for, and a root that nobody writes to. */
-export const RESTRICTED = {
+/** The security context of every container: restricted, with a read-only root file system. */
+export const RESTRICTED_SECURITY_CONTEXT = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ["ALL"] },
 };
 
-type Described = { readonly type: ResourceType<KubeObject>; readonly name: string };
+type TypeAndName = { readonly type: ResourceType<KubeObject>; readonly name: string };
 
-/** apiVersion, kind and metadata of an object of this Cluster: labels and the controller reference. */
-export function envelope(
+/** The apiVersion, kind and metadata of an owned object, with labels and the owner reference. */
+export function objectHeader(
   { cluster, settings }: Pick<RenderContext, "cluster" | "settings">,
-  { type, name }: Described,
+  { type, name }: TypeAndName,
   annotations: Readonly<Record<string, string>> = {},
 ): KubeObject {
   const metadata: ObjectMeta = {

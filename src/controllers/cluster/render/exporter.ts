@@ -1,6 +1,5 @@
-// spec.metrics: an exporter beside each mysqld, its login, and a ServiceMonitor that tells Prometheus Operator of it.
-//
-// Its account reads no table of the users', and its Secret is none that the agents or mysqld log in with.
+// Renders spec.metrics: an exporter container next to mysqld, its Secret, and a ServiceMonitor for
+// Prometheus Operator. The exporter has its own account, which cannot read user tables.
 
 import {
   type Container,
@@ -18,23 +17,23 @@ import {
   PASSWORD_KEY,
   serviceMonitorName,
 } from "../../../api/names.ts";
-import { EXPORTER_PORT, MYSQL_PORT, PLACES } from "../../../api/agent/pod-paths.ts";
-import type { Secret as Hidden } from "../../../base/secret.ts";
-import { envelope, type RenderContext, RESTRICTED } from "./context.ts";
+import { EXPORTER_PORT, MYSQL_PORT, POD_PATHS } from "../../../api/agent/pod-paths.ts";
+import type { Secret as SecretValue } from "../../../base/secret.ts";
+import { objectHeader, type RenderContext, RESTRICTED_SECURITY_CONTEXT } from "./context.ts";
 
-/** Container and port. */
+/** The name of the exporter's container and of its port. */
 export const EXPORTER = "exporter";
 const VOLUME = "exporter-login";
 const REQUESTS = { requests: { cpu: "10m", memory: "32Mi" } };
-/** A server may ask for one of each kind of character, and here its rules hold already. */
-const EACH_KIND = "aA1-";
+/** Appended to the password, because validate_password may require each character class. */
+const CHARACTER_CLASS_SUFFIX = "aA1-";
 
-/** The password for the agents, which make the account, and an option file for the exporter. */
+/** Holds the password for the agents, which create the account, and the exporter's option file. */
 export function renderExporterSecret(
   context: Pick<RenderContext, "cluster" | "settings">,
-  drawn: Hidden,
+  generated: SecretValue,
 ): Secret {
-  const password = `${drawn.reveal()}${EACH_KIND}`;
+  const password = `${generated.reveal()}${CHARACTER_CLASS_SUFFIX}`;
   const name = exporterSecretName(context.cluster.metadata.name);
   const file = [
     "[client]",
@@ -47,7 +46,7 @@ export function renderExporterSecret(
     "",
   ].join("\n");
   return {
-    ...envelope(context, { type: secrets, name }),
+    ...objectHeader(context, { type: secrets, name }),
     type: "Opaque",
     stringData: { [PASSWORD_KEY]: password, [OPTION_FILE_KEY]: file },
   };
@@ -63,11 +62,11 @@ export function exporterVolumes({ cluster, spec }: RenderContext): Volume[] {
   return [{ name: VOLUME, secret: { secretName, items, defaultMode: 0o440 } }];
 }
 
-/** For the agent, and for the exporter itself. */
+/** Mounts the exporter's Secret. Used by the agent and the exporter containers. */
 export function exporterMounts({ spec }: RenderContext): NonNullable<Container["volumeMounts"]> {
   return spec.metrics === undefined
     ? []
-    : [{ name: VOLUME, mountPath: PLACES.exporter, readOnly: true }];
+    : [{ name: VOLUME, mountPath: POD_PATHS.exporter, readOnly: true }];
 }
 
 export function renderExporter(context: RenderContext): Container[] {
@@ -77,12 +76,12 @@ export function renderExporter(context: RenderContext): Container[] {
     name: EXPORTER,
     image: metrics.exporterImage,
     imagePullPolicy: settings.imagePullPolicy,
-    // Its versions look for .my.cnf in their home or where they were started.
-    env: [{ name: "HOME", value: PLACES.exporter }],
-    workingDir: PLACES.exporter,
+    // Depending on its version, the exporter reads .my.cnf from HOME or its working directory.
+    env: [{ name: "HOME", value: POD_PATHS.exporter }],
+    workingDir: POD_PATHS.exporter,
     ports: [{ name: EXPORTER, containerPort: EXPORTER_PORT, protocol: "TCP" }],
     resources: REQUESTS,
-    securityContext: RESTRICTED,
+    securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
     volumeMounts: exporterMounts(context),
   }];
@@ -93,9 +92,9 @@ export function renderServiceMonitor(context: RenderContext): ServiceMonitor[] {
   if (!metrics?.serviceMonitor) return [];
   const name = serviceMonitorName(metadata.name);
   return [{
-    ...envelope(context, { type: serviceMonitors, name }),
+    ...objectHeader(context, { type: serviceMonitors, name }),
     spec: {
-      // Only the Service with every member has this port.
+      // Only the headless Service has the exporter port.
       selector: { matchLabels: selectorLabels(metadata.name) },
       endpoints: [{ port: EXPORTER }],
     },

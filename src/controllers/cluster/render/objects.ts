@@ -1,8 +1,8 @@
-// What a Cluster is made of, besides its StatefulSet: the agents' identity and rights, what they are told, Services,
-// the PodDisruptionBudget, who may connect, the agents' Lease, and the Secrets with generated passwords. In this order they
-// are made.
+// Renders a Cluster's objects other than the StatefulSet: the agents' ServiceAccount, RBAC and
+// ConfigMap, the Services, the PodDisruptionBudget, the NetworkPolicy, the agents' Lease, and the
+// Secrets with generated passwords.
 
-import { asBlock } from "../../../api/cluster/address-block.ts";
+import { toCidrBlock } from "../../../api/cluster/address-block.ts";
 import { clusters, GROUP } from "../../../api/group.ts";
 import {
   type ConfigMap,
@@ -39,17 +39,17 @@ import {
   replicasServiceName,
 } from "../../../api/names.ts";
 import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/agent/pod-paths.ts";
-import type { Secret as Hidden } from "../../../base/secret.ts";
+import type { Secret as SecretValue } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { leases } from "../../../kube/resource.ts";
-import { envelope, type RenderContext } from "./context.ts";
+import { objectHeader, type RenderContext } from "./context.ts";
 import { EXPORTER } from "./exporter.ts";
 
 const PORTS = [{ name: "mysql", port: MYSQL_PORT, targetPort: "mysql", protocol: "TCP" }];
-/** Of the agents' ConfigMap. */
+/** The key of the settings file in the agents' ConfigMap. */
 export const SETTINGS_KEY = "cluster.json";
 
-/** Everything that the StatefulSet's Pods need, but for Secrets. */
+/** The objects that the Pods depend on, except Secrets, in creation order. */
 export function renderObjects(context: RenderContext): KubeObject[] {
   return [
     renderServiceAccount(context),
@@ -61,23 +61,23 @@ export function renderObjects(context: RenderContext): KubeObject[] {
     renderReplicasService(context),
     renderDisruptionBudget(context),
     ...renderNetworkPolicy(context),
-    // By it the agents agree on who may create the group, add a member or restart the group. They fill it; that the
-    // operator makes it spares them the right to create Leases.
-    envelope(context, { type: leases, name: leaseName(context.cluster.metadata.name) }),
+    // The agents use this Lease as a lock for creating the group, adding a member and rebooting the
+    // group. The operator creates it empty, so that agents need no permission to create Leases.
+    objectHeader(context, { type: leases, name: leaseName(context.cluster.metadata.name) }),
   ];
 }
 
 /**
- * A Secret with a generated password. It is created once and never written again: the password is in the members'
- * data, and another one here would lock everybody out.
+ * A Secret with a generated password. It is created once and never updated: the members store the
+ * password, and a different one here would lock out the agents or root.
  */
 export function renderPasswordSecret(
   context: Pick<RenderContext, "cluster" | "settings">,
   name: string,
-  password: Hidden,
+  password: SecretValue,
 ): Secret {
   return {
-    ...envelope(context, { type: secrets, name }),
+    ...objectHeader(context, { type: secrets, name }),
     type: "Opaque",
     stringData: { [PASSWORD_KEY]: password.reveal() },
   };
@@ -87,16 +87,15 @@ function renderServiceAccount(context: RenderContext): ServiceAccount {
   const name = agentServiceAccountName(context.cluster.metadata.name);
   // The token is mounted explicitly into the one container that needs it (volumes.ts).
   return {
-    ...envelope(context, { type: serviceAccounts, name }),
+    ...objectHeader(context, { type: serviceAccounts, name }),
     automountServiceAccountToken: false,
   };
 }
 
 /**
- * What the agents may do. Every right is on a named object, so that an agent of one Cluster can touch nothing of another
- * in the same namespace. None on Secrets: the kubelet mounts them.
- * Why this matters: an agent stands beside a database that is open to its users; what it may do is what someone who
- * breaks out of mysqld may do.
+ * The agents' permissions. Every rule names its objects, so an agent cannot touch another Cluster
+ * in the namespace. There is none for Secrets, which the kubelet mounts. The rules are minimal
+ * because an attacker who breaks out of mysqld could gain them.
  */
 function renderRole(context: RenderContext): Role {
   const { cluster, spec, members } = context;
@@ -104,20 +103,20 @@ function renderRole(context: RenderContext): Role {
   const podNames = Array.from({ length: members }, (_, ordinal) => podName(name, ordinal));
   const template = spec.volumeClaimTemplate;
   const rules = [
-    named([GROUP, clusters.plural, [name]], ["get", "list", "watch"]),
-    named([GROUP, `${clusters.plural}/status`, [name]], ["patch"]),
-    named(["", "pods", podNames], ["get", "patch"]),
-    named(["coordination.k8s.io", "leases", [leaseName(name)]], ["get", "update"]),
-    named(["", "services", [primaryServiceName(name)]], ["get", "patch"]),
+    ruleForNames([GROUP, clusters.plural, [name]], ["get", "list", "watch"]),
+    ruleForNames([GROUP, `${clusters.plural}/status`, [name]], ["patch"]),
+    ruleForNames(["", "pods", podNames], ["get", "patch"]),
+    ruleForNames(["coordination.k8s.io", "leases", [leaseName(name)]], ["get", "update"]),
+    ruleForNames(["", "services", [primaryServiceName(name)]], ["get", "patch"]),
   ];
   if (template !== undefined) {
     const claims = podNames.map((pod) => dataClaimName(template.metadata.name, pod));
-    rules.push(named(["", "persistentvolumeclaims", claims], ["get"]));
+    rules.push(ruleForNames(["", "persistentvolumeclaims", claims], ["get"]));
   }
-  return { ...envelope(context, { type: roles, name: agentRoleName(name) }), rules };
+  return { ...objectHeader(context, { type: roles, name: agentRoleName(name) }), rules };
 }
 
-function named(
+function ruleForNames(
   [group, resource, resourceNames]: readonly [string, string, string[]],
   verbs: string[],
 ): Role["rules"][number] {
@@ -128,15 +127,16 @@ function renderRoleBinding(context: RenderContext): RoleBinding {
   const { name, namespace } = context.cluster.metadata;
   const subject = { kind: "ServiceAccount", name: agentServiceAccountName(name) };
   return {
-    ...envelope(context, { type: roleBindings, name: agentRoleBindingName(name) }),
+    ...objectHeader(context, { type: roleBindings, name: agentRoleBindingName(name) }),
     roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "Role", name: agentRoleName(name) },
     subjects: [namespace === undefined ? subject : { ...subject, namespace }],
   };
 }
 
 /**
- * How the agents run their instance: one JSON document (src/agent/settings.ts). The number of members is not in it:
- * scaling would change what a starting Pod does. That, and what may change while a Pod runs, they read from the Cluster.
+ * The agents' settings, as one JSON document (src/agent/settings.ts). The number of members is left
+ * out, so that scaling does not affect a starting Pod. Agents read it from the Cluster, like
+ * everything else that may change while a Pod runs.
  */
 function renderConfigMap(context: RenderContext): ConfigMap {
   const { cluster: { metadata: { name, uid } }, spec } = context;
@@ -151,11 +151,11 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     primaryService: spec.multiPrimary ? null : primaryServiceName(name),
     leaseName: leaseName(name),
     tls: spec.sslSecret !== undefined,
-    // Only where there is one: the text for all others stays as earlier versions have written it.
+    // Omitted when unset, so that the file stays identical to what older operators wrote.
     ...(spec.archive !== undefined && { archive: spec.archive }),
   };
   return {
-    ...envelope(context, { type: configMaps, name: configMapName(name) }),
+    ...objectHeader(context, { type: configMaps, name: configMapName(name) }),
     data: { [SETTINGS_KEY]: `${JSON.stringify(settings, null, 2)}\n` },
   };
 }
@@ -168,11 +168,11 @@ const EXPORTER_PORTS = [
   { name: EXPORTER, port: EXPORTER_PORT, targetPort: EXPORTER, protocol: "TCP" },
 ];
 
-/** NAME: every member's own DNS name. */
+/** The headless Service NAME, which gives each member a DNS name. */
 function renderHeadlessService(context: RenderContext): Service {
   const name = context.cluster.metadata.name;
   return {
-    ...envelope(context, { type: services, name: headlessServiceName(name) }),
+    ...objectHeader(context, { type: services, name: headlessServiceName(name) }),
     spec: {
       clusterIP: "None",
       // Members must find each other before they are ready: readiness means being in the group.
@@ -184,9 +184,10 @@ function renderHeadlessService(context: RenderContext): Service {
 }
 
 /**
- * NAME-primary: where to write. With a single primary it is applied without a selector: the agent of the primary sets
- * that to one Pod by name, in one write, because moving a role label from Pod to Pod takes ten times as long to arrive.
- * What is never sent from here, server-side apply leaves to the agents. With several primaries it follows the role label.
+ * The Service NAME-primary, for writes. In single-primary mode it is applied without a selector,
+ * and server-side apply leaves that field to the agents. The primary's agent selects its Pod by
+ * name in one write, which takes effect ten times faster than moving a role label between Pods. In
+ * multi-primary mode the Service selects by role label.
  */
 function renderPrimaryService(context: RenderContext): Service {
   const { cluster, spec } = context;
@@ -195,7 +196,7 @@ function renderPrimaryService(context: RenderContext): Service {
   return clientService(context, { name, options: spec.services.primary, selector });
 }
 
-/** NAME-replicas: where to read. */
+/** The Service NAME-replicas, for reads. */
 function renderReplicasService(context: RenderContext): Service {
   const { cluster, spec } = context;
   const name = replicasServiceName(cluster.metadata.name);
@@ -216,39 +217,43 @@ type ClientService = {
 function clientService(context: RenderContext, wanted: ClientService): Service {
   const { annotations, externalTrafficPolicy, type, loadBalancerSourceRanges: ranges } =
     wanted.options;
-  // The API server refuses source ranges on a Service that is no load balancer.
+  // The API server refuses source ranges on a Service that is not a load balancer.
   const sources = type === "LoadBalancer" && ranges
-    ? { loadBalancerSourceRanges: ranges.map(asBlock) }
+    ? { loadBalancerSourceRanges: ranges.map(toCidrBlock) }
     : {};
   // It also refuses a traffic policy on a Service that is not reachable from outside.
   const traffic = type !== "ClusterIP" && externalTrafficPolicy ? { externalTrafficPolicy } : {};
   return {
-    ...envelope(context, { type: services, name: wanted.name }, annotations),
+    ...objectHeader(context, { type: services, name: wanted.name }, annotations),
     spec: { type, ...sources, ...traffic, ...wanted.selector, ports: PORTS },
   };
 }
 
 /**
- * Draining a node moves one member, waits until it is ONLINE again, and only then the next: a quorum is always there.
- * A Pod that is not ready may always go, or it would hold up a drain, and its own replacement, for ever; but not where
- * the data of a group lives in its Pods, and another one may be needed for what it holds.
+ * Node drains evict one member at a time and wait until it is ONLINE again, which keeps the quorum.
+ * An unready Pod may always be evicted, because it would otherwise block drains and its own
+ * replacement forever. The exception is a group without persistent volumes, where that Pod may hold
+ * data that is still needed.
  */
 function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
   const { cluster: { metadata, status }, spec } = context;
-  const mayLose = spec.volumeClaimTemplate !== undefined || status?.bootstrap === undefined;
+  const mayEvictUnready = spec.volumeClaimTemplate !== undefined || status?.bootstrap === undefined;
   return {
-    ...envelope(context, { type: podDisruptionBudgets, name: disruptionBudgetName(metadata.name) }),
+    ...objectHeader(context, {
+      type: podDisruptionBudgets,
+      name: disruptionBudgetName(metadata.name),
+    }),
     spec: {
       maxUnavailable: 1,
       selector: { matchLabels: selectorLabels(metadata.name) },
-      ...(mayLose && { unhealthyPodEvictionPolicy: "AlwaysAllow" }),
+      ...(mayEvictUnready && { unhealthyPodEvictionPolicy: "AlwaysAllow" }),
     },
   };
 }
 
 /**
- * spec.ipAllowlist: with a network policy everybody else is kept out, but for the kubelet of a member's own node, which
- * Kubernetes always lets in. The members have to reach each other, and a backup is copied from one of them.
+ * Enforces spec.ipAllowlist with a NetworkPolicy. It also admits the members themselves and the
+ * backup Jobs. Kubernetes always admits the kubelet of a member's node.
  */
 function renderNetworkPolicy(context: RenderContext): NetworkPolicy[] {
   const { cluster: { metadata: { name } }, spec: { ipAllowlist } } = context;
@@ -257,10 +262,10 @@ function renderNetworkPolicy(context: RenderContext): NetworkPolicy[] {
   const from = [
     { podSelector: members },
     { podSelector: { matchLabels: { [CLIENT_LABEL]: name } } },
-    ...ipAllowlist.map((address) => ({ ipBlock: { cidr: asBlock(address) } })),
+    ...ipAllowlist.map((address) => ({ ipBlock: { cidr: toCidrBlock(address) } })),
   ];
   return [{
-    ...envelope(context, { type: networkPolicies, name: networkPolicyName(name) }),
+    ...objectHeader(context, { type: networkPolicies, name: networkPolicyName(name) }),
     spec: { podSelector: members, policyTypes: ["Ingress"], ingress: [{ from }] },
   }];
 }

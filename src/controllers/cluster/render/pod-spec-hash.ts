@@ -1,13 +1,16 @@
-// What somebody has asked for of a Cluster's Pods, as a short text that each Pod carries. Pure.
+// Hashes the spec fields that determine a member's Pod. A changed hash triggers a rolling restart.
 //
-// Of the spec alone: what another version of the operator makes of the same spec does not count, nor does a new field with a
-// default. A test holds the texts of some specs: one that changed would restart every member of every Cluster.
+// Only the spec is hashed, so neither a new operator's rendering nor a new field with a default may
+// change the hash. A test pins some hashes: changing one would restart every member of every
+// Cluster.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 
-/** The parts of a spec from which Pods are made. What has changed in a my.cnf their agents say. */
-export const ASKED = [
+/**
+ * The spec fields that Pods are created from. The agents report changes inside my.cnf separately.
+ */
+export const POD_SPEC_FIELDS = [
   "affinity",
   "archive",
   "config",
@@ -28,15 +31,15 @@ export const ASKED = [
   "version",
 ] as const satisfies readonly (keyof ClusterSpec)[];
 
-export function askedOf(spec: ClusterSpec, besides?: keyof ClusterSpec): string {
-  const fields = ASKED.filter((field) => field !== besides);
-  const asked = Object.fromEntries(fields.map((field) => [field, spec[field]]));
-  asked["metrics"] = spec.metrics?.exporterImage;
-  // What is left in the spec of settings that were taken back.
+export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec): string {
+  const fields = POD_SPEC_FIELDS.filter((field) => field !== excludedField);
+  const hashed = Object.fromEntries(fields.map((field) => [field, spec[field]]));
+  hashed["metrics"] = spec.metrics?.exporterImage;
+  // An empty object, left behind when settings are removed, must hash like an absent field.
   for (const field of ["mysqld", "resources", "podMetadata"] as const) {
-    if (Object.keys(spec[field] ?? {}).length === 0) delete asked[field];
+    if (Object.keys(spec[field] ?? {}).length === 0) delete hashed[field];
   }
-  // 2 processors are "2" as well.
-  const text = JSON.stringify(asked, (_, value) => typeof value === "number" ? `${value}` : value);
+  // Numbers are hashed as strings, so that `cpu: 2` equals `cpu: "2"`.
+  const text = JSON.stringify(hashed, (_, value) => typeof value === "number" ? `${value}` : value);
   return fingerprint(JSON.parse(text));
 }

@@ -1,15 +1,15 @@
-// The StatefulSet of a Cluster and its Pod template.
+// Renders a Cluster's StatefulSet and its Pod template.
 //
-// Parallel: after a complete outage every member must be up before one can be chosen. OnDelete: a change
-// of the template restarts nothing by itself; who restarts members, and in which order, is the operator.
-// The selector and the claim templates can never change after the first apply.
+// Pod management is Parallel, because after a complete outage all members must be running before
+// one is chosen to reboot the group. The update strategy is OnDelete, because the operator controls
+// the restart order. The selector and the claim templates are immutable.
 
 import {
   AGENT_IMAGE_ANNOTATION,
   APP_INSTANCE_LABEL,
   APP_NAME_LABEL,
-  ASKED_ANNOTATION,
-  BESIDES_RESOURCES_ANNOTATION,
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
   selectorLabels,
   SERVER_IMAGE_ANNOTATION,
 } from "../../../api/labels.ts";
@@ -26,9 +26,9 @@ import {
   type TopologySpreadConstraint,
 } from "../../../api/kinds.ts";
 import { AGENT_PORT } from "../../../api/agent/pod-paths.ts";
-import { askedOf } from "./pod-spec-hash.ts";
+import { podSpecHash } from "./pod-spec-hash.ts";
 import { renderInitContainers, renderServerContainer } from "./containers.ts";
-import { envelope, type RenderContext } from "./context.ts";
+import { objectHeader, type RenderContext } from "./context.ts";
 import { renderExporter } from "./exporter.ts";
 import { renderClaimTemplates, renderVolumes } from "./volumes.ts";
 
@@ -41,7 +41,7 @@ export function renderStatefulSet(context: RenderContext): StatefulSet {
   const name = cluster.metadata.name;
   const claims = renderClaimTemplates(context);
   return {
-    ...envelope(context, { type: statefulSets, name: statefulSetName(name) }),
+    ...objectHeader(context, { type: statefulSets, name: statefulSetName(name) }),
     spec: {
       replicas: members,
       serviceName: headlessServiceName(name),
@@ -49,9 +49,9 @@ export function renderStatefulSet(context: RenderContext): StatefulSet {
       updateStrategy: { type: "OnDelete" },
       selector: { matchLabels: selectorLabels(name) },
       persistentVolumeClaimRetentionPolicy: {
-        // What goes with the Cluster is decided when it goes (deletion.ts).
+        // Volume deletion is decided when the Cluster is deleted (operations/delete-volumes.ts).
         whenDeleted: "Retain",
-        // A member that leaves may come back; its data then saves a clone.
+        // A removed member may be added again; keeping its data avoids a clone.
         whenScaled: "Retain",
       },
       template: renderPodTemplate(context),
@@ -60,7 +60,7 @@ export function renderStatefulSet(context: RenderContext): StatefulSet {
   };
 }
 
-/** The operator's version is left out of the labels: a new operator alone must not change the template. */
+/** The labels omit the operator's version, so that the version alone never changes the template. */
 function renderPodTemplate(context: RenderContext): PodTemplateSpec {
   const { cluster, spec } = context;
   const name = cluster.metadata.name;
@@ -75,11 +75,12 @@ function renderPodTemplate(context: RenderContext): PodTemplateSpec {
       annotations: {
         "prometheus.io/scrape": "true",
         "prometheus.io/port": String(AGENT_PORT),
-        // Else the cluster autoscaler keeps every node with a member: by itself it takes them for data.
+        // Otherwise the cluster autoscaler treats these emptyDirs as data and never removes the
+        // node.
         ...(spec.volumeClaimTemplate !== undefined && { [EVICT_ANNOTATION]: "run,tmp" }),
         ...spec.podMetadata?.annotations,
-        [ASKED_ANNOTATION]: askedOf(spec),
-        [BESIDES_RESOURCES_ANNOTATION]: askedOf(spec, "resources"),
+        [POD_SPEC_HASH_ANNOTATION]: podSpecHash(spec),
+        [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(spec, "resources"),
         [AGENT_IMAGE_ANNOTATION]: context.settings.agentImage,
         [SERVER_IMAGE_ANNOTATION]: context.serverImage,
       },
@@ -114,7 +115,7 @@ function renderPod(context: RenderContext): PodSpec {
 function renderPlacement({ cluster, spec }: RenderContext): Partial<PodSpec> {
   const labelSelector = { matchLabels: selectorLabels(cluster.metadata.name) };
   const placement: Partial<PodSpec> = {
-    affinity: (spec.affinity as PodSpec["affinity"]) ?? apartFromEachOther(labelSelector),
+    affinity: (spec.affinity as PodSpec["affinity"]) ?? defaultAntiAffinity(labelSelector),
     nodeSelector: { "kubernetes.io/os": "linux", ...spec.nodeSelector },
   };
   if (spec.tolerations !== undefined) {
@@ -132,7 +133,7 @@ function renderPlacement({ cluster, spec }: RenderContext): Partial<PodSpec> {
 }
 
 /** Preferred, not required: a Cluster must also start on fewer nodes than it has members. */
-function apartFromEachOther(labelSelector: object): Record<string, unknown> {
+function defaultAntiAffinity(labelSelector: object): Record<string, unknown> {
   const term = { labelSelector, topologyKey: "kubernetes.io/hostname" };
   return {
     podAntiAffinity: {

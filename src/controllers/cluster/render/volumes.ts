@@ -14,7 +14,7 @@ import {
   rootPasswordSecretName,
 } from "../../../api/names.ts";
 import type { Container, StatefulSet, Volume } from "../../../api/kinds.ts";
-import { PLACES } from "../../../api/agent/pod-paths.ts";
+import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import { storageVolumes } from "../../jobs/storage-volumes.ts";
 import type { RenderContext } from "./context.ts";
 import { exporterMounts, exporterVolumes } from "./exporter.ts";
@@ -22,7 +22,7 @@ import { exporterMounts, exporterVolumes } from "./exporter.ts";
 type Mount = NonNullable<Container["volumeMounts"]>[number];
 type ClaimTemplate = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>[number];
 
-/** Readable by the group that all containers run as (fsGroup), by nobody else. */
+/** Readable only by the owner and by the group that all containers run as (fsGroup). */
 const GROUP_READABLE = 0o440;
 const TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 
@@ -60,7 +60,7 @@ function passwordVolume(name: string, secretName: string): Volume {
   return { name, secret: { secretName, items, defaultMode: GROUP_READABLE } };
 }
 
-/** What Kubernetes would mount into every container by itself; here it is mounted into one. */
+/** The service account token volume, defined explicitly so that only the agent mounts it. */
 function apiTokenVolume(): Volume {
   const namespace = { path: "namespace", fieldRef: { fieldPath: "metadata.namespace" } };
   return {
@@ -68,7 +68,7 @@ function apiTokenVolume(): Volume {
     projected: {
       defaultMode: GROUP_READABLE,
       sources: [
-        // 3607, which Kubernetes itself uses, would make the API server prolong it to a year.
+        // Not 3607, Kubernetes' own value, which the API server would extend to one year.
         { serviceAccountToken: { path: "token", expirationSeconds: 3600 } },
         { configMap: { name: "kube-root-ca.crt", items: [{ key: "ca.crt", path: "ca.crt" }] } },
         { downwardAPI: { items: [namespace] } },
@@ -77,12 +77,12 @@ function apiTokenVolume(): Volume {
   };
 }
 
-/** What every container has: the data, the memory volume and a place for temporary files. */
+/** The mounts of every container: the data, the shared memory volume and /tmp. */
 export function sharedMounts({ spec }: RenderContext): Mount[] {
   const data = spec.volumeClaimTemplate?.metadata.name ?? DEFAULT_DATA_VOLUME;
   return [
-    { name: data, mountPath: PLACES.volume, subPath: "mysql" },
-    { name: "run", mountPath: PLACES.run },
+    { name: data, mountPath: POD_PATHS.volume, subPath: "mysql" },
+    { name: "run", mountPath: POD_PATHS.run },
     { name: "tmp", mountPath: "/tmp" },
   ];
 }
@@ -90,24 +90,27 @@ export function sharedMounts({ spec }: RenderContext): Mount[] {
 export function tlsMounts({ spec }: RenderContext): Mount[] {
   return spec.sslSecret === undefined
     ? []
-    : [{ name: "ssl", mountPath: PLACES.tls, readOnly: true }];
+    : [{ name: "ssl", mountPath: POD_PATHS.tls, readOnly: true }];
 }
 
-/** What the containers of the operator's image have besides. */
+/** The additional mounts of the containers that run the operator's image. */
 export function settingsMounts({ spec }: RenderContext): Mount[] {
   const mounts: Mount[] = [
-    { name: "agent-files", mountPath: PLACES.agent },
-    { name: "config", mountPath: PLACES.config, readOnly: true },
-    { name: "root-password", mountPath: PLACES.rootPassword, readOnly: true },
-    { name: "agent-password", mountPath: PLACES.agentPassword, readOnly: true },
+    { name: "agent-files", mountPath: POD_PATHS.agent },
+    { name: "config", mountPath: POD_PATHS.config, readOnly: true },
+    { name: "root-password", mountPath: POD_PATHS.rootPassword, readOnly: true },
+    { name: "agent-password", mountPath: POD_PATHS.agentPassword, readOnly: true },
   ];
   if (spec.config !== undefined) {
-    mounts.push({ name: "user-config", mountPath: PLACES.userConfig, readOnly: true });
+    mounts.push({ name: "user-config", mountPath: POD_PATHS.userConfig, readOnly: true });
   }
   return mounts;
 }
 
-/** What only the running agent has: the API token, the archive, and the original's backup volume if one is given. */
+/**
+ * The mounts that only the agent sidecar has: the API token, the exporter's Secret, the archive,
+ * and the volume of spec.backupVolumeClaimTemplate.
+ */
 export function agentMounts(context: RenderContext): Mount[] {
   const { spec } = context;
   const mounts: Mount[] = [

@@ -1,7 +1,7 @@
-// The recovery window of a Cluster and its condition Archiving, from the primary's report. Pure.
+// Derives the recovery window and the condition Archiving from the primary's report.
 //
-// The window is the last one reported for the current epoch: it stays restorable while no agent
-// reports. The condition describes the present, and is True only on a recent checkpoint.
+// The window is the last one reported for the current epoch, because it stays restorable while no
+// agent reports. The condition describes the present, and is True only with a recent checkpoint.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { findCondition, type NewCondition } from "../../../api/conditions.ts";
@@ -9,20 +9,20 @@ import { epochOf } from "../../../api/backup/log-archive.ts";
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { Instance } from "../model/instances.ts";
-import type { Settled } from "../operations/effective-spec.ts";
+import type { EffectiveSpec } from "../operations/effective-spec.ts";
 
 export type ArchiveFacts = {
   readonly cluster: Cluster;
-  /** ONLINE ones only: a former primary's last report is out of date. */
+  /** Only ONLINE primaries, because a former primary's last report is out of date. */
   readonly primaries: readonly Instance[];
-  readonly stopping: Settled["stopping"];
+  readonly stopping: EffectiveSpec["stopping"];
   /** Milliseconds since 1970. */
   readonly now: number;
 };
 
-type Verdict = Pick<NewCondition, "status" | "reason" | "message">;
+type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
-/** Beyond spec.archive.intervalSeconds. Agents report once a minute, and clocks differ. */
+/** Added to spec.archive.intervalSeconds. Allows for once-a-minute reports and clock skew. */
 const MAX_CHECKPOINT_AGE_MS = 300_000;
 
 export function deriveRecoveryWindow(
@@ -35,13 +35,15 @@ export function deriveRecoveryWindow(
   return reportedWindow(cluster, primaries) ?? (isCurrent ? stored : undefined);
 }
 
-export function judgeArchiving(facts: ArchiveFacts): Verdict {
+export function deriveArchivingCondition(facts: ArchiveFacts): ConditionState {
   const { cluster, primaries, stopping, now } = facts;
   const archive = cluster.spec?.archive;
   if (archive === undefined) {
     return no("NoArchive", "Point-in-time recovery is off: spec.archive is not set");
   }
-  if (stopping !== undefined) return no(stopping.reason, "Nothing is archived while members stop");
+  if (stopping !== undefined) {
+    return no(stopping.reason, "Nothing is archived while the members are stopped");
+  }
   if (currentEpoch(cluster) === undefined) {
     return no("NoGroup", "Archiving starts when the group has been created");
   }
@@ -54,28 +56,30 @@ export function judgeArchiving(facts: ArchiveFacts): Verdict {
   if (reported !== undefined && now - timeOf(reported) > maxAgeMs) {
     return no(
       "ArchiveLate",
-      `The archive's newest checkpoint is of ${reported.latest}. See the log of the primary's agent`,
+      `The archive's newest checkpoint is from ${reported.latest}. ` +
+        "See the log of the primary's agent",
     );
   }
   if (primaries.some(({ report }) => report?.lacksBackup)) {
     return no(
       "NoBackup",
-      "Point-in-time recovery is not possible: the archive's storage has no backup from which the archive is unbroken. " +
-        "Create a physical Backup with the storageProvider of spec.archive; a BackupSchedule with that storage does so by itself",
+      "Point-in-time recovery is not possible: the archive's storage has no backup that the " +
+        "archived binary logs continue without a gap. Create a physical Backup with the " +
+        "storageProvider of spec.archive; a BackupSchedule with that storage does so automatically",
     );
   }
   if (reported?.earliest !== undefined) {
     const message = "Binary logs are archived; status.recoveryWindow has the restorable times";
     return { status: "True", reason: "Archived", message };
   }
-  return reported === undefined && unresolvedFailure(facts) || unconfirmed(primaries);
+  return reported === undefined && unresolvedFailure(facts) || unconfirmedCondition(primaries);
 }
 
 /**
- * A restart or a failover does not end a reported failure. Only a checkpoint does, or a primary
- * without a failure if no agent has ever reported a window, as older agents do not.
+ * Keeps a reported archive failure across restarts and failovers. A new checkpoint clears it. Older
+ * agents report no recovery window, so with them a primary that reports no failure clears it.
  */
-function unresolvedFailure({ cluster, primaries }: ArchiveFacts): Verdict | undefined {
+function unresolvedFailure({ cluster, primaries }: ArchiveFacts): ConditionState | undefined {
   const before = findCondition(cluster.status?.conditions, "Archiving");
   const expectsReport = primaries.length === 0 || deriveRecoveryWindow(cluster, []) !== undefined;
   return before?.reason === "ArchiveLate" && expectsReport
@@ -83,17 +87,18 @@ function unresolvedFailure({ cluster, primaries }: ArchiveFacts): Verdict | unde
     : undefined;
 }
 
-function unconfirmed([primary]: readonly Instance[]): Verdict {
+function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
   if (primary === undefined) {
     const message = "No ONLINE primary reports on the archive; see the condition Available";
     return { status: "Unknown", reason: "NoPrimary", message };
   }
   const message = `The agent of ${primary.name} has not reported a recovery window yet. ` +
-    "If this lasts, see the condition Applied: its Pod may predate spec.archive, or its agent may be of an older version";
+    "If this persists, see the condition Applied: its Pod may predate spec.archive, " +
+    "or its agent may be an older version";
   return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
 }
 
-/** In a multi-primary group, the one that reaches furthest. */
+/** The reported window of the current epoch. With several primaries, the one that ends latest. */
 function reportedWindow(
   cluster: Cluster,
   primaries: readonly Instance[],
@@ -111,6 +116,6 @@ function timeOf({ latest }: RecoveryWindow): number {
   return parseTime(latest) ?? 0;
 }
 
-function no(reason: Verdict["reason"], message: string): Verdict {
+function no(reason: ConditionState["reason"], message: string): ConditionState {
   return { status: "False", reason, message };
 }

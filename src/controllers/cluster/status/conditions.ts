@@ -1,104 +1,66 @@
-// The conditions of a Cluster: each a short ladder, the first rung that fits gives status, reason and
-// message. Pure.
+// Derives the conditions of a Cluster. In each function, the first matching check decides.
 //
-//   Ready        every member is ONLINE, and no change of the spec is refused
-//   Available    there is a primary with a quorum that takes writes, whatever else is wrong
-//   Progressing  something moves by itself towards Ready
-//   Degraded     the group has lost members that it had, or its redundancy is less than it looks
-//   Upgradeable  the version may be changed now
-//   Applied      everything in the spec has reached the members
-//   Archiving    point-in-time recovery reaches up to now (archiving.ts)
-//   Reconciling, Stalled   the same for deployment tools (progress.ts)
-// A message says what is waited for and what a person can do; `kubectl describe` alone must explain.
+//   Ready: every member is ONLINE, and no change to the spec is refused
+//   Available: a primary has quorum and accepts writes, whatever else is wrong
+//   Progressing: the Cluster is moving towards Ready without user action
+//   Degraded: the group has lost members, or has less redundancy than it appears to have
+//   Upgradeable: the MySQL version may be changed now
+//   Applied: everything in the spec has reached the members
+//   Archiving: point-in-time recovery is possible up to now (archiving.ts)
+//   Reconciling, Stalled: a summary for deployment tools (progress.ts)
+//
+// Each message gives the blocking reason and the remedy, so that `kubectl describe` is enough.
 
-import type { NewCondition, Reason, WaitReason } from "../../../api/conditions.ts";
-import { findCondition } from "../../../api/conditions.ts";
-import { isFindingReason } from "../../../api/agent/findings.ts";
-import { pendingChanges } from "./pending-changes.ts";
-import type { Instance } from "../model/instances.ts";
+import type { NewCondition, Reason } from "../../../api/conditions.ts";
+import {
+  type ConditionFacts,
+  describeMembers,
+  hasLostMembers,
+  isBlockedByDisk,
+  isStartingAfterStop,
+  type MemberSummary,
+  mostSevereReason,
+  PERSISTENT_REASONS,
+  type ReconcileOutcome,
+} from "./member-health.ts";
+import { describePendingChanges } from "./pending-changes.ts";
 import { describePoint } from "../../jobs/restored-point.ts";
-import type { ClusterPlan } from "../plan.ts";
-import { describeProblems, type Problem, withEffect } from "./problems.ts";
-import { describeUpdate, judgeProgress, type Verdict, writesStatefulSet } from "./progress.ts";
-import type { Settled } from "../operations/effective-spec.ts";
+import { describeProblems, withEffect } from "./problems.ts";
+import {
+  type ConditionState,
+  deriveProgressConditions,
+  describeUpdate,
+  writesStatefulSet,
+} from "./progress.ts";
 import { ignoredSettings } from "../model/server-settings.ts";
-import { unfulfilledWish } from "../operations/switchover.ts";
-import type { ClusterSnapshot } from "../model/snapshot.ts";
-import { nextVersions, upgradeObstacles, versionsOf } from "../operations/upgrade-mysql.ts";
+import { describeBlockedSwitchover } from "../operations/switchover.ts";
+import {
+  describeAllowedVersions,
+  upgradeObstacles,
+  versionsOf,
+} from "../operations/upgrade-mysql.ts";
 
-/** One pass of the reconciler, as far as the status tells of it. */
-export type Pass = {
-  readonly snapshot: ClusterSnapshot;
-  readonly plan: ClusterPlan;
-  /** What went wrong in carrying out the plan, for people. */
-  readonly failure?: string;
-  /** Milliseconds since 1970. */
-  readonly now: number;
-};
-
-export type Census = {
-  readonly members: number;
-  readonly instances: readonly Instance[];
-  readonly online: readonly Instance[];
-  readonly primaries: readonly Instance[];
-  readonly archiving: Verdict;
-  readonly problems: readonly Problem[];
-};
-
-/** Commits of an ONLINE member wait: it is a member in name only. */
-const DISK: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
-
-/** Waits that end only when a person or a lost member comes, the gravest first. */
-const GRAVE: readonly WaitReason[] = [
-  "SplitBrain",
-  "DataLost",
-  "Diverged",
-  "ForeignData",
-  "CompleteOutage",
-  "Replaced",
-  "NoQuorum",
-  ...DISK,
-  "IncompatibleServer",
-  "TooManyConnections",
-  "ServerSlow",
-  "ActionFailed",
-];
-
-/** Grave waits that no ordinary start of stopped members passes through. */
-const LASTING: readonly WaitReason[] = [
-  "SplitBrain",
-  "DataLost",
-  "Diverged",
-  "ForeignData",
-  "DiskFull",
-];
-
-type Facts = Pass & Census & {
-  readonly created: boolean;
-  /** Not ONLINE, or as good as not. */
-  readonly absent: readonly Instance[];
-  /** All are to stop, and how far that is. */
-  readonly stopping: Settled["stopping"];
-};
-
-export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
-  const { cluster } = pass.snapshot;
+export function deriveConditions(
+  outcome: ReconcileOutcome,
+  summary: MemberSummary,
+): NewCondition[] {
+  const { cluster } = outcome.snapshot;
   const generation = cluster.metadata.generation;
   const facts = {
-    ...pass,
-    ...census,
+    ...outcome,
+    ...summary,
     created: cluster.status?.bootstrap?.at !== undefined,
-    stopping: pass.plan.verdict.state === "free" ? pass.plan.settled?.stopping : undefined,
-    // A Pod beyond them is on its way out.
-    absent: census.instances.filter((one) =>
-      one.ordinal < census.members && (one.state !== "Online" || isStuck(one))
+    stopping: outcome.plan.verdict.state === "free" ? outcome.plan.effective?.stopping : undefined,
+    // Pods with higher ordinals are being removed by a scale-down.
+    absent: summary.instances.filter((one) =>
+      one.ordinal < summary.members && (one.state !== "Online" || isBlockedByDisk(one))
     ),
-    primaries: census.primaries.filter((one) => !isStuck(one) && !one.report?.readOnly),
+    primaries: summary.primaries.filter((one) => !isBlockedByDisk(one) && !one.report?.readOnly),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
-  // A plan that leaves an absent member behind may become unnecessary when that member returns.
+  // A recovery plan that lists an absent member may become unnecessary when that member returns.
   const awaitsApproval = facts.stopping === undefined &&
-    census.instances.some(({ report }) =>
+    summary.instances.some(({ report }) =>
       report?.plan?.members.every(({ fate }) => fate !== "Absent")
     );
   const verdicts = {
@@ -108,8 +70,8 @@ export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
     Degraded: degraded(facts),
     Upgradeable: upgradeable(facts),
     Applied: main.applied,
-    Archiving: census.archiving,
-    ...judgeProgress(main, awaitsApproval),
+    Archiving: summary.archiving,
+    ...deriveProgressConditions(main, awaitsApproval),
   } as const;
   return Object.entries(verdicts).map(([type, verdict]) => ({
     type: type as keyof typeof verdicts,
@@ -118,115 +80,121 @@ export function deriveConditions(pass: Pass, census: Census): NewCondition[] {
   }));
 }
 
-const NO_PRIMARY = "No member is an ONLINE primary that takes writes";
+const NO_PRIMARY = "No member is an ONLINE primary that accepts writes";
 
-function ready(facts: Facts): Verdict {
+function ready(facts: ConditionFacts): ConditionState {
   const { plan, failure, online, instances, members, primaries, stopping } = facts;
-  const { settled, verdict } = plan;
+  const { effective, verdict } = plan;
   if (verdict.state !== "free" && verdict.state !== "paused") {
     return no(verdict.reason, verdict.message);
   }
   if (failure !== undefined) return no("ReconcileFailed", failure);
-  const refusals = settled?.refusals ?? [];
-  const { isRefused, hold = "" } = plan.rollout ?? {};
-  const tried = writesStatefulSet(plan)
+  const refusals = effective?.refusals ?? [];
+  const blocker = plan.rollout?.blocker;
+  const restartRefusals = writesStatefulSet(plan)
     ? []
-    : [plan.trial?.message ?? [], isRefused ? `Members are restarted ${hold}` : []].flat();
-  if (refusals.length + tried.length > 0) {
-    return no("ChangeRefused", [...refusals, ...tried].join(". "));
+    : [plan.trial?.message ?? [], blocker?.kind === "refused" ? blocker.message : []].flat();
+  if (refusals.length + restartRefusals.length > 0) {
+    return no("ChangeRefused", [...refusals, ...restartRefusals].join(". "));
   }
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   const count = `${online.length} of ${members} members are ONLINE`;
   const damage = withEffect(facts.problems, "unready");
-  if (online.length < members || instances.some(isStuck)) {
-    const missing = { message: `${count}. ${explain(facts)}` };
-    return no(shortfall(facts), describeProblems([missing, ...damage]));
+  if (online.length < members || instances.some(isBlockedByDisk)) {
+    const missing = { message: `${count}. ${describeMembers(facts)}` };
+    return no(reasonForMissingMembers(facts), describeProblems([missing, ...damage]));
   }
-  if (primaries.length === 0) return no("NoPrimary", `${count}. ${NO_PRIMARY}. ${explain(facts)}`);
+  if (primaries.length === 0) {
+    return no("NoPrimary", `${count}. ${NO_PRIMARY}. ${describeMembers(facts)}`);
+  }
   if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
-  if (settled?.leaving !== undefined) return no("Leaving", `${count}. ${settled.leaving}`);
+  if (effective?.scaleDown !== undefined) return no("Leaving", `${count}. ${effective.scaleDown}`);
   const { restoredTo } = facts.snapshot.cluster.status ?? {};
   const restored = restoredTo === undefined ? "" : `Restored to ${describePoint(restoredTo)}`;
-  const sentences = [count, explain(facts), restored].filter((sentence) => sentence !== "");
+  const sentences = [count, describeMembers(facts), restored].filter((sentence) => sentence !== "");
   return yes("AllMembersOnline", sentences.join(". "));
 }
 
-/** Why fewer members than wanted are ONLINE. */
-function shortfall(facts: Facts): Reason {
+/** The reason why fewer members than desired are ONLINE. */
+function reasonForMissingMembers(facts: ConditionFacts): Reason {
   const { plan: { verdict, outdated = [] }, absent, created } = facts;
-  const grave = gravest(facts);
-  if (grave !== undefined) return grave;
+  const severe = mostSevereReason(facts);
+  if (severe !== undefined) return severe;
   if (verdict.state === "paused") return verdict.reason;
   if (outdated.length > 0) return "PodOutdated";
   if (absent.some(({ problem }) => problem !== undefined)) return "PodPending";
   if (!created) return "Creating";
-  if (startsAgain(facts)) return "Rejoining";
-  return lostMembers(facts) ? "MembersNotOnline" : "Joining";
+  if (isStartingAfterStop(facts)) return "Rejoining";
+  return hasLostMembers(facts) ? "MembersNotOnline" : "Joining";
 }
 
-function available(facts: Facts): Verdict {
+function available(facts: ConditionFacts): ConditionState {
   const { primaries, instances, created, stopping } = facts;
   if (primaries.length > 0) {
     const names = primaries.map(({ name }) => name).join(", ");
     return yes("PrimaryOnline", `${names} ${primaries.length > 1 ? "accept" : "accepts"} writes`);
   }
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
-  if (!created) return no("NoGroup", `The group has not been created yet. ${explain(facts)}`);
-  if (instances.every(({ report }) => report === undefined)) {
-    return no("NoReport", `No agent has reported. ${explain(facts)}`);
+  if (!created) {
+    return no("NoGroup", `The group has not been created yet. ${describeMembers(facts)}`);
   }
-  return no(gravest(facts) ?? "NoPrimary", `${NO_PRIMARY}. ${explain(facts)}`);
+  if (instances.every(({ report }) => report === undefined)) {
+    return no("NoReport", `No agent has reported. ${describeMembers(facts)}`);
+  }
+  return no(mostSevereReason(facts) ?? "NoPrimary", `${NO_PRIMARY}. ${describeMembers(facts)}`);
 }
 
-function progressing(facts: Facts): Verdict {
+function progressing(facts: ConditionFacts): ConditionState {
   const { plan, failure, absent, created, stopping } = facts;
   const { verdict, outdated = [] } = plan;
   if (verdict.state !== "free") {
     return (verdict.reason === "Restoring" ? yes : no)(verdict.reason, verdict.message);
   }
-  if (failure !== undefined) return yes("ReconcileFailed", `Tried again: ${failure}`);
+  if (failure !== undefined) return yes("ReconcileFailed", `Retrying after an error: ${failure}`);
   if (stopping !== undefined) {
     const { message, reason } = stopping;
-    const isUnderWay = reason === "Restoring" || facts.snapshot.pods.length > 0;
-    return (isUnderWay ? yes : no)(reason, message);
+    const isInProgress = reason === "Restoring" || facts.snapshot.pods.length > 0;
+    return (isInProgress ? yes : no)(reason, message);
   }
   if (absent.length === 0) {
-    const { leaving } = plan.settled ?? {};
-    if (leaving !== undefined) return yes("Leaving", leaving);
+    const { scaleDown } = plan.effective ?? {};
+    if (scaleDown !== undefined) return yes("Leaving", scaleDown);
     const update = describeUpdate(facts.snapshot, plan);
-    return update === undefined ? no("Stable", "Nothing is under way") : yes("Updating", update);
+    return update === undefined
+      ? no("Stable", "No change is in progress")
+      : yes("Updating", update);
   }
-  const grave = gravest(facts);
-  if (grave !== undefined) return no(grave, explain(facts));
+  const severe = mostSevereReason(facts);
+  if (severe !== undefined) return no(severe, describeMembers(facts));
   if (outdated.length > 0) {
-    const isUnderWay = outdated.some(({ fate }) => fate !== "Kept");
-    return (isUnderWay ? yes : no)("PodOutdated", explain(facts));
+    const isInProgress = outdated.some(({ fate }) => fate !== "Kept");
+    return (isInProgress ? yes : no)("PodOutdated", describeMembers(facts));
   }
-  const isBack = startsAgain(facts) || lostMembers(facts);
-  const reason = !created ? "Creating" : isBack ? "Rejoining" : "Joining";
-  return yes(reason, explain(facts));
+  const isRejoining = isStartingAfterStop(facts) || hasLostMembers(facts);
+  const reason = !created ? "Creating" : isRejoining ? "Rejoining" : "Joining";
+  return yes(reason, describeMembers(facts));
 }
 
-function degraded(facts: Facts): Verdict {
+function degraded(facts: ConditionFacts): ConditionState {
   const { created, absent, stopping } = facts;
   const problems = withEffect(facts.problems, "unready", "degraded", "warning");
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
-  if (startsAgain(facts)) {
-    const lasting = gravest(facts, LASTING);
-    if (lasting !== undefined) return yes(lasting, explain(facts));
+  if (isStartingAfterStop(facts)) {
+    const persistent = mostSevereReason(facts, PERSISTENT_REASONS);
+    if (persistent !== undefined) return yes(persistent, describeMembers(facts));
     return no("Rejoining", "The members that were stopped are starting; see the condition Ready");
   }
-  if (created && absent.length > 0 && lostMembers(facts)) {
-    const message = describeProblems([{ message: explain(facts) }, ...problems]);
-    return yes(gravest(facts) ?? "MemberDown", message);
+  if (created && absent.length > 0 && hasLostMembers(facts)) {
+    const message = describeProblems([{ message: describeMembers(facts) }, ...problems]);
+    return yes(mostSevereReason(facts) ?? "MemberDown", message);
   }
   const [worst] = problems;
   if (worst === undefined) return no("AsExpected", "No member is missing");
   return (worst.effect === "warning" ? no : yes)(worst.reason, describeProblems(problems));
 }
 
-function upgradeable(facts: Facts): Verdict {
+function upgradeable(facts: ConditionFacts): ConditionState {
   const { snapshot, plan, absent, created, failure, stopping } = facts;
   const versions = versionsOf(snapshot.reports.values());
   const [version] = versions;
@@ -237,87 +205,44 @@ function upgradeable(facts: Facts): Verdict {
   if (!created || version === undefined) return no("NoGroup", "The group has not been created yet");
   if (failure !== undefined) return no("ReconcileFailed", failure);
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
-  if (absent.length > 0) return no("MembersNotOnline", explain(facts));
-  const where = `The members run ${version}: they can go to ${nextVersions(version)}`;
+  if (absent.length > 0) return no("MembersNotOnline", describeMembers(facts));
+  const where = `The members run ${version} and can change to ${describeAllowedVersions(version)}`;
   const obstacles = upgradeObstacles(snapshot.reports.values());
   if (obstacles.length === 0) return yes("AsExpected", where);
-  return no("UpgradeObstacle", `${where}. In the way of the next series: ${obstacles.join(". ")}`);
-}
-
-function applied(
-  { snapshot, plan: { rollout, settled, verdict }, failure, instances, problems }: Facts,
-): Verdict {
-  if (verdict.state !== "free") return no(verdict.reason, verdict.message);
-  if (failure !== undefined) return no("ReconcileFailed", failure);
-  const refusals = settled?.refusals ?? [];
-  const pending = pendingChanges(snapshot, instances, rollout);
-  const ignored = ignoredSettings(snapshot);
-  const wish = unfulfilledWish(snapshot, instances);
-  const under = (reason: Reason, messages: readonly string[]): Omit<Verdict, "status">[] =>
-    messages.map((message) => ({ reason, message }));
-  const all = [
-    ...under("ChangeRefused", refusals),
-    ...under("RestartNeeded", pending === undefined ? [] : [pending]),
-    ...under("SettingIgnored", ignored),
-    ...withEffect(problems, "unapplied"),
-    ...under("MembersNotOnline", wish),
-  ];
-  if (all[0] === undefined) return yes("AsExpected", "Every member runs with what the spec says");
-  return no(all[0].reason, describeProblems(all));
-}
-
-/** All were stopped on purpose, and are not all back yet. */
-function startsAgain({ absent, snapshot: { cluster: { status } } }: Facts): boolean {
-  return status?.stopped !== undefined && absent.length > 0;
-}
-
-/**
- * Whether an absent member was in the group before. Once that is so it stays so until all are back,
- * because a Pod that was replaced has told nothing yet.
- */
-function lostMembers({ snapshot: { cluster }, absent, created }: Facts): boolean {
-  if (!created) return false;
-  const before = cluster.status;
-  const was = findCondition(before?.conditions, "Degraded");
-  if (was?.status === "True" && !isFindingReason(was.reason)) return true;
-  return absent.some((instance) =>
-    before?.instances?.find(({ name }) => name === instance.name)?.state === "Online" ||
-    instance.report?.hasData && !isEntering(instance)
+  return no(
+    "UpgradeObstacle",
+    `${where}. Obstacles to the next release series: ${obstacles.join(". ")}`,
   );
 }
 
-const ENTERING = ["create-cluster", "record-bootstrap", "add-instance"];
-
-/** A new member gets its data before it is ONLINE, and is ONLINE before its Pod is Ready. */
-function isEntering({ state, report }: Instance): boolean {
-  return ENTERING.includes(report?.action?.type ?? "") ||
-    report?.state === "Online" && state === "Recovering";
+function applied(
+  { snapshot, plan: { rollout, effective, verdict }, failure, instances, problems }: ConditionFacts,
+): ConditionState {
+  if (verdict.state !== "free") return no(verdict.reason, verdict.message);
+  if (failure !== undefined) return no("ReconcileFailed", failure);
+  const refusals = effective?.refusals ?? [];
+  const pending = describePendingChanges(snapshot, rollout);
+  const ignored = ignoredSettings(snapshot);
+  const switchover = describeBlockedSwitchover(snapshot, instances);
+  const withReason = (
+    reason: Reason,
+    messages: readonly string[],
+  ): Omit<ConditionState, "status">[] => messages.map((message) => ({ reason, message }));
+  const all = [
+    ...withReason("ChangeRefused", refusals),
+    ...withReason("RestartNeeded", pending === undefined ? [] : [pending]),
+    ...withReason("SettingIgnored", ignored),
+    ...withEffect(problems, "unapplied"),
+    ...withReason("MembersNotOnline", switchover),
+  ];
+  if (all[0] === undefined) return yes("AsExpected", "The spec is applied to every member");
+  return no(all[0].reason, describeProblems(all));
 }
 
-function isStuck({ report }: Instance): boolean {
-  return report?.waiting !== undefined && DISK.includes(report.waiting.reason);
-}
-
-function gravest({ instances, problems }: Facts, among = GRAVE): Reason | undefined {
-  const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
-  const grave = among.find((reason) => waits.has(reason));
-  // The agents call a group without its metadata foreign. The finding has the cause and the remedy.
-  const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
-  return grave === "ForeignData" && isMetadata ? "MetadataDamaged" : grave;
-}
-
-/** One clause for each instance that is not ONLINE, waits for something or takes no writes though it is a primary, then what becomes of outdated Pods. */
-function explain({ instances, plan: { outdated = [] } }: Facts): string {
-  const clauses = instances
-    .filter(({ state, report }) => state !== "Online" || report?.waiting || report?.readOnly)
-    .map(({ name, state, message }) => `${name} is ${state}${message ? ` (${message})` : ""}`);
-  return [clauses.join("; "), ...outdated.map(({ message }) => message)].join(". ");
-}
-
-function yes(reason: Reason, message: string): Verdict {
+function yes(reason: Reason, message: string): ConditionState {
   return { status: "True", reason, message };
 }
 
-function no(reason: Reason, message: string): Verdict {
+function no(reason: Reason, message: string): ConditionState {
   return { status: "False", reason, message };
 }

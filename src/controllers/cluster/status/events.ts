@@ -1,88 +1,93 @@
-// Every Event that this controller can emit, and when: only on a change, found by comparing the stored
-// status with the derived one. Pure. Because the stored status survives the operator, so does the knowledge
-// of what was said already: a restart repeats nothing.
+// Defines the Events of a Cluster and derives them by comparing the stored status with the new one.
+// The stored status survives an operator restart, so a restart repeats no Event.
 
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import { type Condition, type ConditionType, findCondition } from "../../../api/conditions.ts";
 import { FINDING_REASONS, isFindingReason } from "../../../api/agent/findings.ts";
 import { sameJson } from "../../../base/json.ts";
 import type { EventContent } from "../../write/recorder.ts";
-import type { Action, Performed } from "../../write/apply.ts";
-import { NOT_YET } from "./pending-changes.ts";
-import { alreadyExists, type ClusterVerdict } from "../classify.ts";
-import type { OwnStatus } from "./status.ts";
+import type { Action, WriteResults } from "../../write/apply.ts";
+import { type PendingChanges, summarizeChanges } from "./pending-changes.ts";
+import { alreadyExists, type ClusterVerdict } from "../model/verdict.ts";
+import type { OperatorStatus } from "./status.ts";
 
-/** The catalogue; README.md has the same table, and a test compares them. */
+/** The Events table in deploy/docs/reference/status.md is generated from this list. */
 export const EVENTS = {
-  Synced: { type: "Normal", when: "objects were made or changed and every write succeeded" },
-  ErrResourceExists: { type: "Warning", when: "an object under a name that we need is not ours" },
-  FailedValidation: { type: "Warning", when: "the spec, or the my.cnf that it names, is refused" },
+  Synced: { type: "Normal", when: "objects were created or updated and every write succeeded" },
+  ErrResourceExists: {
+    type: "Warning",
+    when: "an object that the Cluster does not own has a name that it needs",
+  },
+  FailedValidation: {
+    type: "Warning",
+    when: "the spec, or the my.cnf that it refers to, is invalid",
+  },
   ReferenceMissing: { type: "Warning", when: "a Secret or ConfigMap, or a key in it, is missing" },
   Restoring: {
     type: "Normal",
-    when: "the data of a backup is brought to the first volume, for which the members stop",
+    when: "a backup is being restored to the first member's volume while the members are stopped",
   },
   RestoreFailed: { type: "Warning", when: "a backup could not be restored" },
   ChangeRefused: {
     type: "Warning",
-    when:
-      "a change of a running Cluster is not carried out, or was tried and no server would start with it",
+    when: "a change to a running Cluster is refused, or fails the preflight check",
   },
   PodReplaced: {
     type: "Normal",
-    when: "a Pod that never started is made anew, because what it was made from has changed",
+    when: "a Pod that never started is recreated, because its template or configuration changed",
   },
   MemberRestarted: {
     type: "Normal",
-    when: "a member is restarted, because of a change or because somebody asked for it",
+    when: "a rolling restart evicts a member, after a change or on request",
   },
   AgentReplaced: {
     type: "Normal",
-    when: "a member's agent becomes that of this version, and its mysqld goes on",
+    when: "a member's agent is upgraded in place, without restarting mysqld",
   },
-  SettingIgnored: { type: "Warning", when: "a server setting of the user does not count" },
-  RestartNeeded: { type: "Normal", when: "a change waits for the restart of members" },
+  SettingIgnored: { type: "Warning", when: "a setting in my.cnf or spec.mysqld is ignored" },
+  RestartNeeded: { type: "Normal", when: "a change takes effect only after members restart" },
   ReconcileFailed: { type: "Warning", when: "a request to the API server failed" },
   Ready: { type: "Normal", when: "every member has become ONLINE" },
   Available: { type: "Normal", when: "a primary accepts writes again, or for the first time" },
-  Unavailable: { type: "Warning", when: "there is no ONLINE primary any more" },
-  Stopped: { type: "Normal", when: "the members stop, because spec.stopped is set" },
+  Unavailable: { type: "Warning", when: "there is no longer an ONLINE primary" },
+  Stopped: { type: "Normal", when: "the members are stopping, because spec.stopped is set" },
   Archived: { type: "Normal", when: "point-in-time recovery has become possible up to now" },
   ArchiveUnconfirmed: {
     type: "Normal",
     when: "the primary has not reported a recovery window yet",
   },
   NoBackup: { type: "Warning", when: "point-in-time recovery needs a new Backup" },
-  ArchiveLate: { type: "Warning", when: "binary logs are not archived any more" },
+  ArchiveLate: { type: "Warning", when: "binary log archiving is failing or lagging" },
   RestartObstacle: {
     type: "Warning",
-    when: "after a complete outage the group could not be started again",
+    when: "something would prevent the group's reboot from a complete outage",
   },
   Degraded: { type: "Warning", when: "the group has lost a member" },
   Recovered: { type: "Normal", when: "the Cluster is no longer degraded" },
   PrimaryChanged: { type: "Normal", when: "another member has become primary" },
-  InstanceRestarted: { type: "Warning", when: "mysqld ended and was started again inside its Pod" },
+  InstanceRestarted: { type: "Warning", when: "mysqld exited and was restarted inside its Pod" },
   InstanceWaiting: {
     type: "Normal",
-    when: "an agent has begun to wait; the message has its reason",
+    when: "an agent starts waiting for something that normally resolves by itself",
   },
   InstanceStuck: {
     type: "Warning",
-    when: "the same, for a reason that needs a member or a person",
+    when: "an agent starts waiting for a lost member or for user action",
   },
 } as const satisfies Record<string, { type: EventContent["type"]; when: string }>;
 
 export type EventReason = keyof typeof EVENTS;
 
-export type Change = {
+export type StatusChange = {
   readonly before: ClusterStatus | undefined;
-  readonly after: OwnStatus;
+  readonly after: OperatorStatus;
   readonly verdict: ClusterVerdict;
-  readonly performed: Performed;
+  readonly performed: WriteResults;
+  readonly pending: PendingChanges;
 };
 
-/** Waits that pass by themselves; the others are worth a warning. */
-const PASSING = new Set<string>([
+/** Wait reasons that resolve by themselves. All others emit a Warning Event. */
+const TRANSIENT_WAIT_REASONS = new Set<string>([
   "ServerStarting",
   "WaitingForLease",
   "WaitingForPrimary",
@@ -91,22 +96,22 @@ const PASSING = new Set<string>([
   "Recovering",
 ]);
 
-/** What has happened between two states, in the order in which a person would tell it. */
-export function eventsOf(change: Change): EventContent[] {
+/** The Events for one status change, causes before effects. */
+export function eventsOf(change: StatusChange): EventContent[] {
   return [
-    ...foreignObjects(change),
-    ...refusals(change),
-    ...unapplied(change),
-    ...newWarnings(change),
-    ...newReason(change, "Archiving", [
+    ...nameConflictEvents(change),
+    ...readyReasonEvents(change),
+    ...pendingChangeEvents(change),
+    ...warningEvents(change),
+    ...eventOnNewReason(change, "Archiving", [
       "Archived",
       "ArchiveUnconfirmed",
       "ArchiveLate",
       "NoBackup",
     ]),
-    ...synced(change),
-    ...transitions(change),
-    ...instances(change),
+    ...writeEvents(change),
+    ...transitionEvents(change),
+    ...instanceEvents(change),
   ];
 }
 
@@ -114,18 +119,18 @@ function event(reason: EventReason, message: string): EventContent {
   return { type: EVENTS[reason].type, reason, message };
 }
 
-/** One for each object, as in the original; not again while it stays in the way. */
-function foreignObjects({ before, verdict }: Change): EventContent[] {
+/** One Event per conflicting object, as in oracle/mysql-operator. It is not repeated. */
+function nameConflictEvents({ before, verdict }: StatusChange): EventContent[] {
   if (verdict.state !== "blocked") return [];
   const ready = condition(before, "Ready");
-  const told = ready?.reason === "ResourceExists" ? ready.message : "";
+  const reported = ready?.reason === "ResourceExists" ? ready.message : "";
   return (verdict.foreign ?? []).map(alreadyExists)
-    .filter((sentence) => !told.includes(sentence))
+    .filter((sentence) => !reported.includes(sentence))
     .map((sentence) => event("ErrResourceExists", sentence));
 }
 
-/** Of the condition Ready. */
-const WORTH_TELLING = {
+/** Maps reasons of the condition Ready to the Event that they emit. */
+const EVENT_FOR_READY_REASON = {
   InvalidSpec: "FailedValidation",
   InvalidConfig: "FailedValidation",
   ReferenceMissing: "ReferenceMissing",
@@ -135,9 +140,10 @@ const WORTH_TELLING = {
   ReconcileFailed: "ReconcileFailed",
 } as const;
 
-function refusals({ before, after }: Change): EventContent[] {
-  const [was, is] = [condition(before, "Ready"), condition(after, "Ready")];
-  const reason = is && WORTH_TELLING[is.reason as keyof typeof WORTH_TELLING];
+function readyReasonEvents({ before, after }: StatusChange): EventContent[] {
+  const was = condition(before, "Ready");
+  const is = condition(after, "Ready");
+  const reason = is && EVENT_FOR_READY_REASON[is.reason as keyof typeof EVENT_FOR_READY_REASON];
   if (!is || reason === undefined || was?.reason === is.reason && was.message === is.message) {
     return [];
   }
@@ -145,20 +151,24 @@ function refusals({ before, after }: Change): EventContent[] {
 }
 
 /** An Event named after the condition's reason, whenever the reason or its message changes. */
-function newReason(
-  { before, after }: Change,
+function eventOnNewReason(
+  { before, after }: StatusChange,
   type: ConditionType,
   reasons: readonly EventReason[],
 ): EventContent[] {
-  const [was, is] = [condition(before, type), condition(after, type)];
+  const was = condition(before, type);
+  const is = condition(after, type);
   const reason = reasons.find((one) => one === is?.reason);
   if (is === undefined || reason === undefined) return [];
   if (was?.reason === is.reason && was.message === is.message) return [];
   return [event(reason, is.message)];
 }
 
-/** The warnings that have no Event through another condition and that the user did not choose. */
-const ANNOUNCED = new Set([
+/**
+ * Warnings that emit their own Event. The rest have one through a condition, or describe a choice
+ * of the user, such as a single member.
+ */
+const WARNINGS_WITH_EVENT = new Set([
   ...Object.keys(FINDING_REASONS),
   "RestartObstacle",
   "BackupsDisabled",
@@ -168,52 +178,65 @@ const ANNOUNCED = new Set([
 ]);
 
 /** One Event for each new entry of `status.warnings`, named after its reason. */
-function newWarnings({ before, after }: Change): EventContent[] {
+function warningEvents({ before, after }: StatusChange): EventContent[] {
   return (after.warnings ?? [])
-    .filter(({ reason }) => ANNOUNCED.has(reason))
+    .filter(({ reason }) => WARNINGS_WITH_EVENT.has(reason))
     .filter((warning) => !before?.warnings?.some((known) => sameJson(known, warning)))
     .map(({ reason, message }) => ({ type: "Warning", reason, message }));
 }
 
-/** Once for each change, however many members take it one after the other. */
-function unapplied({ before, after }: Change): EventContent[] {
-  const [was, is] = [condition(before, "Applied"), condition(after, "Applied")];
-  if (is?.reason !== "SettingIgnored" && is?.reason !== "RestartNeeded") return [];
-  const [told] = was?.message.split(NOT_YET) ?? [];
-  if (was?.reason === is.reason && told === is.message.split(NOT_YET)[0]) return [];
-  return [event(is.reason, is.message)];
+/** One Event per set of pending changes, not one for each member that restarts. */
+function pendingChangeEvents(change: StatusChange): EventContent[] {
+  const is = condition(change.after, "Applied");
+  if (is?.reason !== "RestartNeeded") {
+    return eventOnNewReason(change, "Applied", ["SettingIgnored"]);
+  }
+  const was = condition(change.before, "Applied");
+  const isReported = was?.reason === is.reason &&
+    was.message.startsWith(summarizeChanges(change.pending));
+  return isReported ? [] : [event(is.reason, is.message)];
 }
 
-function synced({ performed: { done, failure } }: Change): EventContent[] {
-  const replaced = done.flatMap(({ event: told, reason }) => told ? [event(told, reason)] : []);
+function writeEvents({ performed: { done, failure } }: StatusChange): EventContent[] {
+  const replaced = done.flatMap(({ event: eventReason, reason }) =>
+    eventReason ? [event(eventReason, reason)] : []
+  );
   const written = Map.groupBy(done.filter(({ type }) => type !== "evict"), verbOf);
   if (written.size === 0 || failure !== undefined) return replaced;
   const sentences = [...written].map(([verb, actions]) => {
-    const objects = actions.map(({ object, reason }) =>
-      `${object.kind} ${object.metadata.name}${reason === "missing" ? "" : ` (${reason})`}`
-    );
-    return `${verb} ${objects.join(", ")}`;
+    return `${verb} ${actions.map(describeWrite).join(", ")}`;
   });
   return [event("Synced", sentences.join(". ")), ...replaced];
 }
 
-function verbOf({ type, reason }: Action): string {
-  if (type === "delete") return "Deleted";
-  return type === "create" || reason === "missing" ? "Created" : "Updated";
+function verbOf(action: Action): string {
+  if (action.type === "delete") return "Deleted";
+  return action.type === "create" || isFirstApply(action) ? "Created" : "Updated";
 }
 
-function transitions({ before, after }: Change): EventContent[] {
+/** Omits the reason for objects that are created only because they were missing. */
+function describeWrite(action: Action): string {
+  const { kind, metadata: { name } } = action.object;
+  const wasMissing = isFirstApply(action) || kind === "Secret";
+  return wasMissing ? `${kind} ${name}` : `${kind} ${name} (${action.reason})`;
+}
+
+function isFirstApply({ type, live }: Action): boolean {
+  return type === "apply" && live === undefined;
+}
+
+function transitionEvents({ before, after }: StatusChange): EventContent[] {
   const events: EventContent[] = [];
-  const turned = (type: ConditionType, to: Condition["status"]) =>
+  const changedTo = (type: ConditionType, to: Condition["status"]) =>
     condition(after, type)?.status === to && (condition(before, type)?.status ?? "False") !== to;
   const message = (type: ConditionType) => condition(after, type)?.message ?? "";
-  if (turned("Available", "True")) events.push(event("Available", message("Available")));
+  if (changedTo("Available", "True")) events.push(event("Available", message("Available")));
   const isStopped = isStopping(after);
   const [was, is] = [before, after].map((status) => condition(status, "Ready")?.reason);
   if (is === "Stopped" && was !== "Stopped") {
     events.push(event("Stopped", message("Ready")));
   }
-  if (turned("Available", "False") && !isStopped) {
+  if (changedTo("Available", "False") && !isStopped) {
     events.push(event("Unavailable", message("Available")));
   }
   if (before?.primary && after.primary && before.primary !== after.primary) {
@@ -222,23 +245,25 @@ function transitions({ before, after }: Change): EventContent[] {
   if (lacksMember(after) && !lacksMember(before)) {
     events.push(event("Degraded", message("Degraded")));
   }
-  if (turned("Degraded", "False") && !isStopped) events.push(event("Recovered", message("Ready")));
-  if (turned("Ready", "True")) events.push(event("Ready", message("Ready")));
+  if (changedTo("Degraded", "False") && !isStopped) {
+    events.push(event("Recovered", message("Ready")));
+  }
+  if (changedTo("Ready", "True")) events.push(event("Ready", message("Ready")));
   return events;
 }
 
-/** A finding can make Degraded True too, and has an Event of its own. */
+/** True if Degraded is caused by a lost member. An agent's finding has its own Event. */
 function lacksMember(status: ClusterStatus | undefined): boolean {
   const degraded = condition(status, "Degraded");
   return degraded?.status === "True" && !isFindingReason(degraded.reason);
 }
 
-/** On purpose: then nobody has to look after a member that does not run. */
-function isStopping(status: Change["after"]): boolean {
+/** True if the members are stopped on purpose, so that their absence needs no warning. */
+function isStopping(status: StatusChange["after"]): boolean {
   return ["Stopped", "Restoring"].includes(condition(status, "Ready")?.reason ?? "");
 }
 
-function instances({ before, after }: Change): EventContent[] {
+function instanceEvents({ before, after }: StatusChange): EventContent[] {
   return (after.instances ?? []).flatMap((is) => {
     const was = before?.instances?.find(({ name }) => name === is.name);
     const restarts = is.restarts ?? 0;
@@ -249,7 +274,7 @@ function instances({ before, after }: Change): EventContent[] {
         : []),
       ...(reason !== undefined && reason !== was?.waiting && !isStopping(after)
         ? [event(
-          PASSING.has(reason) ? "InstanceWaiting" : "InstanceStuck",
+          TRANSIENT_WAIT_REASONS.has(reason) ? "InstanceWaiting" : "InstanceStuck",
           `${is.name} is ${is.state}: ${is.message}`,
         )]
         : []),

@@ -1,12 +1,12 @@
-// The last changes of the instances' states, in the status: what happened in the night, after Events are gone.
-// Pure. Only a change of state or role is one; messages and counters are not.
+// Maintains status.history: the members' latest state changes, which outlast Events. Only changes
+// of state or role are recorded, not changes of messages or counters.
 
 import type { ClusterStatus, InstanceStatus, StateChange } from "../../../api/cluster/cluster.ts";
 import { formatTime } from "../../../base/clock.ts";
 
-export const KEPT_CHANGES = 20;
+export const MAX_HISTORY_ENTRIES = 20;
 
-/** The stored changes and those of this pass, oldest first; `now` is milliseconds since 1970. */
+/** The stored changes plus this reconcile's, oldest first. `now` is in milliseconds since 1970. */
 export function historyOf(
   before: ClusterStatus | undefined,
   instances: readonly InstanceStatus[],
@@ -16,7 +16,8 @@ export function historyOf(
   const changes = instances.flatMap((instance): StateChange[] => {
     const { name, message } = instance;
     const was = before?.instances?.find((one) => one.name === name);
-    const [from, to] = [was && describe(was), describe(instance)];
+    const from = was && describe(was);
+    const to = describe(instance);
     if (from === to) return [];
     return [{
       at,
@@ -26,7 +27,7 @@ export function historyOf(
       ...(message !== undefined && { message }),
     }];
   });
-  return [...before?.history ?? [], ...changes].slice(-KEPT_CHANGES);
+  return [...before?.history ?? [], ...changes].slice(-MAX_HISTORY_ENTRIES);
 }
 
 function describe({ state, role }: InstanceStatus): string {

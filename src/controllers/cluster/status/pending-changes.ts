@@ -1,57 +1,98 @@
-// What of the spec has not reached the members, and what brings it there. Pure.
+// Finds the changes that have not reached every member yet, and explains how they will.
 //
-// A server reads its settings when it starts, so a change waits for its restart (operations/rolling-restart.ts). What the
-// operator decides, and what mysqld would not read, never counts.
+// mysqld reads its settings at startup, so a change waits for the member's restart
+// (operations/rolling-restart.ts). Ignored settings are never pending.
 
-import type { Instance } from "../model/instances.ts";
-import { runsOtherwise } from "../operations/replace-stuck-pods.ts";
-import type { Rollout } from "../operations/rolling-restart.ts";
-import { adviceFor, EQUAL_FOR_CLONES, isAppliedByRestart } from "../model/server-settings.ts";
+import {
+  type ChangeKind,
+  isAppliedByRestart,
+  kindOfChange,
+  MUST_MATCH_FOR_CLONE,
+} from "../model/server-settings.ts";
+import { deriveInstances } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
+import { differsFromTemplate } from "../operations/replace-stuck-pods.ts";
+import type { Rollout } from "../operations/rolling-restart.ts";
 
-/** Stands between what has changed and who has not taken it yet. */
-export const NOT_YET = ". Not yet in ";
+export type PendingChanges = {
+  /** The changed items, mostly server variable names, sorted. */
+  readonly changes: readonly string[];
+  /** The members that lack at least one of the changes. */
+  readonly members: readonly string[];
+};
 
-/** Which changes wait for which members' restart, and what brings them there; undefined if none does. */
-export function pendingChanges(
-  snapshot: ClusterSnapshot,
-  instances: readonly Instance[],
-  rollout: Rollout | undefined,
-): string | undefined {
-  const late = instances.flatMap(({ name, pod, report }) => {
+/** Advice for the changes that a restart does not apply. */
+const ADVICE: readonly { readonly kind: ChangeKind; readonly text: string }[] = [
+  {
+    kind: "fixedAtInitialization",
+    text: "A server with existing data cannot start with the new value: revert the change",
+  },
+  {
+    kind: "fixedForGroup",
+    text: "The group would reject a member with the new value: revert the change",
+  },
+  {
+    kind: "rootPassword",
+    text: "The server keeps its password until ALTER USER 'root'@'%' sets the one in the Secret",
+  },
+];
+
+export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
+  // Only members that have a Pod matter here, so no minimum number of members is passed.
+  const instances = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot);
+  const outdated = instances.flatMap(({ name, pod, report }) => {
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
-    const template = runsOtherwise(pod, snapshot) ? ["the Pod template"] : [];
+    const template = differsFromTemplate(pod, snapshot) ? ["the Pod template"] : [];
     const changes = [...report?.pending ?? [], ...template];
     return changes.length === 0 ? [] : [{ name, changes }];
   });
-  if (late.length === 0) return undefined;
-  const changes = [...new Set(late.flatMap((one) => one.changes))].sort();
-  const names = late.map(({ name }) => name).join(", ");
-  const advice = adviceFor(changes);
-  if (rollout !== undefined) advice.push(describeRollout(rollout));
-  else if (changes.some(isAppliedByRestart)) advice.push(remedy(snapshot));
-  const cloned = changes.filter((change) => EQUAL_FOR_CLONES.has(change));
-  if (cloned.length > 0) {
-    const what = `Until every member has the same ${cloned.join(" and ")}`;
-    advice.push(`${what}, none can get its data from another: lose no volume meanwhile`);
-  }
-  return `Changed: ${changes.join(", ")}${NOT_YET}${names}: ${advice.join(". ")}`;
+  return {
+    changes: [...new Set(outdated.flatMap(({ changes }) => changes))].sort(),
+    members: outdated.map(({ name }) => name),
+  };
 }
 
-function describeRollout({ hold, members }: Rollout): string {
-  const names = members.map(({ pod }) => pod.metadata.name).join(", ");
-  const how = members.length > 1
-    ? `${names} are restarted one after the other`
-    : `${names} is restarted`;
-  return hold === undefined ? how : `${how}, ${hold}`;
+/** The first sentence of the RestartNeeded message. It stays the same while members restart. */
+export function summarizeChanges({ changes }: PendingChanges): string {
+  return `Changed: ${changes.join(", ")}. `;
 }
 
-function remedy({ cluster, parsed }: ClusterSnapshot): string {
-  const { namespace } = cluster.metadata;
-  const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
-  if (!isOnVolume && parsed.ok && parsed.spec.members === 1) {
-    return "its next Pod has the change, and without spec.volumeClaimTemplate the data is lost with this one";
+/** The RestartNeeded message of the condition Applied; undefined if no change is pending. */
+export function describePendingChanges(
+  snapshot: ClusterSnapshot,
+  rollout: Rollout | undefined,
+): string | undefined {
+  const pending = findPendingChanges(snapshot);
+  const { changes, members } = pending;
+  if (members.length === 0) return undefined;
+  const kinds = new Set(changes.map(kindOfChange));
+  const sentences = [
+    `Not yet applied to ${members.join(", ")}`,
+    ...ADVICE.filter(({ kind }) => kinds.has(kind)).map(({ text }) => text),
+  ];
+  if (rollout !== undefined) sentences.push(describeRollout(rollout));
+  else if (changes.some(isAppliedByRestart)) sentences.push(describeManualRestart(snapshot));
+  const cloneSettings = changes.filter((change) => MUST_MATCH_FOR_CLONE.has(change));
+  if (cloneSettings.length > 0) {
+    sentences.push(
+      `Until every member has the same ${cloneSettings.join(" and ")}, members cannot be cloned ` +
+        "from each other: do not delete a volume during that time",
+    );
   }
-  return `each has the change once its Pod is made anew. kubectl -n ${namespace} rollout restart ` +
-    `statefulset ${cluster.metadata.name} has them restarted one after the other`;
+  return summarizeChanges(pending) + sentences.join(". ");
+}
+
+export function describeRollout({ blocker, members }: Rollout): string {
+  const summary = `Rolling restart of ${members.map(({ pod }) => pod.metadata.name).join(", ")}`;
+  return blocker === undefined ? summary : `${summary}. ${blocker.message}`;
+}
+
+function describeManualRestart({ cluster, parsed }: ClusterSnapshot): string {
+  const { name, namespace } = cluster.metadata;
+  if (parsed.ok && parsed.spec.volumeClaimTemplate === undefined && parsed.spec.members === 1) {
+    return "The change takes effect when the Pod is recreated, but without " +
+      "spec.volumeClaimTemplate that deletes the data";
+  }
+  return "The change takes effect when each Pod is recreated. To start a rolling restart: " +
+    `kubectl -n ${namespace} rollout restart statefulset ${name}`;
 }

@@ -1,5 +1,5 @@
-// Every problem of a running Cluster that is not a missing member, the most serious first: the
-// agents' findings and what the operator sees itself. They become `status.warnings`. Pure.
+// Collects `status.warnings`, most severe first: the agents' findings and the operator's own
+// observations. Missing members are reported by the conditions instead.
 
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import type { Reason } from "../../../api/conditions.ts";
@@ -11,7 +11,7 @@ import {
 import { parseTime } from "../../../base/clock.ts";
 import { containerOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
-import type { ClusterPlan } from "../plan.ts";
+import type { ClusterPlan } from "../operations/cluster-plan.ts";
 
 export type Problem = {
   readonly reason: Reason;
@@ -31,11 +31,11 @@ type Observed = {
 };
 
 const EFFECT_ORDER: readonly FindingEffect[] = ["unready", "degraded", "unapplied", "warning"];
-const OOM_REPORTED_MS = 3_600_000;
+const OOM_WARNING_DURATION_MS = 3_600_000;
 
 export function findProblems(observed: Observed): Problem[] {
   const { archiving, instances, now, plan } = observed;
-  if (plan.settled?.stopping !== undefined) return unrefutedDifference(observed);
+  if (plan.effective?.stopping !== undefined) return keepSchemaWarning(observed);
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
   const findings = findingsOf(instances);
   const hasDifference = findings.some(({ reason }) => reason === "SchemasDiffer");
@@ -43,11 +43,11 @@ export function findProblems(observed: Observed): Problem[] {
     ...restartObstacles(instances),
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
     ...instances.flatMap((instance) => killedContainers(instance, now)),
-    ...(hasDifference ? [] : unrefutedDifference(observed)),
+    ...(hasDifference ? [] : keepSchemaWarning(observed)),
     ...findings,
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
     ...backupsDisabled(plan),
-    ...layoutWarnings(observed),
+    ...redundancyWarnings(observed),
   ];
   return problems.toSorted((a, b) =>
     EFFECT_ORDER.indexOf(a.effect) - EFFECT_ORDER.indexOf(b.effect)
@@ -55,16 +55,17 @@ export function findProblems(observed: Observed): Problem[] {
 }
 
 /**
- * Only the primary's agent knows that schemas differ, and it forgets that when it stops or hands
- * over. Meanwhile one volume may hold the only copy, so the warning stays until it is refuted.
+ * Keeps a stored SchemasDiffer warning until an agent reports equal schemas. Only the primary's
+ * agent knows of the difference, and forgets it on a restart or switchover, while one volume may
+ * still hold the only copy of a table.
  */
-function unrefutedDifference({ instances, stored }: Observed): Problem[] {
+function keepSchemaWarning({ instances, stored }: Observed): Problem[] {
   if (instances.some(({ report, state }) => state === "Online" && report?.schemasEqual)) return [];
   return (stored?.warnings ?? []).filter(({ reason }) => reason === "SchemasDiffer")
     .map(({ message }) => ({ reason: "SchemasDiffer", message, effect: "unready" }));
 }
 
-/** A finding that several members report alike is listed once. */
+/** A finding that several members report identically is listed once. */
 function findingsOf(instances: readonly Instance[]): Problem[] {
   // The last report of an agent that no longer runs says nothing about the present.
   const found = instances.filter(({ state }) => state !== "Unknown").flatMap(({ name, report }) =>
@@ -83,11 +84,14 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
 function restartObstacles(instances: readonly Instance[]): Problem[] {
   const obstacles = instances.flatMap(({ report }) => report?.obstacles ?? []);
   if (obstacles.length === 0) return [];
-  const what = "After a complete outage the group could not be started again, because of";
-  return [warning("RestartObstacle", `${what} ${obstacles.join(". And because of ")}`)];
+  const what = "The group could not be rebooted from a complete outage because of";
+  return [warning("RestartObstacle", `${what} ${obstacles.join(". Another obstacle: ")}`)];
 }
 
-/** The agent reports a kill of mysqld alone; a kill of a whole container shows only in the Pod. */
+/**
+ * The agent reports when only mysqld is OOM-killed. A killed container shows only in the Pod
+ * status.
+ */
 function killedContainers({ name, pod }: Instance, now: number): Problem[] {
   if (pod === undefined) return [];
   const containers = [
@@ -99,7 +103,7 @@ function killedContainers({ name, pod }: Instance, now: number): Problem[] {
     const ended = status?.state?.terminated ?? status?.lastState?.terminated;
     const endedAt = parseTime(ended?.finishedAt);
     if (ended?.reason !== "OOMKilled" || endedAt === undefined) return [];
-    if (now - endedAt > OOM_REPORTED_MS) return [];
+    if (now - endedAt > OOM_WARNING_DURATION_MS) return [];
     const message =
       `${name}: container ${container} was killed at ${ended.finishedAt} because it ran out of ` +
       `memory. Raise spec.resources.${field}.limits.memory`;
@@ -107,17 +111,17 @@ function killedContainers({ name, pod }: Instance, now: number): Problem[] {
   });
 }
 
-function backupsDisabled({ settled, verdict }: ClusterPlan): Problem[] {
+function backupsDisabled({ effective, verdict }: ClusterPlan): Problem[] {
   const isWaiting = verdict.state === "waiting" && verdict.reason === "BackupsDisabled";
-  const message = isWaiting ? verdict.message : settled?.backupsDisabled;
+  const message = isWaiting ? verdict.message : effective?.backupsDisabled;
   return message === undefined ? [] : [warning("BackupsDisabled", message)];
 }
 
-function layoutWarnings({ members, plan }: Observed): Problem[] {
-  const spec = plan.settled?.context.spec;
+function redundancyWarnings({ members, plan }: Observed): Problem[] {
+  const spec = plan.effective?.context.spec;
   const warnings: Problem[] = [];
   if (spec !== undefined && spec.volumeClaimTemplate === undefined) {
-    const message = "Without spec.volumeClaimTemplate a member's data dies with its Pod";
+    const message = "Without spec.volumeClaimTemplate a member's data is lost with its Pod";
     warnings.push(warning("EphemeralStorage", message));
   }
   if (members === 1) warnings.push(warning("SingleMember", "One member tolerates no failure"));

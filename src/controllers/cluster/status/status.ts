@@ -1,40 +1,43 @@
-// The status of a Cluster, derived from nothing but this pass: the snapshot, the plan, what failed. Pure.
+// Derives a Cluster's status from one reconcile: the snapshot, the plan, and any failed write.
 //
 // Times, the history and the last known recovery window are carried over from the stored status.
-// `bootstrap`, `recovery` and `restoredTo` are not here: the agents and the restore write them, and
-// server-side apply leaves them alone because we never send them.
+// `bootstrap`, `recovery` and `restoredTo` are written by the agents and by restores; they are
+// never sent from here, so server-side apply keeps them.
 
 import type { Cluster, ClusterStatus } from "../../../api/cluster/cluster.ts";
 import { type Condition, type NewCondition, setCondition } from "../../../api/conditions.ts";
 import { formatTime, parseTime } from "../../../base/clock.ts";
 import { sameJson } from "../../../base/json.ts";
 import { formatSelector, selectorLabels } from "../../../api/labels.ts";
-import { deriveRecoveryWindow, judgeArchiving } from "./archiving.ts";
-import { deriveConditions, type Pass } from "./conditions.ts";
+import { deriveArchivingCondition, deriveRecoveryWindow } from "./archiving.ts";
+import { deriveConditions } from "./conditions.ts";
+import type { ReconcileOutcome } from "./member-health.ts";
 import { historyOf } from "./history.ts";
 import { deriveInstances, type Instance, instanceStatus } from "../model/instances.ts";
 import { findProblems } from "./problems.ts";
 import { versionsOf } from "../operations/upgrade-mysql.ts";
 
 /** The part of the status that the operator owns. */
-export type OwnStatus = Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo"> & {
+export type OperatorStatus = Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo"> & {
   conditions: Condition[];
 };
 
-export function deriveClusterStatus(pass: Pass): OwnStatus {
-  const { snapshot, plan, now } = pass;
+export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorStatus {
+  const { snapshot, plan, now } = outcome;
   const { cluster, pods } = snapshot;
   const { name, generation } = cluster.metadata;
-  const members = plan.settled?.context.members ?? pods.length;
+  const members = plan.effective?.context.members ?? pods.length;
   const instances = deriveInstances(name, members, snapshot);
   const online = instances.filter(({ state }) => state === "Online");
-  const primaries = currentPrimaries(online, pass);
+  const primaries = currentPrimaries(online, outcome);
   const version = runningVersion(instances);
-  const image = plan.settled?.context.serverImage ?? cluster.status?.image;
-  const told = instances.map((one) => instanceStatus(one, cluster.status?.instances, now));
-  const history = historyOf(cluster.status, told, now);
+  const image = plan.effective?.context.serverImage ?? cluster.status?.image;
+  const instanceStatuses = instances.map((one) =>
+    instanceStatus(one, cluster.status?.instances, now)
+  );
+  const history = historyOf(cluster.status, instanceStatuses, now);
   const plans = instances.flatMap(({ report }) => report?.plan ?? []);
-  const isStopped = plan.settled?.stopping !== undefined && pods.length === 0;
+  const isStopped = plan.effective?.stopping !== undefined && pods.length === 0;
   const before = cluster.status?.stopped;
   const stopped = isStopped
     ? before ?? formatTime(now)
@@ -42,8 +45,8 @@ export function deriveClusterStatus(pass: Pass): OwnStatus {
     ? before
     : undefined;
   const recoveryWindow = deriveRecoveryWindow(cluster, primaries);
-  const stopping = plan.verdict.state === "free" ? plan.settled?.stopping : undefined;
-  const archiving = judgeArchiving({ cluster, primaries, stopping, now });
+  const stopping = plan.verdict.state === "free" ? plan.effective?.stopping : undefined;
+  const archiving = deriveArchivingCondition({ cluster, primaries, stopping, now });
   const problems = findProblems({
     stored: cluster.status,
     plan,
@@ -53,8 +56,8 @@ export function deriveClusterStatus(pass: Pass): OwnStatus {
     now,
   });
   const warnings = problems.map(({ reason, message }) => ({ reason, message }));
-  const census = { members, instances, online, primaries, archiving, problems };
-  const conditions = deriveConditions(pass, census);
+  const summary = { members, instances, online, primaries, archiving, problems };
+  const conditions = deriveConditions(outcome, summary);
   return {
     ...(generation !== undefined && { observedGeneration: generation }),
     members,
@@ -64,14 +67,14 @@ export function deriveClusterStatus(pass: Pass): OwnStatus {
     ...(version !== undefined && { version }),
     ...(image !== undefined && { image }),
     labelSelector: formatSelector(selectorLabels(name)),
-    instances: told,
+    instances: instanceStatuses,
     ...(history.length > 0 && { history }),
     ...(plans.length > 0 && { plans }),
     ...(warnings.length > 0 && { warnings }),
     ...(plan.trial !== undefined && { trial: plan.trial }),
     ...(stopped !== undefined && { stopped }),
     ...(recoveryWindow !== undefined && { recoveryWindow }),
-    conditions: withTimes(cluster, conditions, now),
+    conditions: withTransitionTimes(cluster, conditions, now),
   };
 }
 
@@ -79,7 +82,7 @@ export function deriveClusterStatus(pass: Pass): OwnStatus {
  * During a switchover the new primary may report before the old one. A single-primary group has one
  * primary in each view, so of two such reports the later one counts.
  */
-function currentPrimaries(online: readonly Instance[], { snapshot }: Pass): Instance[] {
+function currentPrimaries(online: readonly Instance[], { snapshot }: ReconcileOutcome): Instance[] {
   const { cluster, parsed } = snapshot;
   const primaries = online.filter(({ report }) => report?.role === "primary");
   const views = new Set(primaries.map(({ report }) => report?.viewId));
@@ -91,21 +94,25 @@ function currentPrimaries(online: readonly Instance[], { snapshot }: Pass): Inst
     .slice(0, 1);
 }
 
-/** What every reporting member runs, or `mixed`. */
+/** The MySQL version of the reporting members, or `mixed` if they differ. */
 export function runningVersion(instances: readonly Instance[]): string | undefined {
   const versions = versionsOf(instances.flatMap(({ report }) => report ?? []));
   return versions.length > 1 ? "mixed" : versions[0];
 }
 
-function withTimes(cluster: Cluster, next: readonly NewCondition[], now: number): Condition[] {
+function withTransitionTimes(
+  cluster: Cluster,
+  next: readonly NewCondition[],
+  now: number,
+): Condition[] {
   const before = cluster.status?.conditions ?? [];
   const known = before.filter(({ type }) => next.some((one) => one.type === type));
   return next.reduce((all, condition) => setCondition(all, condition, now), known);
 }
 
-/** Whether writing `next` would change anything; the order of keys does not count. */
-export function statusDiffers(cluster: Cluster, next: OwnStatus): boolean {
-  const { bootstrap: _agents, recovery: _theirs, restoredTo: _restore, ...stored } =
+/** True if writing `next` would change the stored status. Key order is ignored. */
+export function statusDiffers(cluster: Cluster, next: OperatorStatus): boolean {
+  const { bootstrap: _bootstrap, recovery: _recovery, restoredTo: _restore, ...stored } =
     cluster.status ?? {};
   return !sameJson(stored, next);
 }

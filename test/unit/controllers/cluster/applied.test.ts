@@ -5,6 +5,7 @@ import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
+import { findPendingChanges } from "../../../../src/controllers/cluster/status/pending-changes.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
@@ -24,7 +25,8 @@ const config = { name: "shop" };
 function derive(snapshot: ClusterSnapshot) {
   const plan = planCluster(snapshot, OPTIONS);
   const status = deriveClusterStatus({ snapshot, plan, now: NOW });
-  return { plan, status, applied: findCondition(status.conditions, "Applied") };
+  const pending = findPendingChanges(snapshot);
+  return { plan, status, pending, applied: findCondition(status.conditions, "Applied") };
 }
 
 /** A running Cluster whose StatefulSet makes Pods of revision `new`. */
@@ -76,14 +78,14 @@ const rows: {
     name: "everything is applied",
     spec: DATA_VOLUME,
     reason: "AsExpected",
-    message: /^Every member runs with what the spec says$/,
+    message: /^The spec is applied to every member$/,
   },
   {
     name: "what has changed was done in the Pods that run",
     spec: DATA_VOLUME,
     pods: [0, 1, 2].map(changedInPlace),
     reason: "AsExpected",
-    message: /^Every member runs with what the spec says$/,
+    message: /^The spec is applied to every member$/,
   },
   {
     name: "two members started before a setting was changed",
@@ -91,7 +93,7 @@ const rows: {
     pods: [member(0, "new", ["max_connections"]), member(1, "new", ["back_log"]), member(2, "new")],
     reason: "RestartNeeded",
     message:
-      /^Changed: back_log, max_connections\. Not yet in main-0, main-1: .*kubectl -n db rollout restart statefulset main/,
+      /^Changed: back_log, max_connections\. Not yet applied to main-0, main-1\. .*kubectl -n db rollout restart statefulset main/,
   },
   {
     name: "a setting was changed that no server with data can have otherwise",
@@ -103,7 +105,7 @@ const rows: {
     ],
     reason: "RestartNeeded",
     message:
-      /^Changed: back_log, lower_case.*never starts with the new value: put the old one back\. each has/,
+      /^Changed: back_log, lower_case.*cannot start with the new value: revert the change\. The change takes effect/,
   },
   {
     name: "a setting was changed in which all members of a group are equal",
@@ -111,35 +113,37 @@ const rows: {
     pods: [member(0, "new", ["default_table_encryption"]), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
     message:
-      /^Changed: default_table_encryption\. .*no member with the new value: put the old one back$/,
+      /^Changed: default_table_encryption\. .*reject a member with the new value: revert the change$/,
   },
   {
     name: "a setting was changed without which no member can be cloned from another",
     spec: DATA_VOLUME,
     pods: [member(0, "new", ["collation_server"]), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
-    message: /rollout restart.*\. Until every member has the same collation_server, none can get/,
+    message:
+      /rollout restart.*\. Until every member has the same collation_server, members cannot be cloned/,
   },
   {
     name: "the Secret has another password than the server",
     spec: DATA_VOLUME,
     pods: [member(0, "new", ["the password of root"]), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
-    message: /^Changed: the password of root\. Not yet in main-0: the server keeps.*of the Secret$/,
+    message:
+      /^Changed: the password of root\. Not yet applied to main-0\. The server keeps.*in the Secret$/,
   },
   {
     name: "resources were changed, or somebody asked for a restart",
     spec: DATA_VOLUME,
     pods: [member(0, "old"), member(1, "new"), member(2, "new")],
     reason: "RestartNeeded",
-    message: /^Changed: the Pod template\. Not yet in main-0:/,
+    message: /^Changed: the Pod template\. Not yet applied to main-0\./,
   },
   {
     name: "the only member would lose its data by a restart",
     spec: { members: 1 },
     pods: [member(0, "old")],
     reason: "RestartNeeded",
-    message: /without spec\.volumeClaimTemplate the data is lost with this one$/,
+    message: /without spec\.volumeClaimTemplate that deletes the data$/,
   },
   {
     name: "settings that the operator decides, and a file that lies elsewhere",
@@ -147,21 +151,20 @@ const rows: {
     userText: "[mysqld]\nport = 3307\n!includedir /etc/mysql/conf.d/\nback_log = 9\n",
     reason: "SettingIgnored",
     message:
-      /^my\.cnf of ConfigMap db\/shop, line 3: other files.*\. my\.cnf of ConfigMap db\/shop, line 2: port does not count/,
+      /^my\.cnf of ConfigMap db\/shop, line 3: other files.*\. my\.cnf of ConfigMap db\/shop, line 2: port is ignored/,
   },
   {
     name: "a line with which mysqld would not start does not stop members that run",
     spec: { ...DATA_VOLUME, config },
     userText: "back_log = 9\n",
     reason: "SettingIgnored",
-    message: /line 1: back_log = 9 stands in no group/,
+    message: /line 1: back_log = 9 is in no group/,
   },
   {
     name: "a stored setting that is harmful",
     spec: { ...DATA_VOLUME, mysqld: { slave_skip_errors: "1062" } },
     reason: "SettingIgnored",
-    message:
-      /^spec\.mysqld: slave_skip_errors does not count: a member would go on with other rows/,
+    message: /^spec\.mysqld: slave_skip_errors is ignored: it would let a member's data diverge/,
   },
 ];
 
@@ -181,7 +184,7 @@ t.test("a new Cluster waits until its servers would start with its my.cnf", asyn
   t.notOk(plan.actions.some(({ object }) => object.kind === "StatefulSet"));
   t.match(findCondition(status.conditions, "Ready"), {
     reason: "InvalidConfig",
-    message: /^my\.cnf of ConfigMap db\/shop, line 2: max connections = 500 is no setting/,
+    message: /^my\.cnf of ConfigMap db\/shop, line 2: max connections = 500 is not a valid setting/,
   });
   const corrected = derive({ ...snapshot, userText: "[mysqld]\nmax_connections = 500\n" });
   t.ok(corrected.plan.actions.some(({ object }) => object.kind === "StatefulSet"));
@@ -197,6 +200,7 @@ t.test("a change is told once, however many members take it one after the other"
       after: after.status,
       verdict: after.plan.verdict,
       performed: { done: [] },
+      pending: after.pending,
     }).map(({ reason }) => reason);
   const [none, one, two] = [of([], [], []), of(["a"], [], []), of(["a"], ["a"], [])];
   t.strictSame(told(none, one), ["RestartNeeded"]);

@@ -19,6 +19,7 @@ import {
   bootstrapped,
   DATA_VOLUME,
   liveObjects,
+  NO_PENDING_CHANGES,
   NOW,
   OPTIONS,
 } from "./builders.ts";
@@ -38,7 +39,13 @@ function reconcile(cluster: Cluster, pods: readonly Pod[]) {
   const snapshot = aSnapshot({ cluster, live: liveObjects(cluster), pods });
   const plan = planCluster(snapshot, OPTIONS);
   const after = deriveClusterStatus({ snapshot, plan, now: NOW });
-  const change = { before: cluster.status, after, verdict: plan.verdict, performed: { done: [] } };
+  const change = {
+    before: cluster.status,
+    after,
+    verdict: plan.verdict,
+    performed: { done: [] },
+    pending: NO_PENDING_CHANGES,
+  };
   const [archiving, degraded] = (["Archiving", "Degraded"] as const)
     .map((type) => findCondition(after.conditions, type))
     .map((one) => `${one?.status} ${one?.reason}`);

@@ -21,6 +21,7 @@ import type { ContainerStatus, Pod } from "../../../../src/api/kinds.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
 
 export const NOW = Date.UTC(2026, 0, 2, 3, 4, 5);
+export const NO_PENDING_CHANGES = { changes: [], members: [] };
 export const SETTINGS = {
   serverRepository: "registry.example/mysql-server",
   agentImage: "registry.example/mysql-operator:1",

@@ -5,14 +5,14 @@ import { CLUSTER_LABEL } from "../../../../src/api/labels.ts";
 import { createLogger } from "../../../../src/base/log.ts";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import {
-  ClusterCensus,
   type ClusterControllerOptions,
+  ClusterCounter,
+  clusterKeysOf,
   clusterWatches,
-  concernedClusters,
   createClusterController,
 } from "../../../../src/controllers/cluster/controller.ts";
 import { Stores } from "../../../../src/runtime/stores.ts";
-import { drawPassword } from "../../../../src/controllers/cluster/passwords.ts";
+import { generatePassword } from "../../../../src/controllers/cluster/passwords.ts";
 import { FakeClock, settle } from "../../base/fake-clock.ts";
 import { Streams } from "../../runtime/streams.ts";
 import { aCluster, bootstrapped } from "./builders.ts";
@@ -35,13 +35,13 @@ const rows: [string, object, string[]][] = [
 ];
 
 for (const [name, metadata, expected] of rows) {
-  t.test(`concernedClusters() by ${name}`, async (t) => {
+  t.test(`clusterKeysOf() by ${name}`, async (t) => {
     const object = {
       apiVersion: "v1",
       kind: "X",
       metadata: { name: "x", namespace: "db", ...metadata },
     };
-    t.strictSame(concernedClusters(object), expected);
+    t.strictSame(clusterKeysOf(object), expected);
   });
 }
 
@@ -66,8 +66,8 @@ t.test("a Cluster whose newest state cannot be read is left alone, and said so",
   const watched = clusterWatches([]);
   const stores = new Stores({ name: "cluster", client, watched, clock, log, metrics });
   const controller = createClusterController({
-    ...{ client, stores, clock, log, metrics, workers: 1, mayBegin: Promise.resolve() },
-    ...{ census: new ClusterCensus(metrics, "op"), recorder: { emit() {} } },
+    ...{ client, stores, clock, log, metrics, workers: 1, startWhen: Promise.resolve() },
+    ...{ counter: new ClusterCounter(metrics, "op"), recorder: { emit() {} } },
     availability: { isDisabled: false, onChange() {} },
     plan: {} as ClusterControllerOptions["plan"],
   });
@@ -82,30 +82,30 @@ t.test("a Cluster whose newest state cannot be read is left alone, and said so",
   await ended;
   t.match(
     lines.join("\n"),
-    /Cluster db\/main cannot be read \(malformed spec or status\): nothing is/,
+    /Cluster db\/main cannot be read \(malformed spec or status\): it is not reconciled/,
   );
 });
 
-t.test("ClusterCensus counts under the original names", async (t) => {
+t.test("ClusterCounter counts under the original names", async (t) => {
   const metrics = new MetricRegistry();
-  const census = new ClusterCensus(metrics, "op");
+  const counter = new ClusterCounter(metrics, "op");
   const values = () =>
     Object.fromEntries(
       [...metrics.render().matchAll(/^mysql_operator_cluster_(\w+)\{podName="op"\} (\d+)$/gm)]
         .map(([, name, value]) => [name, Number(value)]),
     );
   t.strictSame(values(), { clusters: 0, clusters_created: 0, clusters_deleted: 0 });
-  census.seen(aCluster());
-  census.seen(aCluster({}, bootstrapped()));
-  census.seen(aCluster({}, bootstrapped()));
+  counter.seen(aCluster());
+  counter.seen(aCluster({}, bootstrapped()));
+  counter.seen(aCluster({}, bootstrapped()));
   t.strictSame(values(), { clusters: 1, clusters_created: 1, clusters_deleted: 0 });
-  census.gone("db/main");
-  census.gone("db/main");
+  counter.gone("db/main");
+  counter.gone("db/main");
   t.strictSame(values(), { clusters: 0, clusters_created: 1, clusters_deleted: 1 });
 });
 
-t.test("drawPassword() is long, without characters that need quoting, and new each time", async (t) => {
-  const drawn = Array.from({ length: 100 }, () => drawPassword());
+t.test("generatePassword() is long, without characters that need quoting, and new each time", async (t) => {
+  const drawn = Array.from({ length: 100 }, () => generatePassword());
   for (const password of drawn) t.match(password.reveal(), /^[A-Za-z0-9]{24}$/);
   t.equal(new Set(drawn.map((password) => password.reveal())).size, drawn.length);
   t.equal(JSON.stringify(drawn[0]), '"[redacted]"');

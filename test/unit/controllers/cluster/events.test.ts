@@ -5,19 +5,19 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import type { ClusterStatus, InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
 import type { ConditionType, Reason } from "../../../../src/api/conditions.ts";
-import type { Performed } from "../../../../src/controllers/write/apply.ts";
-import type { ClusterVerdict } from "../../../../src/controllers/cluster/classify.ts";
+import type { WriteResults } from "../../../../src/controllers/write/apply.ts";
+import type { ClusterVerdict } from "../../../../src/controllers/cluster/model/verdict.ts";
 import { EVENTS, eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { OwnStatus } from "../../../../src/controllers/cluster/status/status.ts";
-import { aSnapshot, OPTIONS } from "./builders.ts";
+import type { OperatorStatus } from "../../../../src/controllers/cluster/status/status.ts";
+import { aSnapshot, NO_PENDING_CHANGES, OPTIONS } from "./builders.ts";
 
 type Condition = readonly ["True" | "False", Reason, string?];
 
 function aStatus(
   conditions: Partial<Record<ConditionType, Condition>>,
   more: Partial<ClusterStatus> = {},
-): OwnStatus {
+): OperatorStatus {
   return {
     ...more,
     conditions: Object.entries(conditions).map(([type, [status, reason, message = ""]]) => ({
@@ -53,9 +53,9 @@ const good = aStatus(
 type Row = {
   readonly name: string;
   readonly before?: ClusterStatus;
-  readonly after: OwnStatus;
+  readonly after: OperatorStatus;
   readonly verdict?: ClusterVerdict;
-  readonly performed?: Performed;
+  readonly performed?: WriteResults;
   readonly events: readonly string[];
 };
 
@@ -148,7 +148,7 @@ const rows: Row[] = [
 for (const { name, before, after, ...row } of rows) {
   t.test(`eventsOf() ${name}`, async (t) => {
     const { verdict = { state: "free" }, performed = { done: [] } } = row;
-    const events = eventsOf({ before, after, verdict, performed });
+    const events = eventsOf({ before, after, verdict, performed, pending: NO_PENDING_CHANGES });
     t.strictSame(events.map(({ type, reason }) => `${type} ${reason}`), row.events);
   });
 }

@@ -4,14 +4,14 @@ import t from "tap";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import {
   AGENT_IMAGE_ANNOTATION,
-  ASKED_ANNOTATION,
-  BESIDES_RESOURCES_ANNOTATION,
-  EXCHANGED_ANNOTATION,
-  EXCHANGED_FROM_ANNOTATION,
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
+  UPGRADED_AGENT_ANNOTATION,
+  UPGRADED_FROM_ANNOTATION,
 } from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { askedOf } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { podSpecHash } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import {
   aCluster,
   anOnlinePod,
@@ -37,11 +37,11 @@ function withAgent(
   if (!parsed.ok) throw new Error("not valid");
   const annotations = {
     ...pod.metadata.annotations,
-    [ASKED_ANNOTATION]: askedOf(parsed.spec),
-    [BESIDES_RESOURCES_ANNOTATION]: askedOf(parsed.spec, "resources"),
-    ...(exchanged && { [EXCHANGED_ANNOTATION]: exchanged }),
+    [POD_SPEC_HASH_ANNOTATION]: podSpecHash(parsed.spec),
+    [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed.spec, "resources"),
+    ...(exchanged && { [UPGRADED_AGENT_ANNOTATION]: exchanged }),
     ...(named && { [AGENT_IMAGE_ANNOTATION]: named }),
-    ...(from && { [EXCHANGED_FROM_ANNOTATION]: from }),
+    ...(from && { [UPGRADED_FROM_ANNOTATION]: from }),
   };
   const initContainers = [
     { name: "config", image },
@@ -76,7 +76,7 @@ const rows: Row[] = [
   {
     name: "the last secondary is first",
     pods: [0, 1, 2].map((n) => online(n, OLD)),
-    next: /^main-2's agent becomes .*:1, its mysqld goes on$/,
+    next: /^main-2's agent is upgraded to .*:1 without restarting mysqld$/,
   },
   {
     name: "its kubelet has not ended the old one",
@@ -122,7 +122,7 @@ const rows: Row[] = [
   {
     name: "before the primary's turn another one takes over",
     pods: [online(0, OLD), online(1, NEW), online(2, NEW)],
-    next: /^the primary's agent is replaced next: main-1 takes over$/,
+    next: /^the primary's agent is upgraded next: switching over to main-1$/,
   },
   {
     name: "somebody has asked for another primary",

@@ -29,7 +29,7 @@ function patchesOf(wanted: string, sizes: string[], phase = "Bound") {
     }),
     OPTIONS,
   );
-  t.strictSame(plan.settled?.refusals, []);
+  t.strictSame(plan.effective?.refusals, []);
   return plan.actions.map(({ object, reason }) => `${object.metadata.name}: ${reason}`);
 }
 
@@ -46,14 +46,14 @@ t.test("a label that was taken from the template is refused, and the rest goes o
     const { volumeClaimTemplate: { spec } } = volume("1Gi");
     return { volumeClaimTemplate: { metadata: { name: "data", labels }, spec } };
   };
-  const { actions, settled } = planCluster(
+  const { actions, effective } = planCluster(
     aSnapshot({
       cluster: aCluster({ ...labelled({}), members: 5 }, bootstrapped()),
       live: liveObjects(aCluster(labelled({ team: "a" }), bootstrapped())),
     }),
     OPTIONS,
   );
-  t.match(settled?.refusals, [/volumeClaimTemplate.*team/]);
+  t.match(effective?.refusals, [/volumeClaimTemplate.*team/]);
   const { object } = actions.at(-1) ?? {};
   t.match(object, { spec: { volumeClaimTemplates: [{ metadata: { labels: { team: "a" } } }] } });
 });

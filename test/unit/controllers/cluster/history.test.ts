@@ -1,6 +1,9 @@
 import t from "tap";
 import type { InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
-import { historyOf, KEPT_CHANGES } from "../../../../src/controllers/cluster/status/history.ts";
+import {
+  historyOf,
+  MAX_HISTORY_ENTRIES,
+} from "../../../../src/controllers/cluster/status/history.ts";
 import { NOW } from "./builders.ts";
 
 const AT = "2026-01-02T03:04:05Z";
@@ -28,13 +31,13 @@ t.test("historyOf() has changes of state and role, and nothing else", (t) => {
 });
 
 t.test("historyOf() keeps the last ones, oldest first", (t) => {
-  const history = Array.from({ length: KEPT_CHANGES }, (_, n) => ({
+  const history = Array.from({ length: MAX_HISTORY_ENTRIES }, (_, n) => ({
     at: AT,
     name: "main-1",
     to: `${n}`,
   }));
   const kept = historyOf({ history, instances: [one("Down")] }, [one("Starting")], NOW);
-  t.equal(kept.length, KEPT_CHANGES);
+  t.equal(kept.length, MAX_HISTORY_ENTRIES);
   t.match([kept[0], kept.at(-1)], [{ to: "1" }, { from: "Down", to: "Starting" }]);
   t.end();
 });

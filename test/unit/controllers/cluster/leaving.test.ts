@@ -4,7 +4,10 @@
 import t from "tap";
 import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { SET_PRIMARY_ANNOTATION, TAKE_OVER_ANNOTATION } from "../../../../src/api/labels.ts";
+import {
+  SET_PRIMARY_ANNOTATION,
+  UPGRADE_SWITCHOVER_ANNOTATION,
+} from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
@@ -53,7 +56,7 @@ const rows: {
     replicas: 3,
     ready: "False Leaving",
     says:
-      /spec\.members is 1: main-2, main-1 leave the group, one after the other.*Their volumes stay$/,
+      /spec\.members is 1: removing main-2, main-1 from the group\. .*one at a time.*The volumes are kept$/,
   },
   {
     name: "the last one has left",
@@ -61,7 +64,7 @@ const rows: {
     pods: group([0, 1], 2, out(2)),
     replicas: 2,
     ready: "False Leaving",
-    says: /main-1 leaves the group/,
+    says: /removing main-1 from the group/,
   },
   {
     name: "all have left",
@@ -111,7 +114,7 @@ const rows: {
     pods: group(undefined, 3),
     replicas: 3,
     ready: "False Leaving",
-    says: /once a primary with an agent of this version says who is in the group/,
+    says: /Waiting for a primary with an up-to-date agent to report the group's members/,
   },
 ];
 
@@ -121,7 +124,7 @@ for (const { name, wanted, pods, replicas, ready, says } of rows) {
     const live = liveObjects(aCluster({ ...DATA_VOLUME, members: 3 }, bootstrapped()));
     const snapshot = aSnapshot({ cluster, live, pods });
     const plan = planCluster(snapshot, OPTIONS);
-    t.equal(plan.settled?.statefulSet.spec.replicas, replicas);
+    t.equal(plan.effective?.statefulSet.spec.replicas, replicas);
     const applied = plan.actions.find(({ object }) => object.kind === "StatefulSet")?.object;
     t.equal(
       (applied as StatefulSet | undefined)?.spec.replicas,
@@ -152,7 +155,7 @@ t.test("a wish for another primary ends when it is fulfilled", async (t) => {
   const body = { metadata: { annotations: { [SET_PRIMARY_ANNOTATION]: null } } };
   // Our own (exchange.test.ts) also ends when it cannot be fulfilled: a later failover would be taken back.
   const ours = (pod: string, pods = group([0, 1, 2], 3)) => {
-    const metadata = { ...cluster.metadata, annotations: { [TAKE_OVER_ANNOTATION]: pod } };
+    const metadata = { ...cluster.metadata, annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: pod } };
     const snapshot = aSnapshot({
       cluster: { ...cluster, metadata },
       live: liveObjects(cluster),
@@ -160,15 +163,17 @@ t.test("a wish for another primary ends when it is fulfilled", async (t) => {
     });
     return planCluster(snapshot, OPTIONS).actions.filter(({ object }) => object.kind === "Cluster");
   };
-  const ended = [{ body: { metadata: { annotations: { [TAKE_OVER_ANNOTATION]: null } } } }];
+  const ended = [{
+    body: { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: null } } },
+  }];
   t.match(ours("main-0"), ended);
   t.match(ours("main-2", group([0, 1], 2, out(2))), ended);
   t.same(ours("main-1"), []);
   t.match(look("main-0").writes, [{ type: "patch", body }]);
   t.same(look("main-1").writes, [], "its agent sees to it");
-  t.match(look("main-7").message, /asks for main-7 as the primary, which is no member/);
+  t.match(look("main-7").message, /switchover to main-7, which is not a member/);
   t.match(
     look("main-2", group([0, 1], 2, out(2))).message,
-    /asks for main-2 .* which is not ONLINE/,
+    /switchover to main-2, which is not ONLINE/,
   );
 });

@@ -1,7 +1,7 @@
 import t from "tap";
 import { clusters } from "../../../../src/api/group.ts";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
-import { reportConditions } from "../../../../src/controllers/cluster/status/metrics.ts";
+import { registerConditionMetrics } from "../../../../src/controllers/cluster/metrics.ts";
 
 t.test("conditions as they are when somebody asks", (t) => {
   const metrics = new MetricRegistry();
@@ -12,7 +12,7 @@ t.test("conditions as they are when somebody asks", (t) => {
       return { list: () => stored };
     },
   };
-  reportConditions(metrics, stores as never);
+  registerConditionMetrics(metrics, stores as never);
   const seen = () => metrics.render().split("\n").filter((line) => line && !line.startsWith("#"));
   const cluster = (name: string, status: string, reason: string) => ({
     metadata: { namespace: "db", name },

@@ -17,6 +17,7 @@ import {
   bootstrapped,
   DATA_VOLUME,
   liveObjects,
+  NO_PENDING_CHANGES,
   NOW,
   OPTIONS,
 } from "./builders.ts";
@@ -88,7 +89,7 @@ const rows: Row[] = [
     pods: [failing(2)],
     evicts: "main-2",
     ready: "PodOutdated",
-    message: /main-2 does not start .* before ConfigMap mine was changed: it is made anew/,
+    message: /main-2 does not start .* before ConfigMap mine was changed: it is being recreated/,
   },
   {
     name: "the same, in the second in which it was made",
@@ -102,7 +103,7 @@ const rows: Row[] = [
     pods: [made(aPod(2, { agent: { state: { terminated: { exitCode: 1, reason: "Error" } } } }))],
     evicts: "main-2",
     ready: "PodOutdated",
-    message: /container agent ended with exit code 1/,
+    message: /container agent exited with code 1/,
   },
   {
     name: "another ConfigMap was put in its place",
@@ -123,7 +124,7 @@ const rows: Row[] = [
     changes: [config(LATER, { name: "main-config" })],
     evicts: "main-2",
     ready: "PodOutdated",
-    message: /mysqld is starting; its Pod container mysql waits: CrashLoopBackOff/,
+    message: /mysqld is starting; its Pod's container mysql is waiting: CrashLoopBackOff/,
   },
   {
     name: "the template was corrected: an image, a request for memory",
@@ -161,14 +162,14 @@ const rows: Row[] = [
     pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
     ready: "PodOutdated",
     message:
-      /left alone, because its mysqld has run since\. .*pod main-2 .* the data in it is lost/,
+      /not replaced automatically, because mysqld has already run in it\. .*pod main-2\. The data in it will be lost/,
   },
   {
     name: "nor then if its data is on a volume: a person may do it",
     pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
     cluster: aCluster({ ...DATA_VOLUME, config: { name: "mine" } }, bootstrapped()),
     ready: "PodOutdated",
-    message: /kubectl -n db delete pod main-2 makes it anew, and its volume stays/,
+    message: /kubectl -n db delete pod main-2\. Its volume is kept/,
   },
   {
     name: "not if its mysqld runs and another container fails",
@@ -179,7 +180,7 @@ const rows: Row[] = [
     name: "not if its agent may have forgotten that mysqld ran",
     pods: [failing(2, { report: neverUp, agentRestarts: 1 })],
     ready: "PodOutdated",
-    message: /nobody knows whether its mysqld has run/,
+    message: /unknown whether mysqld has run/,
   },
   {
     name: "not if another member sees it in the group",
@@ -198,13 +199,13 @@ const rows: Row[] = [
     pods: [failing(2), failing(1)],
     evicts: "main-1",
     ready: "PodOutdated",
-    message: /main-2 does not start .*: it is made anew after main-1/,
+    message: /main-2 does not start .*: it will be recreated after main-1/,
   },
   {
     name: "not while another one is being replaced",
     pods: [failing(1, { leaving: true }), failing(2)],
     ready: "PodOutdated",
-    message: /made anew after main-1/,
+    message: /recreated after main-1/,
   },
   {
     name: "not while the Cluster is paused",
@@ -238,7 +239,10 @@ for (const { name, pods, cluster = plain, changes = corrected, ...row } of rows)
     t.equal(ready?.reason, row.ready);
     if (row.message) t.match(ready?.message, row.message);
     const told = eventsOf({
-      ...{ before: after, after, verdict: plan.verdict },
+      before: after,
+      after,
+      verdict: plan.verdict,
+      pending: NO_PENDING_CHANGES,
       performed: { done: plan.actions },
     });
     t.equal(told.filter(({ reason }) => reason === "PodReplaced").length, evictions.length);

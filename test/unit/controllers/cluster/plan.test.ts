@@ -7,7 +7,7 @@ import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { Secret, StatefulSet } from "../../../../src/api/kinds.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
-import { aCluster, aSnapshot, bootstrapped, liveObjects, OPTIONS, watched } from "./builders.ts";
+import { aCluster, aSnapshot, bootstrapped, liveObjects, OPTIONS } from "./builders.ts";
 
 const ALL = [
   "create Secret main-root-password",
@@ -137,7 +137,7 @@ const rows: Row[] = [
     }),
     state: "blocked",
     actions: [],
-    message: /removed by garbage collection/,
+    message: /Waiting for garbage collection to remove/,
   },
   {
     name: "a Secret that the spec names is missing: everything but the StatefulSet and that Secret",
@@ -160,7 +160,7 @@ const rows: Row[] = [
     snapshot: aSnapshot({ cluster: running, live: without(running, "Secret main-agent") }),
     state: "waiting",
     actions: [],
-    message: /Secret db\/main-agent is gone and is not generated anew.* label .*=main/,
+    message: /Secret db\/main-agent is missing and cannot be regenerated.* label .*=main/,
   },
   {
     name: "a Secret that was put back by hand is used",
@@ -308,7 +308,7 @@ const rows: Row[] = [
 
 for (const { name, snapshot, ...expected } of rows) {
   t.test(`planCluster() ${name}`, async (t) => {
-    const { verdict, actions, settled } = planCluster(snapshot, OPTIONS);
+    const { verdict, actions, effective } = planCluster(snapshot, OPTIONS);
     t.equal(verdict.state, expected.state);
     const written = actions.map(({ type, object }) =>
       `${type} ${object.kind} ${object.metadata.name}`
@@ -316,7 +316,7 @@ for (const { name, snapshot, ...expected } of rows) {
     t.strictSame(written, expected.actions);
     const message = verdict.state === "free" ? "" : verdict.message;
     if (expected.message) t.match(message, expected.message);
-    const refusals = verdict.state === "free" ? settled?.refusals ?? [] : [];
+    const refusals = verdict.state === "free" ? effective?.refusals ?? [] : [];
     if (expected.refusal) t.match(refusals.join(" "), expected.refusal);
     else t.strictSame(refusals, []);
   });

@@ -5,9 +5,9 @@ import type { ContainerStatus, Event, Pod, StatefulSet } from "../../../../src/a
 import { deriveInstances } from "../../../../src/controllers/cluster/model/instances.ts";
 import { causeOf, podProblem } from "../../../../src/controllers/pod-problem.ts";
 import {
-  lastOfEach,
+  latestWarnings,
   observeWarnings,
-} from "../../../../src/controllers/cluster/model/pod-warnings.ts";
+} from "../../../../src/controllers/cluster/observe/pod-warnings.ts";
 import { ApiError } from "../../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../../src/kube/client.ts";
 import { aCluster, aPod, aSnapshot, liveObjects, NOW } from "./builders.ts";
@@ -37,7 +37,7 @@ const server = (status: Partial<ContainerStatus>): Pod =>
   aPod(0, { containers: status, agent: { started: true, state: { running: {} }, lastState: {} } });
 
 t.test("podProblem() says the same between two tries", async (t) => {
-  const why = /^its Pod's container mysql ended with exit code 1: MY-000067 unknown variable/;
+  const why = /^its Pod's container mysql exited with code 1: MY-000067 unknown variable/;
   const last = ended(1, "Error", UNKNOWN);
   const tries: Partial<ContainerStatus>[] = [
     { state: last },
@@ -53,7 +53,7 @@ t.test("podProblem() says the same between two tries", async (t) => {
     undefined,
   );
   const killed = server({ state: { waiting: {} }, lastState: ended(137, "OOMKilled") });
-  t.match(podProblem(killed), /mysql was killed, because it used more memory than its limit/);
+  t.match(podProblem(killed), /mysql was killed because it exceeded its memory limit/);
 });
 
 const event = (
@@ -70,7 +70,7 @@ const event = (
 });
 
 t.test("the last warning about each object is quoted", async (t) => {
-  const warnings = lastOfEach([
+  const warnings = latestWarnings([
     event(["StatefulSet", "main"], "FailedCreate", "exceeded quota: small", 5),
     event(["StatefulSet", "main"], "FailedCreate", "an older one", 2),
     event(["Pod", "main-0"], "FailedMount", 'secret "tls" not found', 3),

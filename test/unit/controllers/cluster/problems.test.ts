@@ -5,12 +5,12 @@ import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import { FINDING_EFFECTS } from "../../../../src/api/agent/findings.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
-import { ASKED_ANNOTATION } from "../../../../src/api/labels.ts";
+import { POD_SPEC_HASH_ANNOTATION } from "../../../../src/api/labels.ts";
 import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import {
   deriveClusterStatus,
-  type OwnStatus,
+  type OperatorStatus,
 } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
@@ -20,24 +20,35 @@ import {
   bootstrapped,
   DATA_VOLUME,
   liveObjects,
+  NO_PENDING_CHANGES,
   NOW,
   OPTIONS,
 } from "./builders.ts";
 
 const healthy = aCluster(DATA_VOLUME, bootstrapped());
 
-function statusOf(pods: readonly Pod[], cluster: Cluster = healthy, made = cluster): OwnStatus {
+function statusOf(
+  pods: readonly Pod[],
+  cluster: Cluster = healthy,
+  made = cluster,
+): OperatorStatus {
   const snapshot = aSnapshot({ cluster, live: liveObjects(made), pods });
   return deriveClusterStatus({ snapshot, plan: planCluster(snapshot, OPTIONS), now: NOW });
 }
 
-function verdict({ conditions }: OwnStatus, type: string): string {
+function verdict({ conditions }: OperatorStatus, type: string): string {
   const found = conditions.find((one) => one.type === type);
   return `${found?.status} ${found?.reason}`;
 }
 
-function eventsBetween(before: OwnStatus, after: OwnStatus): string[] {
-  return eventsOf({ before, after, verdict: { state: "free" }, performed: { done: [] } })
+function eventsBetween(before: OperatorStatus, after: OperatorStatus): string[] {
+  return eventsOf({
+    before,
+    after,
+    verdict: { state: "free" },
+    performed: { done: [] },
+    pending: NO_PENDING_CHANGES,
+  })
     .map(({ type, reason, message }) => `${type} ${reason}: ${message}`);
 }
 
@@ -158,7 +169,7 @@ t.test("in progress, done and refused can be told apart", async (t) => {
   const tuned = changed({ mysqld: { max_connections: 500 } });
   const pending = [0, 1, 2].map((ordinal) => {
     const pod = anOnlinePod(ordinal);
-    const annotations = { ...pod.metadata.annotations, [ASKED_ANNOTATION]: "earlier" };
+    const annotations = { ...pod.metadata.annotations, [POD_SPEC_HASH_ANNOTATION]: "earlier" };
     return { ...pod, metadata: { ...pod.metadata, annotations } };
   });
   const outage = {
@@ -167,7 +178,7 @@ t.test("in progress, done and refused can be told apart", async (t) => {
     plan: { action: "RestartGroup" as const, hash: "h", seed: "main-0", members: [] },
   };
   const absent = { ...outage.plan, members: [{ name: "main-1", fate: "Absent" as const }] };
-  const rows: [string, OwnStatus, string, string][] = [
+  const rows: [string, OperatorStatus, string, string][] = [
     ["done", statusOf(online), "False Stable", "False AsExpected"],
     ["new", statusOf([], aCluster(DATA_VOLUME)), "True Creating", "False AsExpected"],
     ["first seen", statusOf(online, tuned, healthy), "True Updating", "False AsExpected"],
@@ -240,6 +251,12 @@ t.test("the operator's own waits show in a condition and an Event", async (t) =>
 t.test("the Event of a new Cluster says what was created", async (t) => {
   const { actions, verdict } = planCluster(aSnapshot(), OPTIONS);
   const after = { conditions: [] };
-  const [synced] = eventsOf({ before: undefined, after, verdict, performed: { done: actions } });
+  const [synced] = eventsOf({
+    before: undefined,
+    after,
+    verdict,
+    performed: { done: actions },
+    pending: NO_PENDING_CHANGES,
+  });
   t.match(synced?.message, /^Created Secret main-root-password, Secret main-agent, [^(]*$/);
 });

@@ -5,7 +5,7 @@ import t from "tap";
 import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../../src/api/cluster/repositories.ts";
-import { settleSpec } from "../../../../src/controllers/cluster/operations/effective-spec.ts";
+import { computeEffectiveSpec } from "../../../../src/controllers/cluster/operations/effective-spec.ts";
 import { aCluster, aSnapshot, liveObjects, SETTINGS } from "./builders.ts";
 
 const [HUB, ORACLE] = [DEFAULT_REPOSITORY, ORACLE_REPOSITORY];
@@ -42,7 +42,8 @@ function imageFor({ admitted, flag, pod, spec, statefulSet, status }: Situation)
   const [server] = live[0]?.spec.template.spec.containers ?? [];
   if (server !== undefined && admitted !== undefined) server.image = admitted;
   const settings = { ...SETTINGS, serverRepository: flag ?? HUB, hasDefaultRepository: !flag };
-  return settleSpec(aSnapshot({ cluster, live, pods }), parsed.spec, settings).context.serverImage;
+  return computeEffectiveSpec(aSnapshot({ cluster, live, pods }), parsed.spec, settings).context
+    .serverImage;
 }
 
 const OLD = { statefulSet: ORACLE, status: ORACLE, pod: ORACLE };

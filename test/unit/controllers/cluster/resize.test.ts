@@ -3,7 +3,10 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { ASKED_ANNOTATION, BESIDES_RESOURCES_ANNOTATION } from "../../../../src/api/labels.ts";
+import {
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+} from "../../../../src/api/labels.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import {
@@ -102,7 +105,7 @@ const rows: Row[] = [
   },
   {
     name: "Kubernetes has refused it: restarted",
-    pods: [0, 1, 2].map((n) => without(made(n, BEFORE), BESIDES_RESOURCES_ANNOTATION)),
+    pods: [0, 1, 2].map((n) => without(made(n, BEFORE), HASH_WITHOUT_RESOURCES_ANNOTATION)),
     next: "create main-trial ",
   },
   {
@@ -147,11 +150,11 @@ for (const { name, spec = AFTER, pods, next } of rows) {
       const { containers } = action.body?.spec as Pod["spec"];
       t.match(containers[0], { name: "mysql", resources: spec.resources?.server });
       t.match(action.refused, {
-        metadata: { annotations: { [BESIDES_RESOURCES_ANNOTATION]: null } },
+        metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } },
       });
     } else if (action?.type === "patch") {
-      const asked = setOf(AFTER).spec.template.metadata?.annotations?.[ASKED_ANNOTATION];
-      t.match(action.body, { metadata: { annotations: { [ASKED_ANNOTATION]: asked } } });
+      const asked = setOf(AFTER).spec.template.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION];
+      t.match(action.body, { metadata: { annotations: { [POD_SPEC_HASH_ANNOTATION]: asked } } });
     }
   });
 }
@@ -174,7 +177,7 @@ t.test("a deferred resize is reported, and becomes a restart after five minutes"
   });
   t.strictSame(after(4).actions, []);
   t.strictSame(after(5).actions.map(({ body }) => body), [
-    { metadata: { annotations: { [BESIDES_RESOURCES_ANNOTATION]: null } } },
+    { metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } } },
   ]);
   const alone = made(0, BEFORE, AFTER, "PodResizePending Deferred 60");
   const { actions, waits } = planFor({ ...AFTER, members: 1 }, [alone]);

@@ -80,7 +80,7 @@ function restoredClaim(created: string, more: object = {}): PersistentVolumeClai
 t.test("the point is recorded before members are made, and outlives the Job", async (t) => {
   const [record, mark] = pass(done).plan.actions.slice(-2);
   t.match(record, { subresource: "status", body: { status: { restoredTo: point } } });
-  t.match(mark, { object: { kind: "PersistentVolumeClaim" }, needsAll: true });
+  t.match(mark, { object: { kind: "PersistentVolumeClaim" }, skipAfterFailure: true });
   const later = pass({ claims: done.claims }, undefined, { status: { restoredTo: point } });
   t.strictSame(later.made, [CLAIM], "no second Job");
   t.match(later.message, /^Restored to 2026/);
@@ -105,7 +105,7 @@ t.test("a restored Cluster that is applied again uses its kept volumes", async (
       "only a failed restore's claim",
       pass({ claims: [claim("data-main-0", OLD)] }),
       [JOB],
-      /restores/,
+      /is restoring/,
     ],
     [
       "it is being deleted",
@@ -164,7 +164,7 @@ t.test("a corrected spec starts a new Job", async (t) => {
 
 t.test("the StatefulSet waits until the data is there", async (t) => {
   const rows: [string, ReturnType<typeof pass>, string, RegExp, string[]][] = [
-    ["nothing is in the way", pass({}), "Restoring", /Job main-restore restores db\.main/, [
+    ["nothing is in the way", pass({}), "Restoring", /Job main-restore is restoring db\.main/, [
       CLAIM,
       JOB,
     ]],
@@ -172,14 +172,14 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
       "the claim was made, the Job was not",
       pass({ claims: [claim("data-main-0", "2026-01-02T00:00:01Z")] }),
       "Restoring",
-      /restores/,
+      /is restoring/,
       [JOB],
     ],
     [
       "volumes of an earlier Cluster",
       pass({ claims: [claim("data-main-1", "2025-01-01T00:00:00Z")] }),
       "RestoreFailed",
-      /data-main-1 are of an earlier Cluster .*To start with their data, remove spec\.initFrom/,
+      /data-main-1 belong to an earlier Cluster .*To start with their data, remove spec\.initFrom/,
       [],
     ],
     [
@@ -189,24 +189,30 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
       /Secret db\/k/,
       [],
     ],
-    ["the Job runs", pass({ job: aJob("main-restore") }), "Restoring", /restores/, []],
+    ["the Job runs", pass({ job: aJob("main-restore") }), "Restoring", /is restoring/, []],
     [
       "the Job tries again",
       pass({ job: aJob("main-restore"), pods: [failed] }),
       "Restoring",
-      /tries again: there is no backup at x/,
+      /retrying after the error: there is no backup at x/,
       [],
     ],
     [
       "the Job has given up",
       pass({ job: aJob("main-restore", "failed"), pods: [failed] }),
       "RestoreFailed",
-      /has given up: there is no backup at x\. Correct the Cluster's spec.*delete Job main-restore/,
+      /has failed: there is no backup at x\. Correct the Cluster's spec.*delete Job main-restore/,
       [],
     ],
     ["the Job is done", pass(done), "Restoring", /^Restored to 2026.*GTID set u:1-5/, [CLAIM]],
     ["the claim says so", pass({ claims: [restoredClaim(NEW)] }), "Creating", /./, [MEMBERS]],
-    ["no such Backup", pass({}, fromBackup), "ReferenceMissing", /Backup db\/nightly.*make it/, []],
+    [
+      "no such Backup",
+      pass({}, fromBackup),
+      "ReferenceMissing",
+      /Backup db\/nightly.*create it/,
+      [],
+    ],
     [
       "the Backup is under way",
       pass({ backup: aBackup("Running", "Job x copies") }, fromBackup),
@@ -225,7 +231,7 @@ t.test("the StatefulSet waits until the data is there", async (t) => {
       "the Backup is complete",
       pass({ backup: aBackup("Complete") }, fromBackup),
       "Restoring",
-      /restores/,
+      /is restoring/,
       [
         CLAIM,
         JOB,

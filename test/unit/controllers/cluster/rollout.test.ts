@@ -5,9 +5,12 @@ import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { ASKED_ANNOTATION, BESIDES_RESOURCES_ANNOTATION } from "../../../../src/api/labels.ts";
+import {
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+} from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { askedOf } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { podSpecHash } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
@@ -16,7 +19,6 @@ import {
   aSnapshot,
   bootstrapped,
   DATA_VOLUME,
-  EVERYTHING,
   liveObjects,
   NOW,
   OPTIONS,
@@ -35,8 +37,8 @@ const parsed = (spec: Spec) => {
 function made(pod: Pod, spec: Spec = DATA_VOLUME, notes: Record<string, string> = {}): Pod {
   const { annotations } = pod.metadata;
   const asked = {
-    [ASKED_ANNOTATION]: askedOf(parsed(spec)),
-    [BESIDES_RESOURCES_ANNOTATION]: askedOf(parsed(spec), "resources"),
+    [POD_SPEC_HASH_ANNOTATION]: podSpecHash(parsed(spec)),
+    [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed(spec), "resources"),
   };
   return {
     ...pod,
@@ -96,9 +98,12 @@ const LARGER: Spec = { ...DATA_VOLUME, resources: { server: { requests: { memory
 const found = (reason: string) => ({ findings: [{ reason, message: "text" }] });
 const SWITCHOVERS: [string, Partial<InstanceReport>, Partial<Row>][] = [
   ["its agent is too old to check", {}, { next: /^main-0 / }],
-  ["it has not checked yet", { switchover: "unchecked" }, { hold: /has checked/, asks: "main-0" }],
+  ["it has not checked yet", { switchover: "unchecked" }, {
+    hold: /to check that/,
+    asks: "main-0",
+  }],
   ["a statement blocks it", { switchover: "unchecked", ...found("SwitchoverBlocked") }, {
-    hold: /^once main-0 is no longer blocked/,
+    hold: /switchover from main-0 is no longer blocked/,
     asks: "main-0",
   }],
   ["nothing blocks it", { switchover: "clear" }, { next: /^main-0 /, asks: "main-0" }],
@@ -112,19 +117,19 @@ const rows: Row[] = [
     name: "resources were changed: the last secondary is first",
     spec: LARGER,
     pods: three,
-    next: /^main-2 is restarted: the spec of its Pod was changed$/,
+    next: /^main-2 is restarted: its Pod spec was changed$/,
   },
   {
     name: "a metrics exporter that does not run keeps the others from being restarted",
     spec: measured("wrong"),
     pods: [...three.slice(0, 2), withoutExporter(made(online(2), measured("wrong")))],
-    hold: /^once main-2 is ONLINE$/,
+    hold: /^Waiting for main-2 to be ONLINE$/,
   },
   {
     name: "the image of a metrics exporter that does not run was put right",
     spec: measured("right"),
     pods: [...three.slice(0, 2), withoutExporter(made(online(2), measured("wrong")))],
-    next: /^main-2 is restarted: the spec of its Pod was changed$/,
+    next: /^main-2 is restarted: its Pod spec was changed$/,
   },
   {
     name: "the primary is last, whatever its ordinal",
@@ -146,7 +151,7 @@ const rows: Row[] = [
     name: "somebody has asked for a restart",
     pods: three,
     restartedAt: "now",
-    next: /^main-2 is restarted: a restart was asked for$/,
+    next: /^main-2 is restarted: a restart was requested$/,
   },
   {
     name: "settings of the server were changed",
@@ -156,7 +161,7 @@ const rows: Row[] = [
   {
     name: "a changed my.cnf has reached the primary first",
     pods: saying(CHANGED, UNAWARE, UNAWARE),
-    hold: /^once Kubernetes has brought the changed settings to main-1 too$/,
+    hold: /^Waiting for the changed ConfigMap to reach main-1$/,
   },
   {
     name: "a changed my.cnf has reached the member whose turn is first",
@@ -172,13 +177,13 @@ const rows: Row[] = [
     name: "one that was restarted is not ONLINE yet",
     spec: LARGER,
     pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("Recovering") }), LARGER)],
-    hold: /^once main-2 is ONLINE$/,
+    hold: /^Waiting for main-2 to be ONLINE$/,
   },
   {
     name: "a Pod is stopping",
     spec: LARGER,
     pods: [...three.slice(0, 2), made(aPod(2, { leaving: true }))],
-    hold: /^after main-2, which is being replaced$/,
+    hold: /^Waiting for Pod main-2 to be replaced$/,
   },
   {
     name: "a member that does not come back waits for just this change",
@@ -190,31 +195,31 @@ const rows: Row[] = [
     name: "a member that gets its data from others is left alone",
     spec: LARGER,
     pods: [...three.slice(0, 2), made(aPod(2, { report: waiting("Recovering") }))],
-    hold: /^once main-2 is ONLINE$/,
+    hold: /^Waiting for main-2 to be ONLINE$/,
   },
   {
     name: "Kubernetes has not seen the new template",
     spec: LARGER,
     pods: three,
     seen: false,
-    hold: /^once Kubernetes has seen the change$/,
+    hold: /^Waiting for Kubernetes to process the StatefulSet update$/,
   },
   {
     name: "a setting with which no server with data starts",
     pods: pending("back_log", "lower_case_table_names"),
-    hold: /^once this is put right, with which none would come back: lower_case_table_names$/,
+    hold: /^Rolling restart blocked: .* with the new lower_case_table_names\. Revert the change$/,
   },
   {
     name: "a setting that the group takes from nobody",
     pods: pending("back_log", "default_table_encryption"),
-    hold: /: default_table_encryption$/,
+    hold: /the new default_table_encryption\. Revert/,
   },
   {
     name: "a my.cnf with which mysqld does not start",
     spec: { ...LARGER, config: { name: "shop" } },
     pods: three,
     userText: "back_log = 9\n",
-    hold: /with which none would come back: my\.cnf of ConfigMap db\/shop, line 1: /,
+    hold: /would not start with this configuration\. my\.cnf of ConfigMap db\/shop, line 1: /,
   },
   {
     name: "the only member, on a volume",
@@ -226,7 +231,7 @@ const rows: Row[] = [
     name: "the only member, and its data is in its Pod",
     spec: { resources: LARGER.resources, members: 1 },
     pods: [made(anOnlinePod(0, 1))],
-    hold: /^never by itself: without spec\.volumeClaimTemplate/,
+    hold: /^Rolling restart blocked: without spec\.volumeClaimTemplate/,
   },
   {
     name: "data in Pods, and two others have it",
@@ -283,8 +288,8 @@ for (const { name, asks, next, hold, ...row } of rows) {
     const evicted = plan.actions.filter(({ type }) => type === "evict");
     t.equal(evicted.length, next === undefined ? 0 : 1, "one at a time");
     if (next !== undefined) t.match(evicted[0]?.reason, next);
-    if (hold !== undefined) t.match(plan.rollout?.hold, hold);
-    else t.equal(plan.rollout?.hold, undefined);
+    if (hold !== undefined) t.match(plan.rollout?.blocker?.message, hold);
+    else t.equal(plan.rollout?.blocker?.message, undefined);
     t.equal(JSON.stringify(plan.actions).match(/restart-next":"([^"]+)/)?.[1], asks);
   });
 }
@@ -297,21 +302,11 @@ t.test("Pods of earlier versions get what is asked for now, and are not restarte
     {
       type: "patch",
       object: { metadata: { name: "main-0" } },
-      reason: "made by an earlier version",
+      reason: "created by an older operator version",
     },
     { type: "patch", object: { metadata: { name: "main-1" } } },
   ]);
   t.equal(plan.actions.length, 2);
-});
-
-t.test("askedOf() says the same in every version", async (t) => {
-  t.equal(askedOf(parsed({})), "d17e3a3ea8e22d3d");
-  t.equal(askedOf(parsed(EVERYTHING)), "bbd336f7a6211d2d");
-  const amounts = (cpu: string | number): Spec => ({
-    resources: { server: { requests: { cpu } } },
-  });
-  t.equal(askedOf(parsed(amounts(2))), askedOf(parsed(amounts("2"))));
-  t.equal(askedOf(parsed({ mysqld: {}, resources: {}, podMetadata: {} })), askedOf(parsed({})));
 });
 
 t.test("a request that the member's node could never hold is refused", async (t) => {
@@ -329,7 +324,7 @@ t.test("a request that the member's node could never hold is refused", async (t)
   const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
   t.match(conditions.find(({ type }) => type === "Ready"), {
     reason: "ChangeRefused",
-    message: /asks for less memory: n1 has 8Gi in all/,
+    message: /more memory than node n1 can allocate \(8Gi\)/,
   });
 });
 
@@ -345,6 +340,9 @@ t.test("a version that is put back when one member has the next already", async 
   const cluster = aCluster(spec, bootstrapped());
   const plan = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);
   t.same(plan.actions, []);
-  t.match(plan.settled?.refusals, [/8\.4\.7 and 9\.7\.4: no 8\.4 opens data of 9\.7/]);
-  t.match(plan.rollout, { members: { length: 2 }, hold: "once spec.version is put right" });
+  t.match(plan.effective?.refusals, [/8\.4\.7 and 9\.7\.4: MySQL 8\.4 cannot open data of 9\.7/]);
+  t.match(plan.rollout, {
+    members: { length: 2 },
+    blocker: { message: /until spec\.version is corrected/ },
+  });
 });

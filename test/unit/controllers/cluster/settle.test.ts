@@ -13,7 +13,7 @@ t.test("a Cluster keeps the DNS domain in which its members know each other", as
     planCluster(aSnapshot({ cluster: running, live }), { ...OPTIONS, settings });
   t.same(planOf(liveObjects(running)).actions, []);
   t.match(
-    JSON.stringify(planOf([]).settled?.statefulSet),
+    JSON.stringify(planOf([]).effective?.statefulSet),
     /"CLUSTER_DOMAIN","value":"corp.example"/,
   );
 });
@@ -21,14 +21,14 @@ t.test("a Cluster keeps the DNS domain in which its members know each other", as
 t.test("a version that does not open the members' data is refused", async (t) => {
   const live = liveObjects(aCluster({ version: "9.7.4" }, bootstrapped()));
   const cluster = aCluster({ version: "8.4.7" }, bootstrapped());
-  const { actions, settled } = planCluster(aSnapshot({ cluster, live }), OPTIONS);
+  const { actions, effective } = planCluster(aSnapshot({ cluster, live }), OPTIONS);
   t.same(actions, []);
-  t.match(settled?.refusals, [
-    /^spec\.version 8\.4\.7: the members run 9\.7\.4: no 8\.4 opens data of 9\.7\. They keep .*:9\.7\.4; set spec\.version to 9\.7\.4 again$/,
+  t.match(effective?.refusals, [
+    /^spec\.version 8\.4\.7: the members run 9\.7\.4: MySQL 8\.4 cannot open data of 9\.7\. The members keep .*:9\.7\.4; set spec\.version back to 9\.7\.4$/,
   ]);
   // Nobody has opened it with the next one yet.
   const reports = new Map([["main-0", aReport({ serverVersion: "8.4.7" })]]);
   const back = planCluster(aSnapshot({ cluster, live, reports }), OPTIONS);
-  t.same(back.settled?.refusals, []);
+  t.same(back.effective?.refusals, []);
   t.match(back.actions, [{ object: { kind: "ConfigMap" } }, { object: { kind: "StatefulSet" } }]);
 });

@@ -39,14 +39,14 @@ const rows: Row[] = [
     replicas: 3,
     pods: three,
     next: 1,
-    ready: /^False Stopped: spec\.stopped is set: all but main-0 stop, then main-0/,
+    ready: /^False Stopped: spec\.stopped is set: stopping the other members first, then main-0/,
   },
   {
     name: "the first has to be there for that",
     replicas: 3,
     pods: [aPod(0, { report: { state: "Recovering" } }), ...three.slice(1)],
     next: 3,
-    ready: /^False Stopped: .*once main-0 is ONLINE/,
+    ready: /^False Stopped: .*waiting for main-0 to be ONLINE/,
   },
   {
     name: "it waits for the others",
@@ -67,14 +67,14 @@ const rows: Row[] = [
     replicas: 1,
     pods: [anOnlinePod(0, 1)],
     next: 0,
-    ready: /^False Stopped: .*main-0 stops/,
+    ready: /^False Stopped: .*stopping main-0;/,
   },
   {
     name: "none is left",
     replicas: 0,
     pods: [],
     next: 0,
-    ready: /^False Stopped: .*no member runs; volumes, Services and Secrets stay$/,
+    ready: /^False Stopped: .*no member is running; volumes, Services and Secrets are kept$/,
   },
   {
     name: "before there is a group nobody has to be the last",
@@ -139,7 +139,7 @@ for (const { name, next, pods, ready, replicas, spec = STOPPED, status } of rows
     );
     const snapshot = aSnapshot({ cluster, live, pods });
     const plan = planCluster(snapshot, OPTIONS);
-    t.equal(plan.settled?.statefulSet.spec.replicas, next);
+    t.equal(plan.effective?.statefulSet.spec.replicas, next);
     t.same(plan.actions.filter(({ type }) => type === "evict"), []);
     const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
     const found = conditions.find(({ type }) => type === "Ready");

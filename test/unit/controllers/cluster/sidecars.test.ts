@@ -84,9 +84,16 @@ t.test("without a heartbeat the primary does not count, and leaves its Service",
 
 t.test("a rolling restart", async (t) => {
   const corrected = reconcile("right", [0, 1, 2].map((n) => member(n, "wrong", 4)));
-  t.match(corrected.plan.rollout?.hold, /tried/, "brings a correction to members that all need it");
+  t.match(
+    corrected.plan.rollout?.blocker?.message,
+    /preflight/,
+    "brings a correction to members that all need it",
+  );
   const one = reconcile("right", [member(0, "a"), member(1, "a", 4), member(2, "a")]);
   t.strictSame(one.order, ["main-1", "main-2", "main-0"], "begins where the budget allows it");
   const broken = reconcile("wrong", [member(0, "a"), member(1, "a"), member(2, "wrong", 4)]);
-  t.equal(broken.plan.rollout?.hold, "once all containers of main-2 are ready");
+  t.equal(
+    broken.plan.rollout?.blocker?.message,
+    "Waiting for all containers of main-2 to be ready",
+  );
 });

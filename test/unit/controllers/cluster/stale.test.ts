@@ -2,24 +2,31 @@
 // to two minutes late, and a change that was taken back would restart a member.
 
 import t from "tap";
-import { markOfTexts, ROOT_PASSWORD } from "../../../../src/api/agent/instance-report.ts";
-import { withoutStale } from "../../../../src/controllers/cluster/observe/observe.ts";
+import {
+  hashConfigTexts,
+  PENDING_ROOT_PASSWORD,
+} from "../../../../src/api/agent/instance-report.ts";
+import { dropStalePendingChanges } from "../../../../src/controllers/cluster/observe/observe.ts";
 import { aReport } from "./builders.ts";
 
-t.test("withoutStale()", async (t) => {
+t.test("dropStalePendingChanges()", async (t) => {
   const now = { settings: "{}", userText: "[mysqld]" };
-  const pending = ["max_connections", ROOT_PASSWORD];
+  const pending = ["max_connections", PENDING_ROOT_PASSWORD];
   const rows: [string, string | undefined, string[]][] = [
-    ["found by the texts of now", markOfTexts(now.settings, now.userText), pending],
-    ["by another my.cnf", markOfTexts(now.settings, ""), [ROOT_PASSWORD]],
-    ["by other settings", markOfTexts("{ }", now.userText), [ROOT_PASSWORD]],
+    ["found by the texts of now", hashConfigTexts(now.settings, now.userText), pending],
+    ["by another my.cnf", hashConfigTexts(now.settings, ""), [PENDING_ROOT_PASSWORD]],
+    ["by other settings", hashConfigTexts("{ }", now.userText), [PENDING_ROOT_PASSWORD]],
     ["by an agent that does not say", undefined, pending],
   ];
   for (const [name, pendingBy, expected] of rows) {
     const report = aReport({ pending, ...(pendingBy && { pendingBy }) });
-    const reports = withoutStale(new Map([["main-0", report]]), now);
+    const reports = dropStalePendingChanges(new Map([["main-0", report]]), now);
     t.strictSame(reports.get("main-0")?.pending, expected, name);
   }
-  const none = aReport({ pendingBy: markOfTexts("", "") });
-  t.strictSame(withoutStale(new Map([["main-0", none]]), {}).get("main-0"), none, "no my.cnf");
+  const none = aReport({ pendingBy: hashConfigTexts("", "") });
+  t.strictSame(
+    dropStalePendingChanges(new Map([["main-0", none]]), {}).get("main-0"),
+    none,
+    "no my.cnf",
+  );
 });

@@ -110,7 +110,7 @@ const rows: Row[] = [
     pods: [aPod(0, { containers: { state: { waiting: { reason: "ImagePullBackOff" } } } })],
     cluster: aCluster({ ...DATA_VOLUME, members: 1 }),
     conditions: { Ready: "False PodPending", Degraded: "False SingleMember" },
-    message: /container agent waits: ImagePullBackOff/,
+    message: /container agent is waiting: ImagePullBackOff/,
   },
   {
     name: "the group runs and the others join",
@@ -205,14 +205,14 @@ const rows: Row[] = [
     pods: [anOnlinePod(0, 3, { readOnly: true }), ...online.slice(1)],
     conditions: { Ready: "False NoPrimary", Available: "False NoPrimary" },
     status: { onlineMembers: 3, primary: "main-0" },
-    message: /main-0 is Online \(a primary that takes no writes: .* SET GLOBAL read_only = OFF\)/,
+    message: /main-0 is Online \(the primary rejects writes .* SET GLOBAL read_only = OFF\)/,
   },
   {
     name: "all members are ONLINE, and none of them is a primary",
     cluster: aCluster({}, established),
     pods: [anOnlinePod(0, 3, { role: "secondary" }), ...online.slice(1)],
     conditions: { Ready: "False NoPrimary", Available: "False NoPrimary" },
-    message: /3 of 3 members are ONLINE\. No member is an ONLINE primary that takes writes/,
+    message: /3 of 3 members are ONLINE\. No member is an ONLINE primary that accepts writes/,
   },
   {
     name: "of several primaries one takes no writes",
@@ -221,7 +221,7 @@ const rows: Row[] = [
       anOnlinePod(ordinal, 3, { role: "primary", readOnly: ordinal === 1 })
     ),
     conditions: { Ready: "True AllMembersOnline", Available: "True PrimaryOnline" },
-    message: /main-1 is Online \(a primary that takes no writes/,
+    message: /main-1 is Online \(the primary rejects writes/,
   },
   {
     name: "a table without a primary key is named while the group is well",

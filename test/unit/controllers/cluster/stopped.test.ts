@@ -5,7 +5,7 @@ import type { Node, Pod } from "../../../../src/api/kinds.ts";
 import type { RecoveryPlan } from "../../../../src/api/agent/recovery-plan.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
-import { stoppedBy } from "../../../../src/controllers/cluster/model/stop-proof.ts";
+import { findStopEvidence } from "../../../../src/controllers/cluster/model/stop-proof.ts";
 import { aCluster, aPod, aSnapshot, bootstrapped, NOW, OPTIONS } from "./builders.ts";
 
 const node = (ready: "True" | "False" | "Unknown", taint?: string): Node => ({
@@ -37,7 +37,7 @@ const rows: readonly [name: string, pod: Pod | undefined, node: Node | undefined
     "it ended and is to be started again",
     container(WAITING, ENDED),
     node("True"),
-    /reported the end/,
+    /reported that mysqld exited/,
   ],
   [
     "its node is out of service",
@@ -61,9 +61,9 @@ const rows: readonly [name: string, pod: Pod | undefined, node: Node | undefined
 ];
 
 for (const [name, pod, node, proof] of rows) {
-  t.test(`stoppedBy(): ${name}`, (t) => {
-    if (proof === undefined) t.equal(stoppedBy(pod, node), undefined);
-    else t.match(stoppedBy(pod, node), proof);
+  t.test(`findStopEvidence(): ${name}`, (t) => {
+    if (proof === undefined) t.equal(findStopEvidence(pod, node), undefined);
+    else t.match(findStopEvidence(pod, node), proof);
     t.end();
   });
 }
@@ -92,7 +92,7 @@ t.test("the status has the plan of an agent, and the proof for a member that it 
   });
   const { clusterPlan, status } = statusWith([reporting, container(ENDED)]);
   t.same(status.plans, [plan]);
-  t.match(status.instances?.[2], { name: "main-2", stopped: /reported the end/ });
+  t.match(status.instances?.[2], { name: "main-2", stopped: /reported that mysqld exited/ });
   t.notOk(status.instances?.[0]?.stopped);
   t.equal(clusterPlan.recheckAfterMs, 5_000, "Nodes are not watched: it looks again soon");
   t.end();

@@ -6,13 +6,13 @@ import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { Trial } from "../../../../src/api/cluster/status.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import {
-  ASKED_ANNOTATION,
-  BESIDES_RESOURCES_ANNOTATION,
-  TRIED_ANNOTATION,
+  HASH_WITHOUT_RESOURCES_ANNOTATION,
+  POD_SPEC_HASH_ANNOTATION,
+  PREFLIGHT_HASH_ANNOTATION,
 } from "../../../../src/api/labels.ts";
 import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import { askedOf } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { podSpecHash } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
@@ -21,13 +21,14 @@ import {
   bootstrapped,
   DATA_VOLUME,
   liveObjects,
+  NO_PENDING_CHANGES,
   NOW,
   OPTIONS,
 } from "./builders.ts";
 
 const asked = (spec: Cluster["spec"] & object): string => {
   const parsed = parseClusterSpec(spec);
-  return parsed.ok ? askedOf(parsed.spec) : "";
+  return parsed.ok ? podSpecHash(parsed.spec) : "";
 };
 const CHANGED = {
   ...DATA_VOLUME,
@@ -38,7 +39,7 @@ const CHANGED = {
 };
 
 /** One pass over a Cluster whose members were made for another spec. */
-function pass(more: { trial?: Trial; trialPod?: Pod; userText?: string; made?: string } = {}) {
+function pass(more: { trial?: Trial; preflightPod?: Pod; userText?: string; made?: string } = {}) {
   const { made = asked(DATA_VOLUME), trial, ...seen } = more;
   const cluster = aCluster(CHANGED, bootstrapped(trial && { trial }));
   const live = liveObjects(cluster).map((object) =>
@@ -48,14 +49,20 @@ function pass(more: { trial?: Trial; trialPod?: Pod; userText?: string; made?: s
     const pod = anOnlinePod(ordinal);
     const annotations = {
       ...pod.metadata.annotations,
-      ...{ [ASKED_ANNOTATION]: made, [BESIDES_RESOURCES_ANNOTATION]: made },
+      ...{ [POD_SPEC_HASH_ANNOTATION]: made, [HASH_WITHOUT_RESOURCES_ANNOTATION]: made },
     };
     return { ...pod, metadata: { ...pod.metadata, annotations } };
   });
   const snapshot = aSnapshot({ cluster, live, pods, ...seen });
   const plan = planCluster(snapshot, OPTIONS);
   const after = deriveClusterStatus({ snapshot, plan, now: NOW });
-  const change = { before: cluster.status, after, verdict: plan.verdict, performed: { done: [] } };
+  const change = {
+    before: cluster.status,
+    after,
+    verdict: plan.verdict,
+    performed: { done: [] },
+    pending: NO_PENDING_CHANGES,
+  };
   const events = eventsOf(change).filter(({ type }) => type === "Warning");
   const actions = plan.actions.map(({ type, object }) => `${type} ${object.metadata.name}`);
   return { plan, after, actions, told: events.map(({ reason }) => reason) };
@@ -75,7 +82,7 @@ t.test("it runs mysqld on the files of the first member, and on nobody's volume"
   const { actions, after, plan } = pass();
   t.same(actions, ["create main-trial"]);
   t.match(after.trial, { state: "Running" });
-  t.match(plan.rollout?.hold, /^once that has been tried in Pod main-trial$/);
+  t.match(plan.rollout?.blocker?.message, /^Waiting for the preflight check in Pod main-trial$/);
   const { metadata, spec } = plan.actions[0]?.object as Pod;
   t.notOk(
     metadata.labels?.["v1alpha1.mysql.oracle.com/cluster"],
@@ -98,10 +105,10 @@ t.test("it runs mysqld on the files of the first member, and on nobody's volume"
 
 t.test("what it finds decides", async (t) => {
   const of = pass().after.trial?.of ?? "";
-  const waiting = pass({ trial: { of, state: "Running" }, trialPod: ended("Pending") });
+  const waiting = pass({ trial: { of, state: "Running" }, preflightPod: ended("Pending") });
   t.same([waiting.actions, waiting.after.trial?.state], [[], "Running"]);
 
-  const passed = pass({ trial: { of, state: "Running" }, trialPod: ended("Succeeded") });
+  const passed = pass({ trial: { of, state: "Running" }, preflightPod: ended("Succeeded") });
   t.same([passed.actions, passed.after.trial], [["evict main-trial"], { of, state: "Passed" }]);
   t.same(
     pass({ trial: { of, state: "Passed" } }).actions,
@@ -109,11 +116,11 @@ t.test("what it finds decides", async (t) => {
     "then members restart",
   );
 
-  const killed = pass({ trial: { of, state: "Running" }, trialPod: ended("Failed", "", 137) });
+  const killed = pass({ trial: { of, state: "Running" }, preflightPod: ended("Failed", "", 137) });
   t.same([killed.actions, killed.after.trial], [["evict main-trial"], { of, state: "Running" }]);
 
   const line = "2026 0 [ERROR] [MY-000067] [Server] unknown variable 'x=1'.";
-  const failed = pass({ trial: { of, state: "Running" }, trialPod: ended("Failed", line) });
+  const failed = pass({ trial: { of, state: "Running" }, preflightPod: ended("Failed", line) });
   t.same([failed.actions, failed.told], [["evict main-trial"], ["ChangeRefused"]]);
   const { trial } = failed.after;
   t.match(trial, { state: "Failed", message: /unknown variable 'x=1'/ });
@@ -125,13 +132,15 @@ t.test("what it finds decides", async (t) => {
   const corrected = pass({ trial: trial!, userText: "[mysqld]\n" });
   t.same(corrected.actions, ["create main-trial"], "another change is tried anew");
   const old = { ...ended("Failed", line) };
-  old.metadata = { ...old.metadata, annotations: { [TRIED_ANNOTATION]: "another" } };
-  t.same(pass({ trial: { of, state: "Running" }, trialPod: old }).actions, ["evict main-trial"]);
+  old.metadata = { ...old.metadata, annotations: { [PREFLIGHT_HASH_ANNOTATION]: "another" } };
+  t.same(pass({ trial: { of, state: "Running" }, preflightPod: old }).actions, [
+    "evict main-trial",
+  ]);
 });
 
 t.test("nothing is left of a change that was taken back", async (t) => {
   const trial = { of: "x", state: "Running" as const };
-  const back = pass({ trial, trialPod: ended("Pending"), made: asked(CHANGED) });
+  const back = pass({ trial, preflightPod: ended("Pending"), made: asked(CHANGED) });
   t.same([back.actions, back.after.trial], [["evict main-trial"], undefined]);
 });
 
@@ -142,7 +151,7 @@ t.test("a mesh's opt-out reaches the Pod, and an injected container does not dec
   t.strictSame(spec.affinity, CHANGED.affinity);
   const trial = { of: pass().after.trial?.of ?? "", state: "Running" } as const;
   for (const [code, state] of [[0, "Passed"], [1, "Failed"], [137, "Running"]] as const) {
-    const { actions, after } = pass({ trial, trialPod: ended("Running", "", code) });
+    const { actions, after } = pass({ trial, preflightPod: ended("Running", "", code) });
     t.same([actions, after.trial?.state], [["evict main-trial"], state], `exit code ${code}`);
   }
 });

@@ -2,9 +2,9 @@
 
 import t from "tap";
 import {
-  nextVersions,
+  describeAllowedVersions,
   versionsOf,
-  whyNotTo,
+  whyVersionChangeRefused,
 } from "../../../../src/controllers/cluster/operations/upgrade-mysql.ts";
 import { aReport } from "./builders.ts";
 
@@ -18,23 +18,27 @@ const rows: Row[] = [
   ["8.4.7", "8.4.3"],
   ["8.0.34", "8.0.45"],
   ["8.0.45", "8.0"],
-  ["8.0.45", "8.0.34", /a group of 8\.0 takes no older member/],
+  ["8.0.45", "8.0.34", /an 8\.0 group does not accept an older member/],
   ["8.0.45", "8.4.7"],
   ["8.0.45", "8.4"],
   ["8.4.7", "9.7.4"],
-  ["8.0.45", "9.7.4", /go to 8\.4 first/],
-  ["9.7.4", "8.4.7", /no 8\.4 opens data of 9\.7/],
-  ["8.4.7", "8.0.45", /no 8\.0 opens data of 8\.4/],
+  ["8.0.45", "9.7.4", /upgrade to 8\.4 first/],
+  ["9.7.4", "8.4.7", /MySQL 8\.4 cannot open data of 9\.7/],
+  ["8.4.7", "8.0.45", /MySQL 8\.0 cannot open data of 8\.4/],
   ["8.4.7 9.7.4", "9.7.5"],
-  ["8.4.7 9.7.4", "8.4.7", /^the members run 8\.4\.7 and 9\.7\.4: no 8\.4 opens data of 9\.7/],
-  ["8.0.45 8.4.7", "9.7.4", /go to 8\.4 first/],
+  [
+    "8.4.7 9.7.4",
+    "8.4.7",
+    /^the members run 8\.4\.7 and 9\.7\.4: MySQL 8\.4 cannot open data of 9\.7/,
+  ],
+  ["8.0.45 8.4.7", "9.7.4", /upgrade to 8\.4 first/],
   ["of a vendor", "9.7.4"],
 ];
 
 for (const [running, wanted, why] of rows) {
   t.test(`${running} to ${wanted}`, (t) => {
     const versions = running.startsWith("of") ? [running] : running.split(" ");
-    const said = whyNotTo(wanted, versions);
+    const said = whyVersionChangeRefused(wanted, versions);
     if (why === undefined) t.equal(said, undefined);
     else t.match(said, why);
     t.end();
@@ -43,14 +47,21 @@ for (const [running, wanted, why] of rows) {
 
 t.test("accounts that could not log in keep a group from 9.7", (t) => {
   const obstacles = ["accounts that log in with mysql_native_password"];
-  t.match(whyNotTo("9.7.4", ["8.4.7"], obstacles), /^the members run 8\.4\.7: accounts that/);
-  t.equal(whyNotTo("8.4.7", ["8.0.45"], obstacles), undefined, "8.4 can let them in");
+  t.match(
+    whyVersionChangeRefused("9.7.4", ["8.4.7"], obstacles),
+    /^the members run 8\.4\.7: accounts that/,
+  );
   t.equal(
-    whyNotTo("8.4.7", ["8.0.45"], [...obstacles, "FLOAT columns"]),
+    whyVersionChangeRefused("8.4.7", ["8.0.45"], obstacles),
+    undefined,
+    "8.4 can let them in",
+  );
+  t.equal(
+    whyVersionChangeRefused("8.4.7", ["8.0.45"], [...obstacles, "FLOAT columns"]),
     "the members run 8.0.45: FLOAT columns",
     "any other obstacle keeps it from 8.4 too",
   );
-  t.equal(whyNotTo("9.7.5", ["9.7.4"], obstacles), undefined);
+  t.equal(whyVersionChangeRefused("9.7.5", ["9.7.4"], obstacles), undefined);
   t.end();
 });
 
@@ -60,8 +71,8 @@ t.test("what the members run, the oldest first, and where that can go", (t) => {
     serverVersion,
   }));
   t.strictSame(versionsOf(reports), ["9.7.9", "9.7.10"]);
-  t.equal(nextVersions("8.0.45"), "a newer 8.0 or 8.4");
-  t.equal(nextVersions("8.4.7"), "another 8.4 or 9.7");
-  t.equal(nextVersions("9.7.4"), "another 9.7");
+  t.equal(describeAllowedVersions("8.0.45"), "a newer 8.0 or 8.4");
+  t.equal(describeAllowedVersions("8.4.7"), "another 8.4 or 9.7");
+  t.equal(describeAllowedVersions("9.7.4"), "another 9.7");
   t.end();
 });

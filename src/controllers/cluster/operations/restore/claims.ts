@@ -1,6 +1,6 @@
-// Pure: the volume claims of a Cluster with `spec.initFrom`, before it has members. The first
-// member's claim records which `initFrom` was restored to it, so that a Cluster that is deleted
-// and applied again uses its kept volumes instead of restoring over them.
+// Checks the volume claims of a Cluster with `spec.initFrom` before it has members. The first
+// member's claim records which `initFrom` was restored to it, so that a Cluster that is deleted and
+// applied again uses its retained volumes instead of restoring over them.
 
 import type { Cluster } from "../../../../api/cluster/cluster.ts";
 import { clusters } from "../../../../api/group.ts";
@@ -9,18 +9,18 @@ import { INIT_FROM_ANNOTATION, selectorLabels } from "../../../../api/labels.ts"
 import { dataClaimName, podName } from "../../../../api/names.ts";
 import type { Action } from "../../../write/apply.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
-import type { Settled } from "../effective-spec.ts";
+import type { EffectiveSpec } from "../effective-spec.ts";
 
 export type ClaimsVerdict =
-  /** They hold what `spec.initFrom` asks for, and whatever was written since. */
+  /** The claims contain the data of `spec.initFrom`, and any later writes. */
   | { readonly state: "restored" }
-  /** The Job may run. It refuses by itself if it finds data on the first volume. */
+  /** The restore Job may run. The Job itself refuses to overwrite data on the first volume. */
   | { readonly state: "free" }
   | { readonly state: "deleting" | "occupied"; readonly message: string };
 
 export function classifyClaims(
   cluster: Cluster,
-  settled: Settled,
+  effective: EffectiveSpec,
   claims: readonly PersistentVolumeClaim[],
 ): ClaimsVerdict {
   const deleting = claims.filter((claim) => isBeingDeleted(claim, cluster));
@@ -28,22 +28,23 @@ export function classifyClaims(
     const message = `Waiting until the volume claims ${namesOf(deleting)} are deleted`;
     return { state: "deleting", message };
   }
-  const { name } = renderFirstClaim(settled).metadata;
+  const { name } = renderFirstClaim(effective).metadata;
   const first = claims.find(({ metadata }) => metadata.name === name);
   const restored = first?.metadata.annotations?.[INIT_FROM_ANNOTATION];
-  if (restored === hashOfInitFrom(settled)) return { state: "restored" };
-  // A failed restore leaves only the first claim. Any other one was made for a member.
+  if (restored === hashOfInitFrom(effective)) return { state: "restored" };
+  // A failed restore leaves only the first claim, so any other old claim belonged to a member.
   const hadMembers = claims.some((claim) => claim !== first && isOlder(claim, cluster));
   if (restored === undefined && !hadMembers) return { state: "free" };
-  const message = `The volume claims ${namesOf(claims)} are of an earlier Cluster of this name ` +
+  const message =
+    `The volume claims ${namesOf(claims)} belong to an earlier Cluster of this name ` +
     "and are not known to come from this spec.initFrom, so nothing is restored over them. To " +
     "start with their data, remove spec.initFrom; a Restore can replace the data later. To keep " +
     "both, give the Cluster another name";
   return { state: "occupied", message };
 }
 
-/** The first member's claim, as the StatefulSet would make it. */
-export function renderFirstClaim({ context, statefulSet }: Settled): PersistentVolumeClaim {
+/** The first member's claim, as the StatefulSet would create it. */
+export function renderFirstClaim({ context, statefulSet }: EffectiveSpec): PersistentVolumeClaim {
   const { name, namespace } = context.cluster.metadata;
   const [template] = statefulSet.spec.volumeClaimTemplates ?? [];
   return {
@@ -59,22 +60,22 @@ export function renderFirstClaim({ context, statefulSet }: Settled): PersistentV
   } as PersistentVolumeClaim;
 }
 
-export function markRestored(claim: PersistentVolumeClaim, settled: Settled): Action {
+export function markRestored(claim: PersistentVolumeClaim, effective: EffectiveSpec): Action {
   return {
     type: "patch",
     resource: persistentVolumeClaims,
     object: claim,
-    body: { metadata: { annotations: { [INIT_FROM_ANNOTATION]: hashOfInitFrom(settled) } } },
+    body: { metadata: { annotations: { [INIT_FROM_ANNOTATION]: hashOfInitFrom(effective) } } },
     reason: "spec.initFrom was restored to it",
-    needsAll: true,
+    skipAfterFailure: true,
   };
 }
 
-function hashOfInitFrom({ context }: Settled): string {
+function hashOfInitFrom({ context }: EffectiveSpec): string {
   return fingerprint(context.spec.initFrom ?? {});
 }
 
-/** With `deletionPolicy: Delete` the garbage collector may not have got to it yet. */
+/** Includes a claim of a deleted Cluster that the garbage collector has not reached yet. */
 function isBeingDeleted({ metadata }: PersistentVolumeClaim, cluster: Cluster): boolean {
   return metadata.deletionTimestamp !== undefined ||
     (metadata.ownerReferences ?? []).some(({ kind, name, uid }) =>

@@ -1,17 +1,21 @@
-// The members are stopped while a Restore brings other data to the first one's volume (../restore/in-place.ts). Pure.
+// The Cluster's side of an in-place restore: the members stay stopped while a Restore replaces the
+// data on the first member's volume (controllers/restore/in-place.ts).
 
 import { RESTORE_ANNOTATION } from "../../../../api/labels.ts";
 import { podName } from "../../../../api/names.ts";
 import type { Action } from "../../../write/apply.ts";
-import { isOver } from "../../../jobs/job-controller.ts";
+import { isFinished } from "../../../jobs/job-controller.ts";
 import type { ClusterSnapshot } from "../../model/snapshot.ts";
 import { withoutAnnotations } from "../switchover.ts";
 
-type Facts = Pick<ClusterSnapshot, "cluster" | "restoring">;
+type RestoreInput = Pick<ClusterSnapshot, "cluster" | "restoring">;
 
-/** The Restore that asks for it; undefined: none does, or it has ended, also by being deleted. */
-export function restoreUnderWay({ cluster, restoring }: Facts): string | undefined {
-  if (restoring === undefined || isOver(restoring)) return undefined;
+/**
+ * The name of the Restore that needs the members stopped; undefined once it has ended or is
+ * deleted.
+ */
+export function activeRestore({ cluster, restoring }: RestoreInput): string | undefined {
+  if (restoring === undefined || isFinished(restoring)) return undefined;
   const { name, uid } = restoring.metadata;
   return cluster.status?.bootstrap?.restore?.uid === uid ? undefined : name;
 }
@@ -29,11 +33,11 @@ export function startsFirstMemberAlone(
   return reports.get(podName(cluster.metadata.name, 0))?.hasData !== true;
 }
 
-/** The write that lets the members start again. */
-export function endRestore(snapshot: Facts): Action[] {
+/** Removes the restore annotation once the Restore no longer needs the members stopped. */
+export function endRestore(snapshot: RestoreInput): Action[] {
   const { cluster } = snapshot;
   const name = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
-  if (name === undefined || restoreUnderWay(snapshot) !== undefined) return [];
-  const reason = `Restore ${name} does not need the members stopped any more`;
+  if (name === undefined || activeRestore(snapshot) !== undefined) return [];
+  const reason = `Restore ${name} no longer needs the members stopped`;
   return [withoutAnnotations(cluster, [RESTORE_ANNOTATION], reason)];
 }

@@ -1,10 +1,13 @@
-// For alerts and dashboards: the conditions of every Cluster. Computed when somebody asks.
+// Exports each Cluster's conditions and warnings as metrics, computed at scrape time.
 
-import { clusters } from "../../../api/group.ts";
-import type { MetricRegistry } from "../../../base/metrics.ts";
-import type { Stores } from "../../../runtime/stores.ts";
+import { clusters } from "../../api/group.ts";
+import type { MetricRegistry } from "../../base/metrics.ts";
+import type { Stores } from "../../runtime/stores.ts";
 
-export function reportConditions(metrics: MetricRegistry, stores: Pick<Stores, "of">): void {
+export function registerConditionMetrics(
+  metrics: MetricRegistry,
+  stores: Pick<Stores, "of">,
+): void {
   const gauge = metrics.gauge(
     "mysql_operator_cluster_condition",
     "1 where the condition of a Cluster is True, otherwise 0.",

@@ -1,0 +1,18 @@
+// The result of classify.ts: whether the operator may change a Cluster's objects, and if not, why.
+
+import type { Reason } from "../../../api/conditions.ts";
+
+export type ClusterVerdict =
+  | { readonly state: "free" }
+  | {
+    readonly state: "deleting" | "invalid" | "paused" | "blocked" | "waiting";
+    readonly reason: Reason;
+    readonly message: string;
+    /** For `blocked`: the objects with conflicting names, each in the form `Service db/main`. */
+    readonly foreign?: readonly string[];
+  };
+
+/** Keeps the exact wording of the Event that oracle/mysql-operator emits for a name conflict. */
+export function alreadyExists(object: string): string {
+  return `${object} already exists and is not managed by Cluster`;
+}

@@ -1,0 +1,68 @@
+// Reads the members' volume claims. They are not watched, so they are read only when needed.
+
+import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
+import {
+  type PersistentVolumeClaim,
+  persistentVolumeClaims,
+  type Pod,
+  pods,
+} from "../../../api/kinds.ts";
+import { CLIENT_LABEL, CLUSTER_LABEL, formatSelector } from "../../../api/labels.ts";
+import { dataClaimName, MAX_MEMBERS, podName } from "../../../api/names.ts";
+import type { KubeClient } from "../../../kube/client.ts";
+import { FINALIZER } from "../operations/delete-volumes.ts";
+import { isFinishedJobUsingClaim } from "../operations/restore/release-claim.ts";
+import type { ReadContext } from "./references.ts";
+
+/** The claims that may be deleted with the Cluster, including those of removed members. */
+export async function observeClaimsToDelete(
+  client: KubeClient,
+  { metadata: { name, namespace, finalizers } }: Cluster,
+  { spec, signal }: ReadContext,
+): Promise<PersistentVolumeClaim[]> {
+  if (!finalizers?.includes(FINALIZER)) return [];
+  const templates = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
+  const names = templates.flatMap((template) =>
+    template === undefined ? [] : Array.from(
+      { length: MAX_MEMBERS },
+      (_, ordinal) => dataClaimName(template.metadata.name, podName(name, ordinal)),
+    )
+  );
+  const found = await getClaims(client, { namespace, names }, signal);
+  return found.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] === name);
+}
+
+export async function getClaims(
+  client: KubeClient,
+  { namespace, names }: { namespace: string | undefined; names: readonly string[] },
+  signal: AbortSignal,
+): Promise<PersistentVolumeClaim[]> {
+  const found = await Promise.all(
+    names.map((name) => client.of(persistentVolumeClaims).get({ namespace, name }, signal)),
+  );
+  return found.flatMap((claim) => claim ?? []);
+}
+
+type ClaimHolderQuery = {
+  readonly cluster: Cluster;
+  readonly spec: ClusterSpec;
+  readonly members: readonly Pod[];
+};
+
+/** The finished Job Pods that block the deletion of the first member's claim. */
+export async function observeClaimHolders(
+  client: KubeClient,
+  { cluster: { metadata: { name, namespace }, status }, members, spec }: ClaimHolderQuery,
+  signal: AbortSignal,
+): Promise<Pod[]> {
+  const first = podName(name, 0);
+  const isScheduled = members.some((pod) => pod.metadata.name === first && pod.spec.nodeName);
+  const hadData = status?.bootstrap !== undefined || spec.initFrom !== undefined;
+  if (isScheduled || !hadData || spec.volumeClaimTemplate === undefined) return [];
+  const claimName = dataClaimName(spec.volumeClaimTemplate.metadata.name, first);
+  const claim = await client.of(persistentVolumeClaims).get({ namespace, name: claimName }, signal);
+  if (claim?.metadata.deletionTimestamp === undefined) return [];
+  const labelSelector = formatSelector({ [CLIENT_LABEL]: name });
+  const { items } = await client.of(pods).list({ namespace, labelSelector }, signal);
+  return items.filter((pod) => isFinishedJobUsingClaim(pod, claimName));
+}

@@ -1,0 +1,52 @@
+// Reads the warning Events that explain why a Pod is missing or does not start.
+
+import { type Event, events, type Pod, type StatefulSet } from "../../../api/kinds.ts";
+import { parseTime } from "../../../base/clock.ts";
+import { isForbidden } from "../../../kube/api-error.ts";
+import type { KubeClient } from "../../../kube/client.ts";
+import { hasStarted } from "../../pod-problem.ts";
+import { idOf } from "../model/owned-objects.ts";
+import { hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
+
+/** Events are read only after a Pod has been starting for this long. */
+const STARTUP_GRACE_MS = 8_000;
+const MAX_EVENTS = 500;
+
+export async function observeWarnings(
+  client: KubeClient,
+  { pods, statefulSet, now }: {
+    readonly pods: readonly Pod[];
+    readonly statefulSet: StatefulSet | undefined;
+    readonly now: number;
+  },
+  signal: AbortSignal,
+): Promise<PodWarnings> {
+  if (statefulSet === undefined || !hasUnstartedPods(pods, statefulSet)) return new Map();
+  const isOverdue = [statefulSet, ...pods.filter((pod) => !hasStarted(pod))]
+    .some(({ metadata }) =>
+      now - (parseTime(metadata.creationTimestamp) ?? now) > STARTUP_GRACE_MS
+    );
+  if (!isOverdue) return new Map();
+  const { namespace } = statefulSet.metadata;
+  const selection = { namespace, fieldSelector: "type=Warning", limit: MAX_EVENTS };
+  try {
+    return latestWarnings((await client.of(events).list(selection, signal)).items);
+  } catch (error) {
+    if (isForbidden(error)) return new Map(); // older RBAC rules cannot list Events
+    throw error;
+  }
+}
+
+/** Keeps the most recent warning for each object. */
+export function latestWarnings(items: readonly Event[]): PodWarnings {
+  const sorted = items.toSorted((a, b) => seenAt(a) < seenAt(b) ? -1 : 1);
+  return new Map(sorted.flatMap(({ involvedObject: { kind = "", name = "" }, reason, message }) => {
+    // Skip probe failures, which are only symptoms, and warnings that the Pod's status repeats.
+    if (kind === "Pod" && /^(BackOff|Unhealthy|FailedScheduling)$/.test(reason ?? "")) return [];
+    return [[idOf(kind, name), `${reason}: ${message}`] as const];
+  }));
+}
+
+function seenAt({ eventTime, lastTimestamp, series }: Event): string {
+  return series?.lastObservedTime ?? lastTimestamp ?? eventTime ?? "";
+}

@@ -1,0 +1,229 @@
+// The operations on a Cluster that the operator may change, in the order of their writes.
+//
+// One disruptive operation at a time: an operation marked `isDisruptive` touches a running member,
+// and is skipped while any operation before it in the list is in progress.
+
+import type { Action } from "../write/apply.ts";
+import { deriveInstances, type Instance } from "./model/instances.ts";
+import { hasUnstartedPods } from "./model/pod-warnings.ts";
+import { type ClusterSnapshot, ownStatefulSet, type PendingOperation } from "./model/snapshot.ts";
+import { absentFromRecoveryPlans } from "./model/stop-proof.ts";
+import { applyIfDifferent, applyServiceMonitor } from "./operations/apply-objects.ts";
+import type { ClusterPlan } from "./operations/cluster-plan.ts";
+import type { EffectiveSpec } from "./operations/effective-spec.ts";
+import { expandClaims, expandedClaimSizes, expansionWaits } from "./operations/expand-volumes.ts";
+import { planPreflight } from "./operations/preflight.ts";
+import {
+  findOutdated,
+  type OutdatedPod,
+  replaceStuckPod,
+} from "./operations/replace-stuck-pods.ts";
+import { resizeNext, resizeWaits } from "./operations/resize-resources.ts";
+import { endRestore } from "./operations/restore/in-place.ts";
+import {
+  backfillPodSpecHashes,
+  findRollout,
+  restartNextMember,
+  type Rollout,
+} from "./operations/rolling-restart.ts";
+import { clearSwitchoverRequest, requestSwitchoverCheck } from "./operations/switchover.ts";
+import {
+  blockOnUnreadySidecars,
+  endReadinessOverride,
+  sidecarWaits,
+} from "./operations/unready-sidecars.ts";
+import { upgradeAgents } from "./operations/upgrade-agents.ts";
+
+type OperationInput = {
+  readonly snapshot: ClusterSnapshot;
+  readonly effective: EffectiveSpec;
+  readonly instances: readonly Instance[];
+  /** Writes to the objects that the Pods depend on, such as Secrets and Services. */
+  readonly prerequisites: readonly Action[];
+  /** Writes that add the Pod spec hash to Pods that an older operator created. */
+  readonly hashBackfill: readonly Action[];
+  readonly preflightActions: readonly Action[];
+  readonly outdated: readonly OutdatedPod[];
+  readonly rollout: Rollout | undefined;
+};
+
+type OperationStep = {
+  readonly actions: readonly Action[];
+  /** True makes the disruptive operations later in the list wait. */
+  readonly isInProgress?: boolean;
+  /** True if no watch event may follow, so that the Cluster has to be polled. */
+  readonly needsPolling?: boolean;
+};
+
+type Operation = {
+  readonly name: string;
+  readonly isDisruptive?: boolean;
+  readonly plan: (input: OperationInput) => OperationStep;
+};
+
+const OPERATIONS: readonly Operation[] = [
+  {
+    name: "end the primary Service's readiness override",
+    plan: ({ snapshot, effective }) => ({
+      actions: endReadinessOverride(snapshot, effective.context.spec.multiPrimary),
+    }),
+  },
+  {
+    name: "apply prerequisite objects",
+    plan: ({ prerequisites }) => applyStep(prerequisites),
+  },
+  {
+    name: "apply the StatefulSet, which also scales and stops the Cluster",
+    plan: ({ snapshot, effective }) => {
+      const actions = applyIfDifferent(snapshot, effective.statefulSet);
+      const step = applyStep(actions.map((action) => ({ ...action, skipAfterFailure: true })));
+      return effective.stopping === undefined ? step : { ...step, isInProgress: true };
+    },
+  },
+  {
+    name: "backfill Pod spec hashes",
+    plan: ({ hashBackfill }) => ({ actions: hashBackfill }),
+  },
+  {
+    name: "clear a finished switchover request",
+    plan: ({ snapshot, instances }) => ({ actions: clearSwitchoverRequest(snapshot, instances) }),
+  },
+  {
+    name: "request the switchover check before the primary restarts",
+    plan: ({ snapshot, rollout }) => ({ actions: requestSwitchoverCheck(snapshot, rollout) }),
+  },
+  {
+    name: "finish an in-place restore",
+    plan: ({ snapshot }) => ({ actions: endRestore(snapshot) }),
+  },
+  {
+    name: "run the preflight check",
+    plan: ({ preflightActions }) => ({ actions: preflightActions }),
+  },
+  {
+    // Not disruptive: mysqld has never run in a Pod that is replaced.
+    name: "replace stuck Pods",
+    plan: ({ outdated }) => ({
+      actions: replaceStuckPod(outdated),
+      isInProgress: outdated.length > 0,
+    }),
+  },
+  {
+    name: "rolling restart",
+    isDisruptive: true,
+    plan: ({ rollout, hashBackfill }) => ({
+      actions: restartNextMember(rollout),
+      // Until every Pod has its hash, it is not known which ones need a restart.
+      isInProgress: rollout !== undefined || hashBackfill.length > 0,
+    }),
+  },
+  {
+    name: "resize CPU and memory in place",
+    isDisruptive: true,
+    plan: ({ snapshot, instances }) => {
+      const template = ownStatefulSet(snapshot)?.spec.template;
+      const actions = template === undefined ? [] : resizeNext(instances, template, snapshot);
+      return { actions, isInProgress: actions.length > 0 };
+    },
+  },
+  {
+    name: "upgrade agents in place",
+    isDisruptive: true,
+    plan: ({ snapshot, instances }) => ({ actions: upgradeAgents(snapshot, instances) }),
+  },
+  {
+    name: "expand volumes",
+    plan: ({ snapshot, effective }) => {
+      const statefulSet = ownStatefulSet(snapshot);
+      if (statefulSet === undefined) return { actions: [] };
+      const actions = expandClaims(
+        snapshot,
+        expandedClaimSizes(effective.context.spec, statefulSet),
+      );
+      return { actions, needsPolling: actions.length > 0 };
+    },
+  },
+  {
+    // Last, so that a failure here (Prometheus Operator is missing) skips no other write.
+    name: "apply the ServiceMonitor",
+    plan: ({ snapshot, effective }) => ({
+      actions: applyServiceMonitor(snapshot, effective.context),
+    }),
+  },
+];
+
+/** Applying objects holds back restarts, because a recreated Pod needs the new objects. */
+function applyStep(actions: readonly Action[]): OperationStep {
+  // An update that admission control reverts changes nothing, so no watch event follows it.
+  const needsPolling = actions.some(({ live }) => live !== undefined);
+  return { actions, isInProgress: actions.length > 0, needsPolling };
+}
+
+function planSteps(input: OperationInput): OperationStep[] {
+  const steps: OperationStep[] = [];
+  for (const { isDisruptive, plan } of OPERATIONS) {
+    if (isDisruptive && steps.some(({ isInProgress }) => isInProgress)) continue;
+    steps.push(plan(input));
+  }
+  return steps;
+}
+
+type OperationsPlan = Pick<ClusterPlan, "actions" | "outdated" | "rollout" | "trial" | "waits"> & {
+  readonly needsPolling: boolean;
+};
+
+export function planOperations(
+  snapshot: ClusterSnapshot,
+  effective: EffectiveSpec,
+  prerequisites: readonly Action[],
+): OperationsPlan {
+  const { cluster, members } = effective.context;
+  const instances = deriveInstances(cluster.metadata.name, members, snapshot);
+  const needed = effective.stopping === undefined
+    ? blockOnUnreadySidecars(
+      findRollout(snapshot, instances, effective.isBetweenVersions),
+      instances,
+    )
+    : undefined;
+  const { actions: preflightActions, blocker, trial } = planPreflight(snapshot, needed);
+  const rollout = needed && blocker !== undefined ? { ...needed, blocker } : needed;
+  const outdated = findOutdated(snapshot);
+  const steps = planSteps({
+    snapshot,
+    effective,
+    instances,
+    prerequisites,
+    hashBackfill: backfillPodSpecHashes(snapshot, effective.statefulSet),
+    preflightActions,
+    outdated,
+    rollout,
+  });
+  const waits = findWaits(snapshot, instances);
+  return {
+    actions: steps.flatMap(({ actions }) => actions),
+    outdated,
+    ...(waits.length > 0 && { waits }),
+    ...(rollout !== undefined && { rollout }),
+    ...(trial !== undefined && { trial }),
+    needsPolling: steps.some(({ needsPolling }) => needsPolling) || waits.length > 0 ||
+      rollout !== undefined || effective.stopping?.reason === "Restoring" ||
+      dependsOnUnwatchedObjects(snapshot),
+  };
+}
+
+/** True while the status depends on the user's ConfigMap, on Nodes or on Events. */
+function dependsOnUnwatchedObjects(snapshot: ClusterSnapshot): boolean {
+  return snapshot.configChanges.length > 0 ||
+    absentFromRecoveryPlans([...snapshot.reports.values()]).size > 0 ||
+    hasUnstartedPods(snapshot.pods, ownStatefulSet(snapshot));
+}
+
+function findWaits(snapshot: ClusterSnapshot, instances: readonly Instance[]): PendingOperation[] {
+  const template = ownStatefulSet(snapshot)?.spec.template;
+  if (template === undefined) return [];
+  return [
+    ...resizeWaits(instances, template),
+    ...expansionWaits(snapshot),
+    ...sidecarWaits(instances),
+  ];
+}

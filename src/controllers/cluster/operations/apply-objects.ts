@@ -1,0 +1,95 @@
+// Creates and updates the objects that a Cluster owns, where they differ from the rendered ones.
+
+import { agentSecretName } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/owner.ts";
+import type { Secret } from "../../../base/secret.ts";
+import type { KubeObject } from "../../../kube/object.ts";
+import type { Action } from "../../write/apply.ts";
+import { firstDifference } from "../../write/difference.ts";
+import { fingerprintOf, withFingerprint } from "../../write/fingerprint.ts";
+import {
+  exporterSecrets,
+  generatedSecrets,
+  idOf,
+  objectId,
+  obsoleteObjects,
+  typeOf,
+} from "../model/owned-objects.ts";
+import type { ClusterSnapshot } from "../model/snapshot.ts";
+import type { RenderContext } from "../render/context.ts";
+import { renderExporterSecret, renderServiceMonitor } from "../render/exporter.ts";
+import { renderObjects, renderPasswordSecret } from "../render/objects.ts";
+
+/** Freshly generated passwords. Each is used only if its Secret does not exist yet. */
+export type NewPasswords = Readonly<Record<"root" | "agent" | "exporter", Secret>>;
+
+const SERVICE_MONITOR_REMEDY = "ServiceMonitors require Prometheus Operator: " +
+  "install it, or remove spec.metrics.serviceMonitor";
+
+export function applyServiceMonitor(snapshot: ClusterSnapshot, context: RenderContext): Action[] {
+  return renderServiceMonitor(context).flatMap((object) => applyIfDifferent(snapshot, object))
+    .map((action) => ({ ...action, remedy: SERVICE_MONITOR_REMEDY }));
+}
+
+/** The writes to the objects that the Pods depend on, and the deletion of obsolete objects. */
+export function applyPrerequisites(
+  snapshot: ClusterSnapshot,
+  context: RenderContext,
+  passwords: NewPasswords,
+): Action[] {
+  return [
+    ...missingSecrets(snapshot, context, passwords),
+    ...renderObjects(context).flatMap((object) => applyIfDifferent(snapshot, object)),
+    ...obsoleteObjects(context.cluster.metadata.name, context.spec).flatMap(({ name, type }) => {
+      const object = snapshot.live.get(idOf(type.kind, name));
+      const reason = "the spec no longer needs it";
+      return object === undefined
+        ? []
+        : [{ type: "delete", resource: type, object, reason } as const];
+    }),
+  ];
+}
+
+function missingSecrets(
+  { cluster, live }: ClusterSnapshot,
+  context: RenderContext,
+  passwords: NewPasswords,
+): Action[] {
+  const { spec } = context;
+  const { metadata: { name: clusterName }, status } = cluster;
+  const isMissing = (name: string) => !live.has(idOf("Secret", name));
+  const own = generatedSecrets(clusterName, spec).filter(isMissing).map((name) => {
+    const isAgentSecret = name === agentSecretName(clusterName);
+    return renderPasswordSecret(context, name, isAgentSecret ? passwords.agent : passwords.root);
+  });
+  const exporters = exporterSecrets(clusterName, spec).filter(isMissing)
+    .map(() => renderExporterSecret(context, passwords.exporter));
+  return [...status?.bootstrap === undefined ? own : [], ...exporters]
+    .map((object) => ({ type: "create", resource: typeOf(object), object, reason: "missing" }));
+}
+
+export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): Action[] {
+  const object = withFingerprint(desired);
+  const live = snapshot.live.get(objectId(desired));
+  const reason = live === undefined
+    ? "missing"
+    : isControlledBy(live, snapshot.cluster)
+    ? firstDifference(desired, live) ?? describeRemovedField(object, live)
+    : "its owner reference is missing";
+  const intent = fingerprintOf(object);
+  // If admission control altered this same apply before, repeating it would change nothing.
+  if (reason === undefined || snapshot.overruled?.get(objectId(desired)) === intent) return [];
+  const resource = typeOf(object);
+  if (live === undefined) return [{ type: "apply", resource, object, reason }];
+  // The uid makes the API server reject the apply if the object has been replaced.
+  const { uid } = live.metadata;
+  const metadata = { ...object.metadata, ...(uid !== undefined && { uid }) };
+  return [{ type: "apply", resource, object: { ...object, metadata }, live, reason }];
+}
+
+/**
+ * The live object has every desired field, so a different fingerprint means a field was removed.
+ */
+function describeRemovedField(object: KubeObject, live: KubeObject): string | undefined {
+  return fingerprintOf(object) === fingerprintOf(live) ? undefined : "a field is no longer wanted";
+}

@@ -1,0 +1,27 @@
+// The result of planning one reconcile: the writes to perform, and the state of each operation,
+// from which the status is derived.
+
+import type { Trial } from "../../../api/cluster/status.ts";
+import type { Action } from "../../write/apply.ts";
+import type { PendingOperation } from "../model/snapshot.ts";
+import type { ClusterVerdict } from "../model/verdict.ts";
+import type { EffectiveSpec } from "./effective-spec.ts";
+import type { OutdatedPod } from "./replace-stuck-pods.ts";
+import type { Rollout } from "./rolling-restart.ts";
+
+export type ClusterPlan = {
+  readonly verdict: ClusterVerdict;
+  readonly actions: readonly Action[];
+  /** The spec without the changes that are refused or postponed. Absent if the spec is invalid. */
+  readonly effective?: EffectiveSpec;
+  /** Pods that fail to start and were created before the last configuration change. */
+  readonly outdated?: readonly OutdatedPod[];
+  /** The rolling restart that is needed, if any. */
+  readonly rollout?: Rollout;
+  /** The preflight check of the change that needs the rolling restart. */
+  readonly trial?: Trial;
+  /** Changes that are waiting for Kubernetes, such as a volume expansion. */
+  readonly waits?: readonly PendingOperation[];
+  /** Reconcile again after this time, even if no watch event arrives. */
+  readonly recheckAfterMs?: number;
+};

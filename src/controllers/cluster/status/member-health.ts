@@ -1,0 +1,123 @@
+// The facts that the conditions are derived from, and the checks of the members' health that
+// several conditions share.
+
+import { isFindingReason } from "../../../api/agent/findings.ts";
+import { findCondition, type Reason, type WaitReason } from "../../../api/conditions.ts";
+import type { Instance } from "../model/instances.ts";
+import type { ClusterSnapshot } from "../model/snapshot.ts";
+import type { ClusterPlan } from "../operations/cluster-plan.ts";
+import type { EffectiveSpec } from "../operations/effective-spec.ts";
+import type { Problem } from "./problems.ts";
+import type { ConditionState } from "./progress.ts";
+
+/** The input and result of one reconcile, from which the status is derived. */
+export type ReconcileOutcome = {
+  readonly snapshot: ClusterSnapshot;
+  readonly plan: ClusterPlan;
+  /** The error message, if one of the planned writes failed. */
+  readonly failure?: string;
+  /** Milliseconds since 1970. */
+  readonly now: number;
+};
+
+export type MemberSummary = {
+  readonly members: number;
+  readonly instances: readonly Instance[];
+  readonly online: readonly Instance[];
+  readonly primaries: readonly Instance[];
+  readonly archiving: ConditionState;
+  readonly problems: readonly Problem[];
+};
+
+/** Disk problems that block commits, although the member still reports ONLINE. */
+const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
+
+/** Wait reasons that need user action or the return of a lost member, most severe first. */
+const SEVERE_REASONS: readonly WaitReason[] = [
+  "SplitBrain",
+  "DataLost",
+  "Diverged",
+  "ForeignData",
+  "CompleteOutage",
+  "Replaced",
+  "NoQuorum",
+  ...DISK_REASONS,
+  "IncompatibleServer",
+  "TooManyConnections",
+  "ServerSlow",
+  "ActionFailed",
+];
+
+/** The severe wait reasons that never occur during a normal start of a stopped Cluster. */
+export const PERSISTENT_REASONS: readonly WaitReason[] = [
+  "SplitBrain",
+  "DataLost",
+  "Diverged",
+  "ForeignData",
+  "DiskFull",
+];
+
+export type ConditionFacts = ReconcileOutcome & MemberSummary & {
+  readonly created: boolean;
+  /** Members that are not ONLINE, or are blocked by a disk problem. */
+  readonly absent: readonly Instance[];
+  /** Set while all members are stopping or stopped. */
+  readonly stopping: EffectiveSpec["stopping"];
+};
+
+/** True if the Cluster was stopped on purpose and not all members are back yet. */
+export function isStartingAfterStop(
+  { absent, snapshot: { cluster: { status } } }: ConditionFacts,
+): boolean {
+  return status?.stopped !== undefined && absent.length > 0;
+}
+
+/**
+ * True if an absent member was in the group before. It stays true until all members are back,
+ * because a recreated Pod has no report yet.
+ */
+export function hasLostMembers(
+  { snapshot: { cluster }, absent, created }: ConditionFacts,
+): boolean {
+  if (!created) return false;
+  const before = cluster.status;
+  const was = findCondition(before?.conditions, "Degraded");
+  if (was?.status === "True" && !isFindingReason(was.reason)) return true;
+  return absent.some((instance) =>
+    before?.instances?.find(({ name }) => name === instance.name)?.state === "Online" ||
+    instance.report?.hasData && !isJoining(instance)
+  );
+}
+
+const JOIN_ACTIONS = ["create-cluster", "record-bootstrap", "add-instance"];
+
+/** True for a new member that is joining: it has data before it is ONLINE and its Pod is Ready. */
+function isJoining({ state, report }: Instance): boolean {
+  return JOIN_ACTIONS.includes(report?.action?.type ?? "") ||
+    report?.state === "Online" && state === "Recovering";
+}
+
+export function isBlockedByDisk({ report }: Instance): boolean {
+  return report?.waiting !== undefined && DISK_REASONS.includes(report.waiting.reason);
+}
+
+export function mostSevereReason(
+  { instances, problems }: ConditionFacts,
+  among = SEVERE_REASONS,
+): Reason | undefined {
+  const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
+  const severe = among.find((reason) => waits.has(reason));
+  // Agents report missing metadata as ForeignData. MetadataDamaged names the real cause.
+  const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
+  return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
+}
+
+/**
+ * Describes each member that is not ONLINE, is waiting or is a read-only primary, then stuck Pods.
+ */
+export function describeMembers({ instances, plan: { outdated = [] } }: ConditionFacts): string {
+  const clauses = instances
+    .filter(({ state, report }) => state !== "Online" || report?.waiting || report?.readOnly)
+    .map(({ name, state, message }) => `${name} is ${state}${message ? ` (${message})` : ""}`);
+  return [clauses.join("; "), ...outdated.map(({ message }) => message)].join(". ");
+}
