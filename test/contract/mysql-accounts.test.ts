@@ -212,7 +212,9 @@ t.test("the accounts of a group", async (t) => {
   });
 
   await t.test("a dump with other passwords", async (t) => {
-    load("TRUE", (dump) => dump.replace(/('(?:mysqlagent|root)',[^$]*\$A\$00.\$)\w/g, "$1-"));
+    // The last character of the hash, in the rows of mysql.user. The salt before it is random.
+    const hash = /(\('%','(?:mysqlagent|root)','[YN]',.*?\$A\$00.\$.{20,40}?[\w./]{42})[\w./]'/gs;
+    load("TRUE", (dump) => dump.replace(hash, "$1-'"));
     await settle();
     t.match(reported(), /'mysqlagent'@'%' has another password, 'root'@'%' has another password/);
     t.ok(await everyLoginWorks());

@@ -125,28 +125,27 @@ t.test("each moment after a backup can be restored", async (t) => {
       if (until.endsWith("Z")) t.equal(Date.parse(point.time), Date.parse(until));
     });
   }
+  // Counts rounds instead of time, which depends on the machine's load. Two rounds fit into one
+  // interval (unit/agent/archive.test.ts).
   await t.test(safety("everything burns: one interval is lost at most"), async (t) => {
-    const intervalMs = 1_000;
-    const archiver = current.archiver(second, { intervalMs });
+    let rounds = 0;
+    const archiver = current.archiver(second, { intervalMs: 1_000, reached: () => rounds++ });
     t.teardown(() => archiver.close());
-    const acknowledged: { id: number; at: number }[] = [];
-    const end = Date.now() + 5_000;
-    for (let id = 100; Date.now() < end; id++) {
+    const acknowledged: { id: number; at: number; rounds: number }[] = [];
+    const timeout = Date.now() + 120_000;
+    for (let id = 100; rounds < 10; id++) {
+      if (Date.now() > timeout) throw new Error(`only ${rounds} rounds: ${archiver.failure}`);
       archiver.look("primary", HISTORY);
       await second.query(`INSERT INTO shop.t VALUES (${id})`);
-      acknowledged.push({ id, at: Date.now() });
+      acknowledged.push({ id, at: Date.now(), rounds });
     }
-    const burntAt = Date.now();
     const { replay, server } = await current.unpack(t, backup);
     const { point } = await replay("latest");
     const [{ last } = {}] = await server.query("SELECT MAX(id) last FROM shop.t");
     const lost = acknowledged.filter(({ id }) => id > Number(last));
-    const lostMs = burntAt - (lost[0]?.at ?? burntAt);
-    t.ok(
-      lostMs <= intervalMs,
-      `the last ${lostMs} ms of ${intervalMs} are lost: ${lost.length} rows`,
-    );
-    t.ok(lost.length < acknowledged.length / 2);
+    t.ok(acknowledged.some((row) => row.rounds < rounds - 2));
+    const lostEarlier = lost.filter((row) => row.rounds < rounds - 2);
+    t.strictSame(lostEarlier, [], "only rows of the last two rounds are lost");
     const lostBefore = lost.filter(({ at }) => at < Date.parse(point.time) - 1);
     t.strictSame(lostBefore, [], "none before the reported time");
   });

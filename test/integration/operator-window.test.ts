@@ -83,9 +83,16 @@ t.test("the window is published, and a schedule protects it", async (t) => {
   const metadata = { namespace, name: "nightly" };
   const schedule: BackupSchedule = {
     ...{ apiVersion, kind: "BackupSchedule", metadata },
-    spec: { schedule: "@yearly", drill: "* * * * *", retention: { keepLast: 1 }, backupTemplate },
+    spec: { schedule: "@yearly", retention: { keepLast: 1 }, backupTemplate },
   };
   await client.of(backupSchedules).create(schedule, LIMIT);
+  // Each kind has its own watch, so the operator may see the schedule before the newest Backup.
+  await waitFor("the newest Backup in the schedule's status", LIMIT_MS, async () => {
+    const { status } = await client.of(backupSchedules).get(metadata, LIMIT) ?? {};
+    return status?.lastComplete === formatTime(now - 2_000) || JSON.stringify(status);
+  });
+  const drills = { body: { spec: { drill: "* * * * *" } } };
+  await client.of(backupSchedules).patch(metadata, drills, LIMIT);
   await waitFor("the schedule's status", LIMIT_MS, async () => {
     const { status } = await client.of(backupSchedules).get(metadata, LIMIT) ?? {};
     return findCondition(status?.conditions, "MatchesArchive")?.status === "True" &&
