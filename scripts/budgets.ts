@@ -12,7 +12,7 @@ export const BUDGETS: readonly {
   readonly most: number;
 }[] = [
   { part: "agent/decide", of: /^agent\/decide\//, most: 1_600 },
-  { part: "agent/observe", of: /^agent\/observe\//, most: 1_900 },
+  { part: "agent/observe", of: /^agent\/observe\//, most: 2_000 },
   { part: "agent/act", of: /^agent\/act\//, most: 3_400 },
   { part: "agent/tell", of: /^agent\/tell\//, most: 800 },
   { part: "agent, agent/init", of: /^agent\//, most: 900 },

@@ -7,6 +7,7 @@ import { z } from "zod";
 export const FINDING_REASONS = {
   SchemasDiffer:
     "members with the same transactions have different databases or tables, usually after writes with sql_log_bin off",
+  ErrantTransactions: "an ONLINE member has transactions that the primary lacks",
   AccountsDamaged: "an account that the Cluster needs was dropped, locked or overwritten",
   MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
   ActionFailing: "an action of an agent keeps failing; the message has the cause",
@@ -38,6 +39,7 @@ export type FindingEffect = "unready" | "degraded" | "unapplied" | "warning";
 
 export const FINDING_EFFECTS: Readonly<Record<FindingReason, FindingEffect>> = {
   SchemasDiffer: "unready",
+  ErrantTransactions: "unready",
   AccountsDamaged: "unready",
   MetadataDamaged: "unready",
   ActionFailing: "degraded",

@@ -95,3 +95,18 @@ export async function readApplierError(session: Session): Promise<string | undef
   );
   return row === undefined ? undefined : `${row.channel}: error ${row.number}: ${row.message}`;
 }
+
+/**
+ * The part of `gtids` that the server has neither committed nor received, and is not committing.
+ * @throws SqlError
+ */
+export async function readUnknownGtids(session: Session, gtids: string): Promise<string> {
+  const [row] = await session.query(
+    `SELECT GTID_SUBTRACT(?, CONCAT_WS(',', REGEXP_REPLACE(@@global.gtid_owned, '#[0-9]+', ''),
+              @@global.gtid_executed, MAX(RECEIVED_TRANSACTION_SET))) unknown_gtids
+       FROM performance_schema.replication_connection_status
+      WHERE CHANNEL_NAME = 'group_replication_applier'`,
+    [gtids],
+  );
+  return normaliseGtidSet(String(row?.unknown_gtids ?? ""));
+}

@@ -24,6 +24,7 @@ const STALLING: readonly Reason[] = [
   "Diverged",
   "ForeignData",
   "SchemasDiffer",
+  "ErrantTransactions",
   "MetadataDamaged",
 ];
 

@@ -2,6 +2,7 @@
 
 import t from "tap";
 import { ConfinedShell } from "../../../src/agent/observe/confine.ts";
+import { ErrantObserver } from "../../../src/agent/observe/errant.ts";
 import { MetadataObserver } from "../../../src/agent/observe/metadata.ts";
 import { SchemaObserver } from "../../../src/agent/observe/schemas.ts";
 import type { Task, TaskView } from "../../../src/agent/observe/task.ts";
@@ -40,6 +41,8 @@ type Server = {
   columns?: number;
   ddl?: number;
   lags?: boolean;
+  /** The peer's transactions that this server lacks, at each check. */
+  lacks?: () => string;
 };
 
 const TWO = [row(0), row(1)];
@@ -47,7 +50,7 @@ const TWO = [row(0), row(1)];
 function world(...servers: Server[]) {
   const clock = new FakeClock();
   const statements: string[] = [];
-  const answer = (ordinal: number, sql: string): Row[] => {
+  const answer = (ordinal: number, sql: string, [set, within]: string[] = []): Row[] => {
     const { columns = 1, ddl = 0, instances = [], members = TWO, ...server } = servers[ordinal] ??
       {};
     const crc = sql.includes("COLUMNS") ? columns : 0;
@@ -61,6 +64,8 @@ function world(...servers: Server[]) {
     if (sql.includes("metadata.instances")) return instances?.map((address) => ({ address })) ?? [];
     if (sql.includes("gtid_purged")) return [{ groupName: GROUP, userSchemas: 1 }];
     if (sql.includes("clone_progress")) return server.isCloning ? [{ stage: "DROP DATA" }] : [];
+    if (sql.includes("gtid_owned")) return [{ unknown_gtids: server.lacks?.() }];
+    if (sql.includes("GTID_SUBTRACT(?, ?)")) return [{ rest: set === within ? "" : set }];
     if (sql.includes("Com_")) return [{ Value: ddl }];
     if (sql.includes("WAIT_FOR")) return [{ late: server.lags ? 1 : 0 }];
     if (sql.includes("SUM(crc)")) {
@@ -70,7 +75,8 @@ function world(...servers: Server[]) {
   };
   const sessionOf = (ordinal: number) =>
     ({
-      query: (sql: string) => Promise.resolve().then(() => answer(ordinal, sql)),
+      query: (sql: string, values?: string[]) =>
+        Promise.resolve().then(() => answer(ordinal, sql, values)),
       close() {},
     }) as Session;
   const parts = {
@@ -128,6 +134,18 @@ t.test("a primary refutes SchemasDiffer only after comparing every member", asyn
   t.equal(await isEqual({}, 3), false, "a member is away");
   t.equal(await isEqual({ columns: 2 }, 2), false, "they differ");
   t.equal(await isEqual({ columns: 2, lags: true }, 2), false, "the comparison has not ended");
+});
+
+t.test("only transactions that the primary keeps lacking are errant", async (t) => {
+  let number = 1;
+  const primary: Server = { lacks: () => `${GROUP}:${number++}` };
+  const { after, parts } = world(primary, {});
+  const task = new ErrantObserver(parts);
+  const secondary = up(member(1, { members: TWO }));
+  t.strictSame(await after(120, task, secondary), [], "the secondary commits first each time");
+  primary.lacks = () => `${GROUP}:${number}`;
+  t.strictSame(await after(30, task, secondary), ["ErrantTransactions"]);
+  t.strictSame(await after(1, task, up(outside(1))), [], "outside the group it is Diverged");
 });
 
 t.test("members of different versions are compared by names only", async (t) => {

@@ -1,0 +1,95 @@
+// Reports errant transactions on a member that is ONLINE. Group Replication compares GTID sets only
+// when a member joins, so such a member looks healthy until its next restart.
+
+import type { Finding } from "../../api/findings.ts";
+import { describeError } from "../../base/errors.ts";
+import { Rounds } from "../../base/rounds.ts";
+import { readUnknownGtids } from "../../mysql/applier.ts";
+import { readData, readMember, subtractGtids } from "../../mysql/queries.ts";
+import { type Session, sqlErrno } from "../../mysql/session.ts";
+import type { Uses } from "../context.ts";
+import { addressOf, isOnline, primariesOf, speaksForAll } from "../decide/facts.ts";
+import { RepeatedFailure } from "./failures.ts";
+import type { LocalObserver } from "./local.ts";
+import { openPeer, type PeerOptions } from "./peers.ts";
+import type { Task, TaskView } from "./task.ts";
+
+export type ErrantOptions = PeerOptions & Uses<"identity" | "log"> & {
+  readonly local: Pick<LocalObserver, "session">;
+};
+
+const INTERVAL_MS = 30_000;
+/** A secondary can commit a transaction before the primary does, but not by this long. */
+const CONFIRM_MS = 10_000;
+
+export class ErrantObserver implements Task {
+  readonly #options: ErrantOptions;
+  readonly #rounds: Rounds;
+  readonly #failure = new RepeatedFailure(
+    "comparing the GTID set with the primary's",
+    "Until it succeeds, errant transactions go unnoticed",
+  );
+  #isConfirmed = false;
+  /** The local transactions that the primary lacked at the previous check. */
+  #suspects = "";
+
+  constructor(options: ErrantOptions) {
+    this.#options = options;
+    this.#rounds = new Rounds(options.clock);
+  }
+
+  get findings(): readonly Finding[] {
+    const errant = this.#isConfirmed ? [describeErrant(this.#options.identity.podName)] : [];
+    return [...errant, ...this.#failure.findings];
+  }
+
+  look({ local }: TaskView): void {
+    // Outside the group the state Diverged reports the same.
+    const member = local.server === "up" && isOnline(local.member) ? local.member : undefined;
+    const [primary] = member === undefined || speaksForAll(member) ? [] : primariesOf(member);
+    const { session } = this.#options.local;
+    if (primary === undefined) {
+      this.#failure.succeeded();
+      this.#isConfirmed = false;
+      this.#suspects = "";
+    } else if (session !== undefined) {
+      this.#rounds.begin(() => this.#compare(session, addressOf(primary)));
+    }
+  }
+
+  async #compare(session: Session, address: string): Promise<number> {
+    const { log } = this.#options;
+    let primary: Session | undefined;
+    try {
+      const { executed } = await readData(session);
+      primary = await openPeer(address, this.#options);
+      const unknown = await readUnknownGtids(primary, executed);
+      if (!speaksForAll(await readMember(primary))) return CONFIRM_MS;
+      const arrived = await subtractGtids(session, this.#suspects, unknown);
+      const isConfirmed = arrived !== this.#suspects;
+      if (isConfirmed && !this.#isConfirmed) {
+        log.warn("the member has errant transactions", { gtids: unknown });
+      }
+      this.#failure.succeeded();
+      this.#isConfirmed = isConfirmed;
+      this.#suspects = unknown;
+      return unknown === "" ? INTERVAL_MS : CONFIRM_MS;
+    } catch (error) {
+      // A lost connection is no failure of the comparison.
+      if (sqlErrno(error) !== undefined) this.#failure.failed(error);
+      log.debug("GTID sets not compared", { err: describeError(error) });
+      return INTERVAL_MS;
+    } finally {
+      primary?.close();
+    }
+  }
+}
+
+function describeErrant(pod: string): Finding {
+  return {
+    reason: "ErrantTransactions",
+    message: "This member is ONLINE but has transactions that the primary lacks, so its rows may " +
+      `differ; the agent's log has the GTIDs. Do not switch over to it. Delete the Pod ${pod}: ` +
+      "the member then returns as Diverged, with a plan that saves them and clones the primary",
+  };
+}
