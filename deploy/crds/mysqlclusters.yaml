@@ -945,7 +945,7 @@ spec:
                     - Delete
                 paused:
                   type: boolean
-                  description: "Whether the operator leaves everything as it is; the status is still kept. Default: false."
+                  description: "Whether the operator leaves everything as it is; the status and the archive are still kept. Default: false."
                   default: false
                 stopped:
                   type: boolean

@@ -271,7 +271,7 @@ const fields = {
       "name would find them.",
   ).default("Retain"),
   paused: z.boolean().describe(
-    "Whether the operator leaves everything as it is; the status is still kept. Default: false.",
+    "Whether the operator leaves everything as it is; the status and the archive are still kept. Default: false.",
   ).default(false),
   stopped: z.boolean().describe(
     "Whether all members are stopped, the first one last. Volumes, Services and Secrets stay, and the same group starts " +

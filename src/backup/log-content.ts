@@ -11,7 +11,7 @@ export class LogContent {
   readonly all = new GtidSet();
   /** Those before the cut that the recovery does not have yet. */
   readonly added = new GtidSet();
-  /** Of the added ones: statements about recovery accounts, and changes of events. */
+  /** Of the added ones: statements about the old group's accounts and metadata, and changes of events. */
   readonly skipped: Gtid[] = [];
   readonly eventChanges: EventChange[] = [];
   first: Gtid | undefined;
@@ -57,7 +57,7 @@ export class LogContent {
     this.added.add(gtid);
     this.neededBytes = at + bytes;
     const special = statement && classifyStatement(statement);
-    if (special?.type === "recoveryAccount") this.skipped.push(gtid);
+    if (special?.type === "ofOldGroup") this.skipped.push(gtid);
     else if (special !== undefined) this.eventChanges.push(special);
   }
 }

@@ -2,6 +2,7 @@
 //
 // - The applier disables every event that it creates or alters, so the source's status is read from the statements.
 // - A backup has no recovery accounts of the old group, so statements about them would fail.
+// - Nor has it MySQL Shell's metadata. The replication filter covers that schema's tables, but not its views and routines.
 
 import type { Statement } from "./binlog-events.ts";
 
@@ -18,7 +19,7 @@ export type EventChange =
   | { readonly type: "dropEvent"; readonly event: EventName }
   | { readonly type: "dropSchema"; readonly schema: string };
 
-export type LoggedStatement = EventChange | { readonly type: "recoveryAccount" };
+export type LoggedStatement = EventChange | { readonly type: "ofOldGroup" };
 
 type Token = {
   /** Upper case; "" for a quoted token. */
@@ -29,6 +30,8 @@ type Token = {
 /** A versioned comment counts as code: the server blanks the version of one that it did not execute. */
 const TOKEN =
   /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
+
+const METADATA_SCHEMA = /^mysql_innodb_cluster_metadata(_bkp|_previous)?$/;
 
 /** Enough for the clauses before an event's body, and for a GRANT of all privileges. */
 const MAX_TOKENS = 400;
@@ -55,13 +58,19 @@ export function classifyStatement({ schema, text }: Statement): LoggedStatement 
     if (!take(tokens, "IF", "NOT", "EXISTS")) take(tokens, "IF", "EXISTS");
     const end = verb === "GRANT" ? "TO" : verb === "REVOKE" ? "FROM" : undefined;
     tokens.splice(0, tokens.findIndex(({ word }) => word === end) + 1);
-    return namesOnlyRecoveryAccounts(tokens) ? { type: "recoveryAccount" } : undefined;
+    return namesOnlyRecoveryAccounts(tokens) ? { type: "ofOldGroup" } : undefined;
   }
   if (verb === "DROP" && (take(tokens, "DATABASE") || take(tokens, "SCHEMA"))) {
     take(tokens, "IF", "EXISTS");
     return { type: "dropSchema", schema: tokens[0]?.text ?? "" };
   }
+  take(tokens, "OR", "REPLACE");
+  if (take(tokens, "ALGORITHM", "=")) tokens.shift();
   if (take(tokens, "DEFINER", "=")) skipAccount(tokens);
+  if (take(tokens, "SQL", "SECURITY")) tokens.shift();
+  if (["VIEW", "PROCEDURE", "FUNCTION"].some((kind) => take(tokens, kind))) {
+    return namesOnlyMetadata(tokens, schema) ? { type: "ofOldGroup" } : undefined;
+  }
   if (!take(tokens, "EVENT")) return undefined;
   if (!take(tokens, "IF", "NOT", "EXISTS")) take(tokens, "IF", "EXISTS");
   const event = takeName(tokens, schema);
@@ -103,6 +112,15 @@ function readClauses(
     else tokens.shift();
   }
   return { renamedTo, enabled: undefined };
+}
+
+/** The tokens start with an object's name, or with the list of a DROP VIEW. */
+function namesOnlyMetadata(tokens: Token[], defaultSchema: string): boolean {
+  if (!take(tokens, "IF", "NOT", "EXISTS")) take(tokens, "IF", "EXISTS");
+  do {
+    if (!METADATA_SCHEMA.test(takeName(tokens, defaultSchema).schema)) return false;
+  } while (take(tokens, ","));
+  return true;
 }
 
 /** MySQL Shell names them by the server ID; older releases used "r" and random digits. */

@@ -74,7 +74,15 @@ t.test("each moment after a backup can be restored", async (t) => {
   await second.query("SET GLOBAL binlog_transaction_compression = ON");
   await second.query("INSERT INTO shop.t VALUES (4)");
   const mistake = await write(second, "DELETE FROM shop.t");
-  await second.query("CREATE TABLE shop.marker (id INT PRIMARY KEY)");
+  // MySQL Shell runs such statements when it rebuilds or upgrades the metadata.
+  (await second.hold(
+    "USE mysql_innodb_cluster_metadata",
+    "DROP VIEW IF EXISTS rebuilt",
+    "CREATE SQL SECURITY INVOKER VIEW rebuilt AS SELECT cluster_id FROM clusters",
+    "DROP PROCEDURE IF EXISTS rebuild",
+    "CREATE PROCEDURE rebuild (a INT, b INT) SQL SECURITY INVOKER DO 0",
+    "CREATE TABLE shop.marker (id INT PRIMARY KEY)",
+  ))();
   const release = await second.hold(
     "SET gtid_next = 'AUTOMATIC:batch'",
     ...Array.from({ length: 300 }, () => "INSERT INTO shop.many VALUES ()"),

@@ -78,7 +78,10 @@ function rolesOfView(
 /** The waits of a primary that the metadata lacks, with peers and without. */
 const UNREGISTERED = ["ForeignData", "WaitingForPrimary"];
 
-/** What the member is to the archive. A primary keeps taking writes when its metadata is damaged. */
+/**
+ * The member's role for the archive. A primary keeps taking writes, and so keeps archiving, while
+ * its metadata is damaged or the Cluster is paused.
+ */
 export function decideArchiveRole(
   { cluster, local }: Pick<Facts, "cluster" | "local">,
   decision: AgentAction,
@@ -87,8 +90,11 @@ export function decideArchiveRole(
   if (!isPrimary(local.member)) return "secondary";
   const recorded = cluster?.bootstrap.groupName;
   const lacksOnlyMetadata = decision.type === "wait" && UNREGISTERED.includes(decision.reason) &&
-    !isRegistered(local.data?.metadata, local.member.uuid) &&
-    recorded !== undefined && local.data?.groupName === recorded;
-  const archives = speaksForAll(local.member) && (decision.type === "steady" || lacksOnlyMetadata);
-  return archives ? "primary" : undefined;
+    !isRegistered(local.data?.metadata, local.member.uuid);
+  const isOnlyPaused = decision.type === "idle" && cluster?.paused === true &&
+    local.member.expelledIn === undefined;
+  const isOwnGroup = recorded !== undefined && local.data?.groupName === recorded;
+  const takesWrites = decision.type === "steady" ||
+    isOwnGroup && (lacksOnlyMetadata || isOnlyPaused);
+  return speaksForAll(local.member) && takesWrites ? "primary" : undefined;
 }

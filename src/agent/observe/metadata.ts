@@ -76,7 +76,7 @@ export function judgeMetadata(
   if (damage === undefined) return undefined;
   return `mysql_innodb_cluster_metadata ${damage}. Switchovers fail and a restarted member cannot return, so restart ` +
     "nothing. Set spec.paused, drop that database on the primary and rebuild it with MySQL Shell (dba create-cluster " +
-    `${identity.clusterName} --adoptFromGR=true --manualStartOnBoot=true), then make a Backup; deploy/import.md has the commands`;
+    `${identity.clusterName} --adoptFromGR=true --manualStartOnBoot=true); deploy/import.md has the commands`;
 }
 
 /** Whether `host:port` is the address of one of the Cluster's possible members. */

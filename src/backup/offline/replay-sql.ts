@@ -65,7 +65,7 @@ CREATE PROCEDURE verify () BEGIN
 END//
 DELIMITER ;
 
--- Statements about the old group's recovery accounts, which a backup does not have, are skipped.
+-- Statements about the old group's recovery accounts and metadata, which a backup lacks, are skipped.
 ${skips.join("")}SET gtid_next = 'AUTOMATIC';
 
 CHANGE REPLICATION SOURCE TO SOURCE_HOST = '-', RELAY_LOG_FILE = '${relayLogName(1)}',

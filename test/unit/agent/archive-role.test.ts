@@ -1,5 +1,6 @@
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
+import type { LocalView } from "../../../src/agent/decide/facts.ts";
 import { decideArchiveRole } from "../../../src/agent/decide/role.ts";
 import { cluster, data, member, outside, up } from "./builders.ts";
 
@@ -7,6 +8,14 @@ const steady: AgentAction = { type: "steady" };
 const foreign: AgentAction = { type: "wait", reason: "ForeignData", message: "" };
 const alone: AgentAction = { type: "wait", reason: "WaitingForPrimary", message: "" };
 const replaced: AgentAction = { type: "wait", reason: "Replaced", message: "" };
+
+t.test("the primary of a paused Cluster archives", async (t) => {
+  const roleOf = (local: LocalView) =>
+    decideArchiveRole({ cluster: cluster({ paused: true }), local }, { type: "idle" });
+  t.equal(roleOf(up(member(0))), "primary");
+  t.equal(roleOf(up(member(0), data({ groupName: "other" }))), undefined);
+  t.equal(roleOf(up({ ...member(0), expelledIn: "1:9" })), undefined);
+});
 
 t.test("who archives", async (t) => {
   const rows = [

@@ -48,8 +48,9 @@ t.test("the status of events follows the statements", async (t) => {
   }
 });
 
-t.test("only statements about nothing but recovery accounts are skipped", async (t) => {
+t.test("only statements about nothing but the old group's accounts and metadata are skipped", async (t) => {
   const account = "'mysql_innodb_cluster_1000'@'%'";
+  const own = "mysql_innodb_cluster_metadata";
   const rows: [string, boolean][] = [
     [`CREATE USER IF NOT EXISTS ${account} IDENTIFIED WITH 'x' AS '$A@b\\'@c' REQUIRE NONE`, true],
     [`ALTER USER ${account} IDENTIFIED WITH 'caching_sha2_password' AS 'x'`, true],
@@ -61,9 +62,16 @@ t.test("only statements about nothing but recovery accounts are skipped", async 
     [`GRANT SELECT ON mysql_innodb_cluster_metadata.* TO 'app'@'%'`, false],
     [`CREATE USER 'app'@'%' COMMENT "${account}"`, false],
     [`CREATE DEFINER=${account} VIEW v AS SELECT 1`, false],
+    [`CREATE ALGORITHM=UNDEFINED DEFINER=a@b SQL SECURITY INVOKER VIEW ${own}.v AS SELECT 1`, true],
+    [`CREATE DEFINER=a@b PROCEDURE \`${own}\`.p (a INT, b INT) DO 0`, true],
+    [`DROP FUNCTION IF EXISTS ${own}.f`, true],
+    [`DROP VIEW IF EXISTS ${own}.v, ${own}.w`, true],
+    [`DROP VIEW IF EXISTS ${own}.v, w`, false],
+    [`CREATE OR REPLACE VIEW v AS SELECT * FROM ${own}.clusters`, false],
+    [`CREATE VIEW ${own}_of_mine.v AS SELECT 1`, false],
   ];
   for (const [text, isSkipped] of rows) {
-    t.equal(classify(text)?.type === "recoveryAccount", isSkipped, text);
+    t.equal(classify(text)?.type === "ofOldGroup", isSkipped, text);
   }
 });
 
