@@ -945,7 +945,7 @@ spec:
                     - Delete
                 paused:
                   type: boolean
-                  description: "Pauses reconciliation; the status is still updated. Default: false."
+                  description: "Pauses reconciliation; status updates and archiving continue. Default: false."
                   default: false
                 stopped:
                   type: boolean

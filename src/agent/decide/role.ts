@@ -82,8 +82,8 @@ function rolesOfView(
 const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
 
 /**
- * The member's role in binary log archiving. A primary keeps accepting writes when its metadata is
- * damaged, so it keeps archiving too.
+ * The member's role for the archive. A primary keeps taking writes, and so keeps archiving, while
+ * its metadata is damaged or the Cluster is paused.
  */
 export function decideArchiveRole(
   { cluster, local }: Pick<Facts, "cluster" | "local">,
@@ -94,9 +94,11 @@ export function decideArchiveRole(
   const recorded = cluster?.bootstrap.groupName;
   const lacksOnlyMetadata = decision.type === "wait" &&
     UNREGISTERED_REASONS.includes(decision.reason) &&
-    !isRegistered(local.data?.metadata, local.member.uuid) &&
-    recorded !== undefined && local.data?.groupName === recorded;
-  const archives = isCoordinatingPrimary(local.member) &&
-    (decision.type === "steady" || lacksOnlyMetadata);
-  return archives ? "primary" : undefined;
+    !isRegistered(local.data?.metadata, local.member.uuid);
+  const isOnlyPaused = decision.type === "idle" && cluster?.paused === true &&
+    local.member.expelledIn === undefined;
+  const isOwnGroup = recorded !== undefined && local.data?.groupName === recorded;
+  const takesWrites = decision.type === "steady" ||
+    isOwnGroup && (lacksOnlyMetadata || isOnlyPaused);
+  return isCoordinatingPrimary(local.member) && takesWrites ? "primary" : undefined;
 }

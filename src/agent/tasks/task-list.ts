@@ -21,6 +21,7 @@ import { type Account, SecretLogin } from "./accounts/secret-login.ts";
 import type { LogArchive } from "./archive/archive.ts";
 import { Certificates } from "./certificates.ts";
 import { ConnectionReserve } from "./connection-reserve.ts";
+import { ErrantObserver } from "./drift/errant-transactions.ts";
 import { OverrideObserver } from "./drift/overrides.ts";
 import { SchemaObserver } from "./drift/schemas.ts";
 import { ElectionWeight } from "./election-weight.ts";
@@ -97,6 +98,7 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
       new MetadataObserver({ ...context, local }),
       new OverrideObserver({ ...context, local, serverFiles }),
       new SchemaObserver({ ...context, local }),
+      new ErrantObserver({ ...context, local }),
       ...accountKeeper === undefined ? [] : [accountKeeper],
       new PrimaryEndpoint(context),
       new EventSchedulerSwitch({ local }),

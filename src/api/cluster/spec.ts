@@ -143,7 +143,7 @@ const fields = {
       "name finds retained volumes. Default: Retain.",
   ).default("Retain"),
   paused: z.boolean().describe(
-    "Pauses reconciliation; the status is still updated. Default: false.",
+    "Pauses reconciliation; status updates and archiving continue. Default: false.",
   ).default(false),
   stopped: z.boolean().describe(
     "Stops all members, the first one last, and keeps volumes, Services and Secrets. Unset " +

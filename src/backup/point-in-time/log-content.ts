@@ -12,7 +12,7 @@ export class LogContent {
   readonly all = new GtidSet();
   /** The transactions before the cut that the recovery does not have yet. */
   readonly added = new GtidSet();
-  /** The added transactions that concern recovery accounts, and are not applied. */
+  /** The added transactions about the old group's accounts and metadata, which are not applied. */
   readonly skipped: Gtid[] = [];
   readonly eventChanges: EventChange[] = [];
   first: Gtid | undefined;
@@ -58,7 +58,7 @@ export class LogContent {
     this.added.add(gtid);
     this.neededBytes = at + bytes;
     const special = statement && classifyStatement(statement);
-    if (special?.type === "recoveryAccount") this.skipped.push(gtid);
+    if (special?.type === "ofOldGroup") this.skipped.push(gtid);
     else if (special !== undefined) this.eventChanges.push(special);
   }
 }

@@ -25,6 +25,7 @@ const STALLED_REASONS: readonly Reason[] = [
   "Diverged",
   "ForeignData",
   "SchemasDiffer",
+  "ErrantTransactions",
   "MetadataDamaged",
 ];
 
