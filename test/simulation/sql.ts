@@ -93,6 +93,10 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
       subtractSets(String(values[2 * i]), String(values[2 * i + 1]));
     answer([Object.fromEntries(names.map((name, i) => [name, rest(i)]))]);
   }],
+  [/ unknown_gtids\b/, ({ server: { volume }, values }, answer) => {
+    const notExecuted = subtractSets(String(values[0]), volume.executed.text);
+    answer([{ unknown_gtids: subtractSets(notExecuted, volume.relay.text) }]);
+  }],
   [/GTID_SUBTRACT/, ({ server, values }, answer) => {
     if (server.comparesSlowly) return;
     answer([{ rest: subtractSets(String(values[0]), String(values[1])) }]);
