@@ -129,7 +129,6 @@ export function findSentences(page: string): Item[] {
     .replace(/^(?:#|\||<!--|!\[| {4}).*/gm, blank)
     .replace(/^ *(?:[-*]|\d+\.) /gm, (marker) => `${blank(marker.slice(1))}\0`);
   // A sentence ends at punctuation before white space, at an empty line, or at a list marker (\0).
-  // deno-lint-ignore no-control-regex
   const sentence = /[^\s\0][^\0]*?(?:[.?!]\**(?=\s)|(?=\n *\n|\s*\0|\s*$))/g;
   return [...prose.matchAll(sentence)]
     .map((match) => itemAt(page, match.index, match.index + match[0].length))

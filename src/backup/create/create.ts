@@ -46,8 +46,8 @@ type Attempt = StorageOptions & Pick<CreateOptions, "attempt" | "path">;
 const folderOf = ({ attempt, path }: Attempt): string => `${path}-${attempt}`;
 
 /**
- * `backup check`: verifies that an object can be written, read and listed. It runs before the
- * scratch server is initialised.
+ * `backup check`: verifies that an object can be written, read and listed, before the scratch
+ * server is initialised.
  */
 export async function checkStorage(options: Attempt, signal: AbortSignal): Promise<void> {
   await readSealKey(options);

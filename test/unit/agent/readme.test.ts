@@ -10,7 +10,7 @@ const rows = rowsOf(read("src/agent/README.md"), "Decisions");
 t.test("every row decides something that exists", (t) => {
   const known = new Set<string>([...ACTION_TYPES, ...Object.keys(WAIT_REASONS)]);
   t.ok(rows.length > 20);
-  for (const [situation, decision] of rows) {
+  for (const [situation = "", decision] of rows) {
     t.ok(quoted(decision).some((word) => known.has(word)), situation);
   }
   t.end();

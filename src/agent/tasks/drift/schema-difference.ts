@@ -27,7 +27,7 @@ const REREADS = 12;
 
 /**
  * Returns the first few confirmed differences, sorted. `known` is the previous result, whose
- * entries stay confirmed until both members are seen to agree. `pause` runs before each reread.
+ * entries stay confirmed until both members are seen to agree. `pause` precedes each reread.
  * @throws the errors of `own` and `peer`
  */
 export async function findDifferences(
