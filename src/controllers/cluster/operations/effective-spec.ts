@@ -14,7 +14,7 @@ import { planScaleDown } from "./scale-down.ts";
 import { DOMAIN_VARIABLE } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
-import { chooseRepository, renderedImageOf } from "./repository.ts";
+import { chooseRepository, renderedImageOf } from "../model/repository.ts";
 import { startsFirstMemberAlone } from "./restore/in-place.ts";
 import { planShutdown, type Stop } from "./stop.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";

@@ -4,7 +4,7 @@ import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
 import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../api/cluster/repositories.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 
 /**
  * spec.repository overrides the operator's flag, which overrides the default. A Cluster that got
