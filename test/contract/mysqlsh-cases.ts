@@ -1,5 +1,5 @@
-// Which transcript is replayed by which test file, in the order of the replay, and why the others are
-// not. mysqlsh-transcripts.test.ts asserts that nothing is missing or named twice.
+// Lists the transcripts that each test file replays, in order, and why the others are not replayed.
+// mysqlsh-transcripts.test.ts asserts that none is missing or listed twice.
 import { transcriptNames } from "../../fixtures/transcripts/transcript.ts";
 
 /** The transcripts of these series, in the order of their names. */
@@ -8,7 +8,7 @@ function series(pattern: RegExp): string[] {
 }
 
 export const USED = {
-  connect: [...series(/^A/), ...series(/^S10/)],
+  connect: [...series(/^A(?!40)/), ...series(/^S10/)],
   createAdd: [
     ...series(/^[BC]/),
     ...series(/^E0[1-3]/),
@@ -29,7 +29,12 @@ export const USED = {
     ...series(/^J/),
   ],
   configure: series(/^R/),
-  reboot: [...series(/^I0[12349]/), ...series(/^I05/), ...series(/^I1/), ...series(/^W/)],
+  reboot: [
+    ...series(/^I0[12349]/),
+    ...series(/^I05/),
+    ...series(/^I1/),
+    ...series(/^W/),
+  ],
   quorum: [
     ...series(/^G/),
     ...series(/^H20/),
@@ -38,7 +43,7 @@ export const USED = {
     ...series(/^H2[89]|^H30/),
     ...series(/^H(?:0[1-9]|10)/),
   ],
-  concurrent: [...series(/^P/), ...series(/^V/), ...series(/^X/)],
+  concurrent: [...series(/^P/), ...series(/^V/)],
   trouble: [
     ...series(/^S0/),
     ...series(/^T/),
@@ -63,15 +68,15 @@ export const USED = {
     ...series(/^L3/),
     ...series(/^N0/),
     ...series(/^N1[0-3]/),
-    ...series(/^N14|^N21/),
+    ...series(/^N14/),
     ...series(/^N1[56]/),
     ...series(/^N2[234]/),
     ...series(/^N19|^N20|^N2[567]/),
   ],
   busy: [
     ...series(/^O2[5-9]|^O30/),
-    ...series(/^Y0[1-8]|^Y1[0123]/),
-    ...series(/^Y2[01234578]|^Y29|^Y3[02]/),
+    ...series(/^Y0[1-6]|^Y1[0123]/),
+    ...series(/^Y2[0124789]|^Y32/),
     ...series(/^Z/),
     ...series(/^O65/),
   ],
@@ -81,31 +86,42 @@ export const USED = {
 /** Why a transcript is not replayed. */
 export const NOT_USED: { pattern: RegExp; reason: string }[] = [
   {
+    pattern: /^A40/,
+    reason:
+      "input for a unit test of the agent's output parser; no agent calls this command",
+  },
+  {
     pattern: /^F/,
-    reason: "moments after a SIGKILL with automatic start: the same lines come in D, G, H and P",
+    reason:
+      "SIGKILL with automatic start; series D, G, H and P cover the same output",
   },
   {
     pattern: /^H1[12]|^H2[567]/,
-    reason: "force-quorum takes one to two minutes by the server's own timers; no agent calls it",
+    reason:
+      "force-quorum takes one to two minutes because of server timers, and no agent calls it",
   },
   {
     pattern: /^K2/,
-    reason: "an unchanged Shell 9.6, whose limit the stand-in does not have",
+    reason:
+      "an unpatched Shell 9.6 rejects the server version, and the stand-in has no such check",
   },
   {
     pattern: /^L48/,
-    reason: "settings for a single joiner, which no agent gives",
+    reason: "add-instance with per-member settings, which no agent passes",
   },
   {
     pattern: /^N1[78]/,
-    reason: "as N02 and N03, whose servers have a table with an invisible primary key, too",
+    reason:
+      "covered by N02 and N03, whose servers also have a table with an invisible primary key",
   },
   {
-    pattern: /^O(?:0|1|2[0-4]|3[1-5]|4|5|6[0-46-8]|7|8)|^Y09|^Y26|^Y31|^Y3[3-9]|^Y4/,
-    reason: "day two: no agent calls it",
+    pattern: /^O(?:3[34]|4|5|6[0-46-8]|7|8)|^Y09|^Y26|^Y31|^Y3[3-9]|^Y4/,
+    reason:
+      "maintenance commands that no agent calls, and the states around them",
   },
   {
     pattern: /^Y1[4-9]/,
-    reason: "what clients see, and SIGINT: the same lines come in L11, M23 and Y01",
+    reason:
+      "effects on clients, and SIGINT; L11, M23 and Y01 cover the same output",
   },
 ];

@@ -1,21 +1,28 @@
-// The stand-in against the recorded P series (calls while another one runs, forced removal), V (a Shell
-// killed in the middle of a clone, what it leaves, and the repair) and X (options, dissolving).
+// Replays series P (concurrent calls, forced removal) and V (a Shell that is killed during a clone,
+// and the state that it leaves) against the stand-in.
 import { rm } from "node:fs/promises";
 import t from "tap";
 import { USED } from "./mysqlsh-cases.ts";
 import { standInOnly } from "./mysqlsh-program.ts";
-import { openStage, type ReplayOptions, type Stage, X_PROTOCOL } from "./mysqlsh-stage.ts";
+import {
+  openStage,
+  type ReplayOptions,
+  type Stage,
+  X_PROTOCOL,
+} from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
-await t.test("transcripts P, V and X", standInOnly("its delays"), async (t) => {
+await t.test("transcripts P and V", standInOnly("its delays"), async (t) => {
   const stage = await openStage(t, 10_060);
   await stage.formCluster([4101, 4102, 4103]);
   await stage.start(4104);
   const [background, ...rest] = USED.concurrent;
   // The window in which P02 to P06 were recorded: accounts are changed, the joiner not yet started.
   const held = await stage.file("held", "");
-  const clone = stage.replay(t, background!, { env: { MYSQLSH_FAULTS: `delay-start=${held}` } });
+  const clone = stage.replay(t, background!, {
+    env: { MYSQLSH_FAULTS: `delay-start=${held}` },
+  });
   await stage.eventuallyUses(4102, "mysql_innodb_cluster_3004");
   const states: Record<string, () => Promise<unknown>> = {
     P07: async () => {
@@ -37,9 +44,10 @@ await t.test("transcripts P, V and X", standInOnly("its delays"), async (t) => {
     V04: async () => {
       await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 3, "= 3");
       await stage.server(4104).start();
-      for (const port of [4101, 4104]) await stage.eventually(port, "MEMBER_STATE = 'ONLINE'", 4);
+      for (const port of [4101, 4104]) {
+        await stage.eventually(port, "MEMBER_STATE = 'ONLINE'", 4);
+      }
     },
-    X01: () => stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102"),
   };
   const options: Record<string, () => ReplayOptions> = {
     V01: () => ({

@@ -46,17 +46,18 @@ await t.test("start-up", async (t) => {
       stderr: "mysqlsh: unknown option --defaults-file\n",
     },
     {
-      name: "Python that was never recorded",
+      name: "Python code",
       args: ["--py", "-e", "import os"],
       exitCode: 70,
-      stderr: 'mysqlsh stand-in does not know the Python code "import os"\n',
+      stderr: "mysqlsh stand-in does not support Python (--py)\n",
     },
     {
       name: "an object that does not exist",
       args: ["--json=raw", "root:x@127.0.0.1:4199", "--", "nope", "status"],
       exitCode: 1,
       stderr: "",
-      stdout: '{"warning":"Using a password on the command line interface can be insecure.\\n"}\n' +
+      stdout:
+        '{"warning":"Using a password on the command line interface can be insecure.\\n"}\n' +
         `{"error":"MySQL Error 2003 (HY000): Can't connect to MySQL server on '127.0.0.1:4199' (111)\\n"}\n`,
     },
   ];

@@ -1,6 +1,5 @@
-// What differs between two honest runs of the same command, and how each difference is levelled before
-// stdout and stderr are compared with a transcript. Both sides go through the same table; everything
-// that is not in it must be equal to the letter.
+// Normalises output that varies between runs of the same command. The same rules apply to the
+// actual output and to the transcript; everything else must match exactly.
 
 interface Rule {
   what: string;
@@ -8,7 +7,8 @@ interface Rule {
   replacement: string | ((found: string) => string);
 }
 
-const ROLE = String.raw`\{"info":"Instance '[^']*' (?:remains|was switched from) [^\n]*\n`;
+const ROLE = String
+  .raw`\{"info":"Instance '[^']*' (?:remains|was switched from) [^\n]*\n`;
 
 /** Text rules, applied to the whole output. Ports are mapped back to the recorded ones before. */
 export const TEXT_RULES: Rule[] = [
@@ -20,11 +20,13 @@ export const TEXT_RULES: Rule[] = [
   {
     what: "the order in which members tell their new roles",
     pattern: new RegExp(`(?:${ROLE}){2,}`, "g"),
-    replacement: (lines) => `${lines.trimEnd().split("\n").sort().join("\n")}\n`,
+    replacement: (lines) =>
+      `${lines.trimEnd().split("\n").sort().join("\n")}\n`,
   },
   {
     what: "server, group and transaction uuids are new in every run",
-    pattern: /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/g,
+    pattern:
+      /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/g,
     replacement: "<uuid>",
   },
   {
@@ -43,7 +45,8 @@ export const TEXT_RULES: Rule[] = [
     replacement: "<error log>\n",
   },
   {
-    what: "view ids count views since the bootstrap (here inside of printed text)",
+    what:
+      "view ids count views since the bootstrap (here inside of printed text)",
     pattern: /(\\"groupViewId\\": \\")\d+:\d+/g,
     replacement: "$1<view>",
   },
@@ -85,15 +88,23 @@ export const TEXT_RULES: Rule[] = [
     replacement: "",
   },
   {
-    what: "a clone's progress is sampled: the restart may fall between two looks",
+    what:
+      "a clone's progress is sampled: the restart may fall between two looks",
     pattern:
       /(?<=Stage REDO COPY: Completed\\n"\}\n)(?:\{"info":"\\n"\}\n\{"note":"[^\n]* is shutting down[^\n]*\n\{"info":"\\n"\}\n(?:\{"info":"\* Waiting for server restart[^\n]*\n)+\{"info":"\* [^\n]* has restarted, waiting for clone to finish[^\n]*\n)?/g,
     replacement: "<restart>\n",
   },
 ];
 
-/** Values in a JSON result that are levelled by their key, everywhere or in one kind of object. */
-const JSON_RULES: { what: string; keys: RegExp; within?: string; replacement: string }[] = [
+/**
+ * JSON values that are normalised by key, everywhere or only inside the object named by `within`.
+ */
+const JSON_RULES: {
+  what: string;
+  keys: RegExp;
+  within?: string;
+  replacement: string;
+}[] = [
   {
     what: "view ids count views since the bootstrap",
     keys: /^groupViewId$/,
@@ -107,12 +118,14 @@ const JSON_RULES: { what: string; keys: RegExp; within?: string; replacement: st
   },
   {
     what: "GTID sets",
-    keys: /^(?:committedAllMembers|lastConflictFree|receivedTransactionSet|transaction)$/,
+    keys:
+      /^(?:committedAllMembers|lastConflictFree|receivedTransactionSet|transaction)$/,
     replacement: "<gtids>",
   },
   {
     what: "what a recovery does at the moment of the look",
-    keys: /^(?:applierQueuedTransactionSetSize|applierThreadState|receiverThreadState)$/,
+    keys:
+      /^(?:applierQueuedTransactionSetSize|applierThreadState|receiverThreadState)$/,
     within: "recoveryChannel",
     replacement: "<now>",
   },
@@ -129,7 +142,7 @@ const JSON_RULES: { what: string; keys: RegExp; within?: string; replacement: st
   },
 ];
 
-/** The lines of an output after levelling. */
+/** Returns the normalised lines of an output. */
 export function normalise(output: string): string[] {
   let text = output;
   for (const { pattern, replacement } of TEXT_RULES) {
@@ -137,22 +150,28 @@ export function normalise(output: string): string[] {
       ? text.replace(pattern, replacement)
       : text.replace(pattern, replacement);
   }
-  return text.split("\n").filter((line, at, all) => line !== "" || at < all.length - 1).map(
-    levelJson,
+  return text.split("\n").filter((line, at, all) =>
+    line !== "" || at < all.length - 1
+  ).map(
+    normaliseJson,
   );
 }
 
-function levelJson(line: string): string {
+function normaliseJson(line: string): string {
   if (!line.startsWith('{"clusterName":')) return line;
-  const status = JSON.parse(line) as { defaultReplicaSet?: { topologyMode?: string } };
-  // Of several primaries any is asked.
+  const status = JSON.parse(line) as {
+    defaultReplicaSet?: { topologyMode?: string };
+  };
+  // In multi-primary mode, any member may be the source.
   const several = status.defaultReplicaSet?.topologyMode === "Multi-Primary";
   const source = several ? { groupInformationSourceMember: "<primary>" } : {};
-  return JSON.stringify(level({ ...status, ...source }));
+  return JSON.stringify(normaliseValue({ ...status, ...source }));
 }
 
-function level(value: unknown, within = ""): unknown {
-  if (Array.isArray(value)) return value.map((item) => level(item, within));
+function normaliseValue(value: unknown, within = ""): unknown {
+  if (Array.isArray(value)) {
+    return value.map((item) => normaliseValue(item, within));
+  }
   if (value === null || typeof value !== "object") return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
@@ -162,7 +181,7 @@ function level(value: unknown, within = ""): unknown {
       return [
         key,
         rule === undefined || typeof item === "object" && item !== null
-          ? level(item, key)
+          ? normaliseValue(item, key)
           : rule.replacement,
       ];
     }),

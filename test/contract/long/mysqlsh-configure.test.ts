@@ -1,5 +1,5 @@
-// The stand-in against the recorded R series: a server that is not configured, configuring it, prompts
-// without anybody to answer, and the forms of output (pretty JSON, no JSON, Python, TLS refusals).
+// Replays series R against the stand-in: a server that is not configured for Group Replication,
+// unanswered prompts, output formats (pretty JSON, plain text) and a TLS error.
 import t from "tap";
 import { USED } from "../mysqlsh-cases.ts";
 import { openStage, type ReplayOptions, type Stage } from "../mysqlsh-stage.ts";
