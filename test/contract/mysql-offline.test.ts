@@ -27,9 +27,7 @@ await t.test("offline_mode", async (t) => {
     password: "app-pw-0815",
   });
   const ask = (): Promise<Row[] | number> =>
-    query(login(joiner), "SELECT 1 one").catch(({ errno }: { errno: number }) =>
-      errno
-    );
+    query(login(joiner), "SELECT 1 one").catch(({ errno }: { errno: number }) => errno);
 
   await t.test("from the start, through a join, until it is ended", async (t) => {
     await joiner.restart({ options: { "offline-mode": "ON" } });
@@ -47,18 +45,12 @@ await t.test("offline_mode", async (t) => {
   });
 
   await t.test("at once, although commits wait for the majority", async (t) => {
-    const [busy, idle] = [
-      await keep(login(primary)),
-      await keep(login(primary)),
-    ];
+    const [busy, idle] = [await keep(login(primary)), await keep(login(primary))];
     t.teardown(() => busy.end());
     await joiner.freeze();
     t.teardown(() => joiner.thaw());
     let acknowledged = false;
-    busy.query("INSERT INTO app.t VALUES (1)").then(
-      () => acknowledged = true,
-      () => {},
-    );
+    busy.query("INSERT INTO app.t VALUES (1)").then(() => acknowledged = true, () => {});
     await stage.eventuallySome(
       4101,
       "performance_schema.replication_group_members WHERE MEMBER_STATE = 'UNREACHABLE'",
@@ -87,13 +79,7 @@ await t.test("MySQL Shell (by default the stand-in) works on servers in offline_
 
   await t.test("add-instance by clone, from a donor in offline_mode", async () => {
     await stage.server(4101).query("SET GLOBAL offline_mode = ON");
-    await stage.shell(
-      4101,
-      "cluster",
-      "add-instance",
-      "127.0.0.1:4102",
-      "--recoveryMethod=clone",
-    );
+    await stage.shell(4101, "cluster", "add-instance", "127.0.0.1:4102", "--recoveryMethod=clone");
     await online(4102);
   });
 

@@ -29,12 +29,7 @@ export const USED = {
     ...series(/^J/),
   ],
   configure: series(/^R/),
-  reboot: [
-    ...series(/^I0[12349]/),
-    ...series(/^I05/),
-    ...series(/^I1/),
-    ...series(/^W/),
-  ],
+  reboot: [...series(/^I0[12349]/), ...series(/^I05/), ...series(/^I1/), ...series(/^W/)],
   quorum: [
     ...series(/^G/),
     ...series(/^H20/),
@@ -87,23 +82,19 @@ export const USED = {
 export const NOT_USED: { pattern: RegExp; reason: string }[] = [
   {
     pattern: /^A40/,
-    reason:
-      "input for a unit test of the agent's output parser; no agent calls this command",
+    reason: "input for a unit test of the agent's output parser; no agent calls this command",
   },
   {
     pattern: /^F/,
-    reason:
-      "SIGKILL with automatic start; series D, G, H and P cover the same output",
+    reason: "SIGKILL with automatic start; series D, G, H and P cover the same output",
   },
   {
     pattern: /^H1[12]|^H2[567]/,
-    reason:
-      "force-quorum takes one to two minutes because of server timers, and no agent calls it",
+    reason: "force-quorum takes one to two minutes because of server timers, and no agent calls it",
   },
   {
     pattern: /^K2/,
-    reason:
-      "an unpatched Shell 9.6 rejects the server version, and the stand-in has no such check",
+    reason: "an unpatched Shell 9.6 rejects the server version, and the stand-in has no such check",
   },
   {
     pattern: /^L48/,
@@ -111,17 +102,14 @@ export const NOT_USED: { pattern: RegExp; reason: string }[] = [
   },
   {
     pattern: /^N1[78]/,
-    reason:
-      "covered by N02 and N03, whose servers also have a table with an invisible primary key",
+    reason: "covered by N02 and N03, whose servers also have a table with an invisible primary key",
   },
   {
     pattern: /^O(?:3[34]|4|5|6[0-46-8]|7|8)|^Y09|^Y26|^Y31|^Y3[3-9]|^Y4/,
-    reason:
-      "maintenance commands that no agent calls, and the states around them",
+    reason: "maintenance commands that no agent calls, and the states around them",
   },
   {
     pattern: /^Y1[4-9]/,
-    reason:
-      "effects on clients, and SIGINT; L11, M23 and Y01 cover the same output",
+    reason: "effects on clients, and SIGINT; L11, M23 and Y01 cover the same output",
   },
 ];

@@ -27,53 +27,34 @@ const METADATA_QUERIES: readonly string[] = [
 ];
 
 /** Undefined for a server that is down. */
-export async function takeSnapshot(
-  server: Mysqld,
-): Promise<Snapshot | undefined> {
+export async function takeSnapshot(server: Mysqld): Promise<Snapshot | undefined> {
   if (server.pid === undefined) return undefined;
   const [schema] = await server.query(`SHOW DATABASES LIKE '${METADATA}'`);
   const facts = new Map<string, string>();
-  for (
-    const sql of schema === undefined
-      ? QUERIES
-      : [...QUERIES, ...METADATA_QUERIES]
-  ) {
-    for (const { name, value } of await server.query(sql)) {
-      facts.set(String(name), String(value));
-    }
+  for (const sql of schema === undefined ? QUERIES : [...QUERIES, ...METADATA_QUERIES]) {
+    for (const { name, value } of await server.query(sql)) facts.set(String(name), String(value));
   }
   return facts;
 }
 
 /** One line for each fact that changed. */
-export function changesOf(
-  port: number,
-  before: Snapshot,
-  after: Snapshot,
-): string[] {
+export function changesOf(port: number, before: Snapshot, after: Snapshot): string[] {
   const names = new Set([...before.keys(), ...after.keys()]);
   return [...names].flatMap((name) => {
-    const [was, is] = [before, after].map((facts) =>
-      facts.get(name) ?? "(none)"
-    );
+    const [was, is] = [before, after].map((facts) => facts.get(name) ?? "(none)");
     return was === is ? [] : [`changed: ${port} ${name}: ${was} -> ${is}`];
   });
 }
 
 /** Normalises values that vary between runs. `like` shows which kinds of lines were recorded. */
-export function normaliseChanges(
-  lines: readonly string[],
-  like: readonly string[],
-): string[] {
+export function normaliseChanges(lines: readonly string[], like: readonly string[]): string[] {
   const instances = like.some((line) => / metadata instance /.test(line));
-  return lines.filter((line) => instances || !/ metadata instance /.test(line))
-    .map(normaliseLine)
+  return lines.filter((line) => instances || !/ metadata instance /.test(line)).map(normaliseLine)
     .filter((line) => line !== undefined).sort();
 }
 
 function normaliseLine(line: string): string | undefined {
-  const [, what = "", was = "", is = ""] =
-    /^changed: (.*?): (.*?) -> (.*)$/.exec(line) ?? [];
+  const [, what = "", was = "", is = ""] = /^changed: (.*?): (.*?) -> (.*)$/.exec(line) ?? [];
   const [before, after] = [was, is].map((value) => normaliseValue(what, value));
   // Ignore a metadata row whose label is unchanged: only its time or account differs.
   const same = before === after && /metadata instance/.test(what);
@@ -85,8 +66,5 @@ function normaliseValue(what: string, value: string): string {
   if (/ account /.test(what)) return "<password>";
   if (/ metadata instance /.test(what)) return value.replace(/ \{.*/, "");
   if (/group_seeds$/.test(what)) return value.split(",").sort().join(",");
-  return value.replace(
-    /\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g,
-    "<uuid>",
-  ).trim();
+  return value.replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "<uuid>").trim();
 }

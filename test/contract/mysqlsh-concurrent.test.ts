@@ -4,12 +4,7 @@ import { rm } from "node:fs/promises";
 import t from "tap";
 import { USED } from "./mysqlsh-cases.ts";
 import { standInOnly } from "./mysqlsh-program.ts";
-import {
-  openStage,
-  type ReplayOptions,
-  type Stage,
-  X_PROTOCOL,
-} from "./mysqlsh-stage.ts";
+import { openStage, type ReplayOptions, type Stage, X_PROTOCOL } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
 
@@ -20,9 +15,7 @@ await t.test("transcripts P and V", standInOnly("its delays"), async (t) => {
   const [background, ...rest] = USED.concurrent;
   // The window in which P02 to P06 were recorded: accounts are changed, the joiner not yet started.
   const held = await stage.file("held", "");
-  const clone = stage.replay(t, background!, {
-    env: { MYSQLSH_FAULTS: `delay-start=${held}` },
-  });
+  const clone = stage.replay(t, background!, { env: { MYSQLSH_FAULTS: `delay-start=${held}` } });
   await stage.eventuallyUses(4102, "mysql_innodb_cluster_3004");
   const states: Record<string, () => Promise<unknown>> = {
     P07: async () => {
@@ -44,9 +37,7 @@ await t.test("transcripts P and V", standInOnly("its delays"), async (t) => {
     V04: async () => {
       await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 3, "= 3");
       await stage.server(4104).start();
-      for (const port of [4101, 4104]) {
-        await stage.eventually(port, "MEMBER_STATE = 'ONLINE'", 4);
-      }
+      for (const port of [4101, 4104]) await stage.eventually(port, "MEMBER_STATE = 'ONLINE'", 4);
     },
   };
   const options: Record<string, () => ReplayOptions> = {

@@ -7,8 +7,7 @@ interface Rule {
   replacement: string | ((found: string) => string);
 }
 
-const ROLE = String
-  .raw`\{"info":"Instance '[^']*' (?:remains|was switched from) [^\n]*\n`;
+const ROLE = String.raw`\{"info":"Instance '[^']*' (?:remains|was switched from) [^\n]*\n`;
 
 /** Text rules, applied to the whole output. Ports are mapped back to the recorded ones before. */
 export const TEXT_RULES: Rule[] = [
@@ -20,13 +19,11 @@ export const TEXT_RULES: Rule[] = [
   {
     what: "the order in which members tell their new roles",
     pattern: new RegExp(`(?:${ROLE}){2,}`, "g"),
-    replacement: (lines) =>
-      `${lines.trimEnd().split("\n").sort().join("\n")}\n`,
+    replacement: (lines) => `${lines.trimEnd().split("\n").sort().join("\n")}\n`,
   },
   {
     what: "server, group and transaction uuids are new in every run",
-    pattern:
-      /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/g,
+    pattern: /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/g,
     replacement: "<uuid>",
   },
   {
@@ -45,8 +42,7 @@ export const TEXT_RULES: Rule[] = [
     replacement: "<error log>\n",
   },
   {
-    what:
-      "view ids count views since the bootstrap (here inside of printed text)",
+    what: "view ids count views since the bootstrap (here inside of printed text)",
     pattern: /(\\"groupViewId\\": \\")\d+:\d+/g,
     replacement: "$1<view>",
   },
@@ -88,8 +84,7 @@ export const TEXT_RULES: Rule[] = [
     replacement: "",
   },
   {
-    what:
-      "a clone's progress is sampled: the restart may fall between two looks",
+    what: "a clone's progress is sampled: the restart may fall between two looks",
     pattern:
       /(?<=Stage REDO COPY: Completed\\n"\}\n)(?:\{"info":"\\n"\}\n\{"note":"[^\n]* is shutting down[^\n]*\n\{"info":"\\n"\}\n(?:\{"info":"\* Waiting for server restart[^\n]*\n)+\{"info":"\* [^\n]* has restarted, waiting for clone to finish[^\n]*\n)?/g,
     replacement: "<restart>\n",
@@ -99,12 +94,7 @@ export const TEXT_RULES: Rule[] = [
 /**
  * JSON values that are normalised by key, everywhere or only inside the object named by `within`.
  */
-const JSON_RULES: {
-  what: string;
-  keys: RegExp;
-  within?: string;
-  replacement: string;
-}[] = [
+const JSON_RULES: { what: string; keys: RegExp; within?: string; replacement: string }[] = [
   {
     what: "view ids count views since the bootstrap",
     keys: /^groupViewId$/,
@@ -118,14 +108,12 @@ const JSON_RULES: {
   },
   {
     what: "GTID sets",
-    keys:
-      /^(?:committedAllMembers|lastConflictFree|receivedTransactionSet|transaction)$/,
+    keys: /^(?:committedAllMembers|lastConflictFree|receivedTransactionSet|transaction)$/,
     replacement: "<gtids>",
   },
   {
     what: "what a recovery does at the moment of the look",
-    keys:
-      /^(?:applierQueuedTransactionSetSize|applierThreadState|receiverThreadState)$/,
+    keys: /^(?:applierQueuedTransactionSetSize|applierThreadState|receiverThreadState)$/,
     within: "recoveryChannel",
     replacement: "<now>",
   },
@@ -150,18 +138,14 @@ export function normalise(output: string): string[] {
       ? text.replace(pattern, replacement)
       : text.replace(pattern, replacement);
   }
-  return text.split("\n").filter((line, at, all) =>
-    line !== "" || at < all.length - 1
-  ).map(
+  return text.split("\n").filter((line, at, all) => line !== "" || at < all.length - 1).map(
     normaliseJson,
   );
 }
 
 function normaliseJson(line: string): string {
   if (!line.startsWith('{"clusterName":')) return line;
-  const status = JSON.parse(line) as {
-    defaultReplicaSet?: { topologyMode?: string };
-  };
+  const status = JSON.parse(line) as { defaultReplicaSet?: { topologyMode?: string } };
   // In multi-primary mode, any member may be the source.
   const several = status.defaultReplicaSet?.topologyMode === "Multi-Primary";
   const source = several ? { groupInformationSourceMember: "<primary>" } : {};
@@ -169,9 +153,7 @@ function normaliseJson(line: string): string {
 }
 
 function normaliseValue(value: unknown, within = ""): unknown {
-  if (Array.isArray(value)) {
-    return value.map((item) => normaliseValue(item, within));
-  }
+  if (Array.isArray(value)) return value.map((item) => normaliseValue(item, within));
   if (value === null || typeof value !== "object") return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {

@@ -1,16 +1,9 @@
 // The program that the mysqlsh tests run: the stand-in, or a real MySQL Shell where REAL_MYSQLSH names one.
-import {
-  type ChildProcess,
-  execFile,
-  type ExecFileException,
-} from "node:child_process";
+import { type ChildProcess, execFile, type ExecFileException } from "node:child_process";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const STAND_IN = join(
-  dirname(fileURLToPath(import.meta.url)),
-  "../../fixtures/mysqlsh/main.ts",
-);
+const STAND_IN = join(dirname(fileURLToPath(import.meta.url)), "../../fixtures/mysqlsh/main.ts");
 const REAL = process.env.REAL_MYSQLSH ?? "";
 const RUN_LIMIT_MS = 150_000;
 
@@ -21,9 +14,7 @@ export const PROGRAM: readonly [string, ...string[]] = REAL === ""
 
 /** Test options that skip the test, with a reason, when a real MySQL Shell is used. */
 export function standInOnly(needs: string): { skip?: string } {
-  return REAL === ""
-    ? {}
-    : { skip: `not with a real MySQL Shell: needs ${needs}` };
+  return REAL === "" ? {} : { skip: `not with a real MySQL Shell: needs ${needs}` };
 }
 
 export interface Outcome {
@@ -63,8 +54,7 @@ export async function runProgram(
         maxBuffer: options.killAfterBytes ?? 1 << 20,
         killSignal: "SIGKILL",
       },
-      (error, stdout, stderr) =>
-        resolve({ exitCode: exitCodeOf(error), stdout, stderr }),
+      (error, stdout, stderr) => resolve({ exitCode: exitCodeOf(error), stdout, stderr }),
     );
     let said = "";
     child.stderr!.on("data", (chunk: string) => {

@@ -52,8 +52,7 @@ t.test("words of a command", (t) => {
 });
 
 t.test("parts of a transcript", (t) => {
-  const text =
-    "# case: X\n# a note\n--- command\nmysqlsh -- cluster status\n--- stdin\npw\n" +
+  const text = "# case: X\n# a note\n--- command\nmysqlsh -- cluster status\n--- stdin\npw\n" +
     "--- exit code\n-9\n--- stdout\n{}\n\\ no newline at end\n--- stderr\n";
   t.strictSame(parseTranscript("X", text), {
     name: "X",

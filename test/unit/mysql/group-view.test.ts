@@ -3,14 +3,9 @@ import { parseGroupView } from "../../../src/mysql/shell/group-view.ts";
 import { parseShellOutput } from "../../../src/mysql/shell/output.ts";
 import { transcript, transcriptsOf } from "./transcript.ts";
 
-const viewOf = (name: string) =>
-  parseGroupView(parseShellOutput(transcript(name).stdout));
+const viewOf = (name: string) => parseGroupView(parseShellOutput(transcript(name).stdout));
 
-const TABLE: readonly [
-  name: string,
-  status: string,
-  members: readonly string[],
-][] = [
+const TABLE: readonly [name: string, status: string, members: readonly string[]][] = [
   ["B05", "OK_NO_TOLERANCE", ["ONLINE"]],
   ["C05", "OK", ["ONLINE", "ONLINE", "ONLINE"]],
   ["D01", "OK_NO_TOLERANCE_PARTIAL", ["ONLINE", "ONLINE", "(MISSING)"]],
@@ -44,9 +39,6 @@ t.test("parseGroupView() reads every recorded status that succeeded", (t) => {
 t.test("parseGroupView() finds no view in anything else", (t) => {
   t.equal(viewOf("A10"), undefined);
   t.equal(viewOf("B01"), undefined, "another result");
-  t.equal(
-    parseGroupView(parseShellOutput('{"clusterName":"c1"}\n')),
-    undefined,
-  );
+  t.equal(parseGroupView(parseShellOutput('{"clusterName":"c1"}\n')), undefined);
   t.end();
 });

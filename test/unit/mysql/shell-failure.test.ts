@@ -1,16 +1,9 @@
 import t from "tap";
-import {
-  parseShellFailure,
-  type ShellFailureKind,
-} from "../../../src/mysql/shell/failure.ts";
+import { parseShellFailure, type ShellFailureKind } from "../../../src/mysql/shell/failure.ts";
 import { parseShellOutput } from "../../../src/mysql/shell/output.ts";
 import { transcript, transcriptsOf } from "./transcript.ts";
 
-const TABLE: readonly [
-  name: string,
-  kind: ShellFailureKind | "ok",
-  code?: number,
-][] = [
+const TABLE: readonly [name: string, kind: ShellFailureKind | "ok", code?: number][] = [
   ["A10", "other", 51113],
   ["A20", "denied", 1045],
   ["A30", "unreachable", 2003],
@@ -72,8 +65,7 @@ const RECORDED: Readonly<Record<ShellFailureKind, string>> = {
   unreachable: "K03 L10 L23 L24 O30 O33",
   // Over by itself (4094 while the primary changes, a lock, no quorum), or nothing
   // that a number tells: the agent looks at the servers.
-  other:
-    "K02 K05 K06 L09 L13 L17 L18 L22 L31 L32 L52 M07 M08 M11 N01 N04 N08 N13 N20 " +
+  other: "K02 K05 K06 L09 L13 L17 L18 L22 L31 L32 L52 M07 M08 M11 N01 N04 N08 N13 N20 " +
     "O29 O71 O82 Y02 Y03 Y04 Y05 Y06 Y09 Y10 Y11 Y12 Y16 " +
     "Y19 Y22 Y26 Y27 Y28 Y29 Y31 Y33 Y37",
 };
@@ -83,9 +75,7 @@ t.test("parseShellFailure() of every recorded call of the agent", (t) => {
   for (const run of transcriptsOf("KLMNOYZ")) {
     const target = /-instance (127\.0\.0\.1:\d+)/.exec(run.command)?.[1];
     const failure = parseShellFailure(run, target);
-    if (failure !== undefined) {
-      (found[failure.kind] ??= []).push(run.name.slice(0, 3));
-    }
+    if (failure !== undefined) (found[failure.kind] ??= []).push(run.name.slice(0, 3));
   }
   for (const [kind, names] of Object.entries(RECORDED)) {
     t.same(found[kind]?.sort(), names.split(" ").sort(), kind);
@@ -121,66 +111,32 @@ t.test("parseShellFailure() agrees with the exit code of every recorded run", (t
 });
 
 t.test("parseShellFailure() without any output", (t) => {
-  const nothing = {
-    code: null,
-    signal: null,
-    stdout: "",
-    stderr: "",
-    timedOut: false,
-  };
+  const nothing = { code: null, signal: null, stdout: "", stderr: "", timedOut: false };
   t.match(parseShellFailure({ ...nothing, signal: "SIGKILL" }), {
     kind: "other",
     message: "ended with signal SIGKILL",
   });
-  t.match(parseShellFailure({ ...nothing, code: 0, timedOut: true }), {
-    kind: "other",
+  t.match(parseShellFailure({ ...nothing, code: 0, timedOut: true }), { kind: "other" });
+  t.match(parseShellFailure({ ...nothing, error: new Error("spawn mysqlsh ENOENT") }), {
+    kind: "usage",
+    message: /ENOENT/,
   });
-  t.match(
-    parseShellFailure({ ...nothing, error: new Error("spawn mysqlsh ENOENT") }),
-    {
-      kind: "usage",
-      message: /ENOENT/,
-    },
-  );
-  t.match(
-    parseShellFailure({
-      ...nothing,
-      code: 1,
-      stderr: "mysqlsh: unknown option --x\n",
-    }),
-    {
-      kind: "usage",
-      message: "ended with exit code 1: mysqlsh: unknown option --x",
-    },
-  );
+  t.match(parseShellFailure({ ...nothing, code: 1, stderr: "mysqlsh: unknown option --x\n" }), {
+    kind: "usage",
+    message: "ended with exit code 1: mysqlsh: unknown option --x",
+  });
   t.end();
 });
 
 t.test("parseShellFailure() of errors that no transcript has", (t) => {
   const kindOf = (error: string) => {
     const stdout = `${JSON.stringify({ error })}\n`;
-    return parseShellFailure({
-      code: 1,
-      signal: null,
-      stdout,
-      stderr: "",
-      timedOut: false,
-    })?.kind;
+    return parseShellFailure({ code: 1, signal: null, stdout, stderr: "", timedOut: false })?.kind;
   };
   const tls = "MySQL Error 2026 (HY000): SSL connection error: error:";
-  t.equal(
-    kindOf(`${tls}00000000:lib(0)::reason(0)`),
-    "unreachable",
-    "the server died meanwhile",
-  );
-  t.equal(
-    kindOf(`${tls}0A000086:SSL routines::certificate verify failed`),
-    "incompatible",
-  );
-  t.equal(
-    kindOf("RuntimeError: To reboot a Cluster with GTID conflits, both"),
-    "diverged",
-  );
+  t.equal(kindOf(`${tls}00000000:lib(0)::reason(0)`), "unreachable", "the server died meanwhile");
+  t.equal(kindOf(`${tls}0A000086:SSL routines::certificate verify failed`), "incompatible");
+  t.equal(kindOf("RuntimeError: To reboot a Cluster with GTID conflits, both"), "diverged");
   t.end();
 });
 
@@ -195,10 +151,7 @@ t.test("parseShellOutput()", (t) => {
     "[1]",
   ];
   const output = parseShellOutput(text.join("\n"));
-  t.same(output.messages, [{ kind: "info", text: "a\n" }, {
-    kind: "error",
-    text: "b\n",
-  }]);
+  t.same(output.messages, [{ kind: "info", text: "a\n" }, { kind: "error", text: "b\n" }]);
   t.same(output.result, { status: "ok" }, "a result that looks like a message");
   t.same(output.rest, ["garbage", "[1]"]);
   t.same(parseShellOutput('{"status":"working"}\n').result, undefined);
