@@ -63,7 +63,7 @@ await t.test("offline_mode", async (t) => {
   });
 });
 
-await t.test("MySQL Shell works on servers that start in offline_mode", async (t) => {
+await t.test("MySQL Shell (by default the stand-in) works on servers in offline_mode", async (t) => {
   const stage = await openStage(t, 12_610);
   const options = { "offline-mode": "ON" };
   const ports = [4101, 4102];

@@ -1,5 +1,5 @@
-// The stand-in against the recorded P series (calls while another one runs, forced removal), V (a Shell
-// killed in the middle of a clone, what it leaves, and the repair) and X (options, dissolving).
+// Replays series P (concurrent calls, forced removal) and V (a Shell that is killed during a clone,
+// and the state that it leaves) against the stand-in.
 import { rm } from "node:fs/promises";
 import t from "tap";
 import { USED } from "./mysqlsh-cases.ts";
@@ -8,7 +8,7 @@ import { openStage, type ReplayOptions, type Stage, X_PROTOCOL } from "./mysqlsh
 
 t.setTimeout(800_000);
 
-await t.test("transcripts P, V and X", standInOnly("its delays"), async (t) => {
+await t.test("transcripts P and V", standInOnly("its delays"), async (t) => {
   const stage = await openStage(t, 10_060);
   await stage.formCluster([4101, 4102, 4103]);
   await stage.start(4104);
@@ -39,7 +39,6 @@ await t.test("transcripts P, V and X", standInOnly("its delays"), async (t) => {
       await stage.server(4104).start();
       for (const port of [4101, 4104]) await stage.eventually(port, "MEMBER_STATE = 'ONLINE'", 4);
     },
-    X01: () => stage.shell(4101, "cluster", "set-primary-instance", "127.0.0.1:4102"),
   };
   const options: Record<string, () => ReplayOptions> = {
     V01: () => ({

@@ -46,10 +46,10 @@ await t.test("start-up", async (t) => {
       stderr: "mysqlsh: unknown option --defaults-file\n",
     },
     {
-      name: "Python that was never recorded",
+      name: "Python code",
       args: ["--py", "-e", "import os"],
       exitCode: 70,
-      stderr: 'mysqlsh stand-in does not know the Python code "import os"\n',
+      stderr: "mysqlsh stand-in does not support Python (--py)\n",
     },
     {
       name: "an object that does not exist",

@@ -44,7 +44,7 @@ async function replaceVolume(t: Test, stage: Stage): Promise<void> {
 async function faultsAndSignals(t: Test, stage: Stage): Promise<void> {
   const refused = await run(stage, ["cluster", "fence-writes"]);
   t.equal(refused.exitCode, 70, "a command of the real Shell that is not here");
-  t.match(refused.stderr, /does not know the operation 'cluster fence-writes'/);
+  t.match(refused.stderr, /does not support the operation 'cluster fence-writes'/);
   const marker = await stage.file("malformed", "");
   const fault = `malformed-json=${marker}`;
   const broken = await run(stage, ["cluster", "status"], fault);
@@ -54,16 +54,21 @@ async function faultsAndSignals(t: Test, stage: Stage): Promise<void> {
   const options = await stage.file("int.cnf", "[client]\nuser=root\npassword=rootpw\n");
   const port = stage.server(4101).port;
   const [program, ...first] = PROGRAM;
+  const login = [`--defaults-file=${options}`, "--no-wizard", "--json=raw", "--host=127.0.0.1"];
+  const command = ["cluster", "set-instance-option", `127.0.0.1:${port}`, "memberWeight", "50"];
   const child = spawn(program, [
-    ...[...first, `--defaults-file=${options}`, "--no-wizard", "--json=raw", "--host=127.0.0.1"],
-    ...[`--port=${port}`, "--", "cluster", "rescan"],
+    ...first,
+    ...login,
+    `--port=${port}`,
+    "--",
+    ...command,
   ], { env: { MYSQLSH_FAULTS: "hold-locks=1500" }, stdio: ["ignore", "pipe", "ignore"] });
   let output = "";
   child.stdout.on("data", (chunk) => output += chunk);
   child.stdout.once("data", () => child.kill("SIGINT"));
   const [code, signal] = await once(child, "exit");
   t.strictSame([code, signal], [null, "SIGINT"], "SIGINT ends the process after the operation");
-  t.match(output, /"metadataConsistent":true/, "which was finished");
+  t.match(output, /Successfully set the value of 'memberWeight'/, "which was finished");
 }
 
 /** Two members rejoin at once: the second run gives everybody other accounts under the first. */

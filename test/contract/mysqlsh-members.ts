@@ -1,9 +1,9 @@
-// What servers say of the members of their group.
+// Reads each server's view of its group.
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 
 const MEMBERS = "performance_schema.replication_group_members";
 
-/** Whether the server sees that many members (at least, or by `total` in all) that match. */
+/** Whether at least `count` members match, and the group size satisfies `total`, such as "= 2". */
 export async function sees(
   server: Mysqld,
   condition: string,
@@ -15,8 +15,8 @@ export async function sees(
 }
 
 /**
- * Whether every member that the server sees at work says the same state of itself. A member learns it
- * at another moment than the others do, and MySQL Shell's status shows both.
+ * Whether every active member reports the same state for itself as this server reports for it.
+ * Members learn of a change at different moments, and MySQL Shell's status shows both views.
  */
 export async function agree(server: Mysqld, all: Iterable<Mysqld>): Promise<boolean> {
   const working = "MEMBER_STATE IN ('ONLINE', 'RECOVERING')";
@@ -34,7 +34,10 @@ export async function agree(server: Mysqld, all: Iterable<Mysqld>): Promise<bool
 
 const SETTLE_SECONDS = 3;
 
-/** Waits for a moment until each ONLINE member has applied what the others have: what an earlier call wrote is no change of the next. */
+/**
+ * Waits briefly until all ONLINE members have applied the same transactions, so that the writes of
+ * an earlier call are not attributed to the next.
+ */
 export async function settle(all: Iterable<Mysqld>): Promise<void> {
   const own =
     `SELECT MEMBER_STATE state, @@gtid_executed gtids FROM ${MEMBERS} WHERE MEMBER_ID = @@server_uuid`;
@@ -46,7 +49,7 @@ export async function settle(all: Iterable<Mysqld>): Promise<void> {
   await Promise.all(members.flatMap(({ server }) =>
     members.map(({ gtids }) => {
       const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${gtids}', ${SETTLE_SECONDS})`;
-      return server.query(wait).catch(() => {}); // one that cannot: the recording has it so
+      return server.query(wait).catch(() => {}); // some recordings have a member that cannot catch up
     })
   ));
 }

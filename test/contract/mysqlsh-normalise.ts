@@ -1,6 +1,5 @@
-// What differs between two honest runs of the same command, and how each difference is levelled before
-// stdout and stderr are compared with a transcript. Both sides go through the same table; everything
-// that is not in it must be equal to the letter.
+// Normalises output that varies between runs of the same command. The same rules apply to the
+// actual output and to the transcript; everything else must match exactly.
 
 interface Rule {
   what: string;
@@ -92,7 +91,9 @@ export const TEXT_RULES: Rule[] = [
   },
 ];
 
-/** Values in a JSON result that are levelled by their key, everywhere or in one kind of object. */
+/**
+ * JSON values that are normalised by key, everywhere or only inside the object named by `within`.
+ */
 const JSON_RULES: { what: string; keys: RegExp; within?: string; replacement: string }[] = [
   {
     what: "view ids count views since the bootstrap",
@@ -129,7 +130,7 @@ const JSON_RULES: { what: string; keys: RegExp; within?: string; replacement: st
   },
 ];
 
-/** The lines of an output after levelling. */
+/** Returns the normalised lines of an output. */
 export function normalise(output: string): string[] {
   let text = output;
   for (const { pattern, replacement } of TEXT_RULES) {
@@ -138,21 +139,21 @@ export function normalise(output: string): string[] {
       : text.replace(pattern, replacement);
   }
   return text.split("\n").filter((line, at, all) => line !== "" || at < all.length - 1).map(
-    levelJson,
+    normaliseJson,
   );
 }
 
-function levelJson(line: string): string {
+function normaliseJson(line: string): string {
   if (!line.startsWith('{"clusterName":')) return line;
   const status = JSON.parse(line) as { defaultReplicaSet?: { topologyMode?: string } };
-  // Of several primaries any is asked.
+  // In multi-primary mode, any member may be the source.
   const several = status.defaultReplicaSet?.topologyMode === "Multi-Primary";
   const source = several ? { groupInformationSourceMember: "<primary>" } : {};
-  return JSON.stringify(level({ ...status, ...source }));
+  return JSON.stringify(normaliseValue({ ...status, ...source }));
 }
 
-function level(value: unknown, within = ""): unknown {
-  if (Array.isArray(value)) return value.map((item) => level(item, within));
+function normaliseValue(value: unknown, within = ""): unknown {
+  if (Array.isArray(value)) return value.map((item) => normaliseValue(item, within));
   if (value === null || typeof value !== "object") return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
@@ -162,7 +163,7 @@ function level(value: unknown, within = ""): unknown {
       return [
         key,
         rule === undefined || typeof item === "object" && item !== null
-          ? level(item, key)
+          ? normaliseValue(item, key)
           : rule.replacement,
       ];
     }),

@@ -12,7 +12,7 @@ export const PROGRAM: readonly [string, ...string[]] = REAL === ""
   ? [process.execPath, STAND_IN]
   : [REAL];
 
-/** For a test that needs what only the stand-in has: left out, with the reason, where a real one runs. */
+/** Test options that skip the test, with a reason, when a real MySQL Shell is used. */
 export function standInOnly(needs: string): { skip?: string } {
   return REAL === "" ? {} : { skip: `not with a real MySQL Shell: needs ${needs}` };
 }

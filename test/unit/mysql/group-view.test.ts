@@ -11,7 +11,7 @@ const TABLE: readonly [name: string, status: string, members: readonly string[]]
   ["D01", "OK_NO_TOLERANCE_PARTIAL", ["ONLINE", "ONLINE", "(MISSING)"]],
   ["F10", "OK_NO_TOLERANCE_PARTIAL", ["ONLINE", "ONLINE", "UNREACHABLE"]],
   ["P02", "OK", ["ONLINE", "ONLINE", "ONLINE"]],
-  ["V09", "OK", ["ONLINE", "ONLINE", "ONLINE", "ONLINE"]],
+  ["E15", "OK", ["ONLINE", "ONLINE", "ONLINE", "ONLINE"]],
 ];
 
 for (const [name, status, members] of TABLE) {

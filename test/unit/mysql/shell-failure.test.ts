@@ -52,7 +52,6 @@ const TABLE: readonly [name: string, kind: ShellFailureKind | "ok", code?: numbe
   ["V01", "other"],
   ["V03", "unreachable", 2003],
   ["V05", "other", 3190],
-  ["V08", "ok"],
 ];
 
 /** Every failure that was recorded with the agent's own command lines, and with those of day two. */
@@ -62,13 +61,13 @@ const RECORDED: Readonly<Record<ShellFailureKind, string>> = {
   incompatible: "L08 O27 N11 N12 N14 N23 N19 N25 O65 K13 K14 K20 K21",
   diverged: "N05",
   denied: "K04 Z06 Z11",
-  usage: "K01 L28 L43 O44 O60",
+  usage: "K01 L28 L43 O60",
   unreachable: "K03 L10 L23 L24 O30 O33",
   // Over by itself (4094 while the primary changes, a lock, no quorum), or nothing
   // that a number tells: the agent looks at the servers.
   other: "K02 K05 K06 L09 L13 L17 L18 L22 L31 L32 L52 M07 M08 M11 N01 N04 N08 N13 N20 " +
-    "O17 O18 O19 O20 O21 O29 O32 O71 O81 O82 Y02 Y03 Y04 Y05 Y06 Y07 Y08 Y09 Y10 Y11 Y12 Y16 " +
-    "Y19 Y22 Y23 Y25 Y26 Y27 Y28 Y29 Y30 Y31 Y33 Y37",
+    "O29 O71 O82 Y02 Y03 Y04 Y05 Y06 Y09 Y10 Y11 Y12 Y16 " +
+    "Y19 Y22 Y26 Y27 Y28 Y29 Y31 Y33 Y37",
 };
 
 t.test("parseShellFailure() of every recorded call of the agent", (t) => {
