@@ -35,7 +35,10 @@ t.test("events follow the primary", async (t) => {
   ) await first.query(sql);
   await stage.eventuallySome(4102, "information_schema.EVENTS WHERE EVENT_NAME = 'off'");
   const keeperOf = (server: typeof first) =>
-    new ScheduledEventSync({ log, root: { openSession: () => openTestSession(server, clock) } });
+    new ScheduledEventSync({
+      log,
+      root: { hasStartedRotation: true, openSession: () => openTestSession(server, clock) },
+    });
   pollTask(keeperOf(first), { actsForGroup: true }, clock);
   const tags = "mysql_innodb_cluster_metadata.clusters WHERE attributes->'$.tags' LIKE '%app.off%'";
   await stage.eventuallySome(4102, tags);

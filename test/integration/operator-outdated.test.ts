@@ -73,7 +73,7 @@ t.test("Pods that do not start", async (t) => {
     const pod = await podOf(namespace);
     await crash(pod);
     const { message } = await world.untilCondition(namespace, "Ready", "False PodPending");
-    t.match(message, /container initialize waits: CrashLoopBackOff/);
+    t.match(message, /container initialize is waiting: CrashLoopBackOff/);
     t.equal((await podOf(namespace)).metadata.uid, pod.metadata.uid, "nothing was corrected yet");
     const claims = await world.list(persistentVolumeClaims, namespace);
 

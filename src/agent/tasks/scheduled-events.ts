@@ -15,7 +15,7 @@ import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
 import type { Task, TaskRounds, TaskView } from "./task.ts";
 
 type EventOptions = {
-  readonly root: Pick<RootPasswordRotation, "openSession">;
+  readonly root: Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
   readonly log: Logger;
 };
 
@@ -40,6 +40,8 @@ export class ScheduledEventSync implements Task {
   }
 
   poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
+    // Before the rotation, the server may not have the password from root's Secret yet.
+    if (actsForGroup && !this.#options.root.hasStartedRotation) return;
     if (actsForGroup && !this.#wasPrimary) rounds.hurry();
     this.#wasPrimary = actsForGroup;
     rounds.startIfDue(async () => {

@@ -3,6 +3,7 @@
 import t from "tap";
 import { RootPasswordRotation } from "../../../src/agent/tasks/accounts/password-rotation.ts";
 import { SecretLogin } from "../../../src/agent/tasks/accounts/secret-login.ts";
+import { ScheduledEventSync } from "../../../src/agent/tasks/scheduled-events.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import { ACCESS_DENIED, type Login, type Session, SqlError } from "../../../src/mysql/session.ts";
@@ -48,6 +49,20 @@ t.test("a new primary rotates at once, with the password that it saw as a second
   await t.resolves(rotation.openSession(), "another task's login waits for the rotation");
   t.equal(world.server, "second");
   t.notOk(rotation.isLockedOut);
+});
+
+t.test("the events task waits for a rotation that a secondary's round has delayed", async (t) => {
+  const { clock, poll, rotation, world } = start();
+  const events = new ScheduledEventSync({ log, root: rotation });
+  poll(false);
+  poll(true);
+  pollTask(events, { actsForGroup: true }, clock);
+  await settle();
+  t.equal(world.logins, 0);
+  poll(true);
+  pollTask(events, { actsForGroup: true }, clock);
+  await settle();
+  t.equal(world.logins, 2, "the rotation's and the events task's");
 });
 
 t.test("while root is locked out, no task keeps trying its password", async (t) => {

@@ -36,6 +36,11 @@ export class RootPasswordRotation implements Task {
     return this.#isLockedOut;
   }
 
+  /** False on a new primary until its first rotation has started. */
+  get hasStartedRotation(): boolean {
+    return this.#verifiedLogin !== undefined;
+  }
+
   poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
     if (actsForGroup && !this.#wasPrimary) rounds.hurry();
     this.#wasPrimary = actsForGroup;
