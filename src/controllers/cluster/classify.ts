@@ -1,13 +1,14 @@
-// Decides which writes are allowed for a Cluster in this reconcile. The first match wins:
+// Decides which writes are allowed for a Cluster in this reconcile. The first state in this
+// list that applies to the Cluster is chosen. Each entry names the writes that the state allows:
 //
 //   deleting: only the volume handling in operations/delete-volumes.ts. Garbage collection removes
 //     the other objects.
-//   invalid: none. The name or the spec is invalid (an older, looser schema may have let it in).
-//   paused: none.
+//   invalid: none. The name or the spec is invalid (an older CRD may have accepted it).
+//   paused: none. `spec.paused` is set.
 //   blocked: none. An object that the Cluster does not own has a name that the Cluster needs.
 //   waiting: everything except the StatefulSet. A Secret, ConfigMap or volume that the Pods mount
 //     is missing, or mysqld would not start with the configuration.
-//   free: everything.
+//   free: everything. None of the states above applies.
 //
 // A name conflict stops every write, not only the conflicting one: a foreign Service or Secret
 // could send members to the wrong servers or lock the agents out.
@@ -18,7 +19,7 @@ import { PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { ignoredSettings } from "./model/server-settings.ts";
-import { generatedSecrets, idOf } from "./model/owned-objects.ts";
+import { generatedSecretNames, idOf } from "./model/owned-objects.ts";
 import { isOwnedBy } from "./model/ownership.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "./model/snapshot.ts";
 import { alreadyExists, type ClusterVerdict } from "./model/verdict.ts";
@@ -43,7 +44,9 @@ export function classifyCluster(snapshot: ClusterSnapshot): ClusterVerdict {
 function checkNameConflicts({ cluster, live }: ClusterSnapshot): ClusterVerdict | undefined {
   const taken = [...live.values()]
     .filter((object) => !isOwnedBy(object, cluster));
-  const foreign = taken.filter((object) => !isLeftover(object, cluster)).map(describeObject);
+  const foreign = taken.filter((object) => !belongsToDeletedCluster(object, cluster)).map(
+    describeObject,
+  );
   if (foreign.length > 0) {
     const message = `${foreign.map(alreadyExists).join("; ")}. The operator makes no ` +
       "changes until these objects are renamed or deleted, or the Cluster gets another name";
@@ -56,7 +59,7 @@ function checkNameConflicts({ cluster, live }: ClusterSnapshot): ClusterVerdict 
 }
 
 /** True for an object of a deleted Cluster with the same name, awaiting garbage collection. */
-function isLeftover(object: KubeObject, cluster: KubeObject): boolean {
+function belongsToDeletedCluster(object: KubeObject, cluster: KubeObject): boolean {
   const controller = object.metadata.ownerReferences?.find((reference) => reference.controller);
   return controller?.apiVersion === cluster.apiVersion && controller.kind === cluster.kind &&
     controller.name === cluster.metadata.name;
@@ -71,7 +74,7 @@ function checkPrerequisites(snapshot: ClusterSnapshot): ClusterVerdict | undefin
   if (problems.length > 0) {
     return { state: "waiting", reason: "ReferenceMissing", message: problems.join(". ") };
   }
-  // An invalid my.cnf line blocks only a new Cluster. An existing Cluster runs without the line.
+  // An invalid my.cnf line blocks only a new Cluster. An existing Cluster ignores that line.
   const refused = ownStatefulSet(snapshot) === undefined ? ignoredSettings(snapshot, true) : [];
   if (refused.length === 0) return undefined;
   return { state: "waiting", reason: "InvalidConfig", message: refused.join(". ") };
@@ -84,7 +87,7 @@ function checkPrerequisites(snapshot: ClusterSnapshot): ClusterVerdict | undefin
 function describeLostSecrets({ cluster, parsed, live }: ClusterSnapshot): string[] {
   if (cluster.status?.bootstrap === undefined || !parsed.ok) return [];
   const { namespace, name } = cluster.metadata;
-  return generatedSecrets(name, parsed.spec)
+  return generatedSecretNames(name, parsed.spec)
     .filter((secret) => !live.has(idOf("Secret", secret)))
     .map((secret) =>
       `Secret ${namespace}/${secret} is missing and cannot be regenerated, because the members ` +

@@ -21,7 +21,7 @@ import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { SeenSecrets } from "../seen-secrets.ts";
 import { WATCHED_KINDS } from "./model/owned-objects.ts";
-import { clusterKeyFromLabel, PODS_BY_CLUSTER } from "./observe/observe.ts";
+import { clusterKeyFromLabel, PODS_BY_CLUSTER_INDEX } from "./observe/observe.ts";
 import type { PlanOptions } from "./plan.ts";
 import { type ClusterReconciler, reconcileCluster } from "./reconcile.ts";
 
@@ -57,12 +57,13 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     ...options,
     name: "cluster",
     debounceMs: MIN_RECONCILE_INTERVAL_MS,
-    sources: SOURCES,
+    sources: WATCH_SOURCES,
     async reconcile(key, { log, retryWithin }, signal) {
       const why = stores.clusters.unreadable(key);
       if (why !== undefined) {
-        // Do not act on the cached version: the unreadable update may have changed it.
-        const remedy = "it is not reconciled until it is written again";
+        // The Cluster's latest version could not be parsed. Do not act on the older, cached
+        // version, which may be out of date.
+        const remedy = "the operator does not reconcile the Cluster until its next update";
         throw new TerminalError(`Cluster ${key} cannot be read (${why}): ${remedy}`);
       }
       const stored = stores.clusters.get(key);
@@ -85,17 +86,20 @@ export function createClusterController(options: ClusterControllerOptions): Cont
   return controller;
 }
 
-/** Watches Clusters and all objects with the Cluster label. An empty list means all namespaces. */
+/**
+ * The watches for Clusters and for all objects with the Cluster label. An empty `namespaces` list
+ * means all namespaces.
+ */
 export function clusterWatches(namespaces: readonly string[]): Watched[] {
   const labelled = { namespaces, labelSelector: CLUSTER_LABEL, deferred: true, compressed: true };
   return [
     { namespaces, type: clusters, compressed: true },
-    { ...labelled, type: pods, indexes: { [PODS_BY_CLUSTER]: clusterKeyFromLabel } },
+    { ...labelled, type: pods, indexes: { [PODS_BY_CLUSTER_INDEX]: clusterKeyFromLabel } },
     ...WATCHED_KINDS.map((type) => ({ ...labelled, type })),
   ];
 }
 
-const SOURCES: readonly WatchSource[] = [
+const WATCH_SOURCES: readonly WatchSource[] = [
   { type: clusters, keys: (cluster) => [keyOf(cluster)] },
   ...[pods, ...WATCHED_KINDS].map((type) => ({ type, keys: clusterKeysOf })),
 ];
@@ -128,7 +132,10 @@ export class ClusterCounter {
     this.#managed(0);
   }
 
-  /** A Cluster counts as created when this process sees its group being bootstrapped. */
+  /**
+   * Records that the Cluster exists. The `clusters_created` counter increases only if this process
+   * saw the Cluster both before and after its group was bootstrapped.
+   */
   seen(cluster: Cluster): void {
     const key = keyOf(cluster);
     const ready = cluster.status?.bootstrap?.at !== undefined;

@@ -1,7 +1,8 @@
-// The operations on a Cluster that the operator may change, in the order of their writes.
+// Lists the operations (such as a rolling restart) that a reconcile performs on a Cluster, in the
+// order in which their writes are sent.
 //
-// One disruptive operation at a time: an operation marked `isDisruptive` touches a running member,
-// and is skipped while any operation before it in the list is in progress.
+// Only one disruptive operation runs at a time. An operation marked `isDisruptive` affects a
+// running member, and is skipped while any operation before it in the list is in progress.
 
 import type { Action } from "../write/apply.ts";
 import { deriveInstances, type Instance } from "./model/instances.ts";
@@ -11,14 +12,18 @@ import { absentFromRecoveryPlans } from "./model/stop-proof.ts";
 import { applyIfDifferent, applyServiceMonitor } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import type { EffectiveSpec } from "./operations/effective-spec.ts";
-import { expandClaims, expandedClaimSizes, expansionWaits } from "./operations/expand-volumes.ts";
+import {
+  expandClaims,
+  expandedClaimSizes,
+  pendingVolumeExpansions,
+} from "./operations/expand-volumes.ts";
 import { planPreflight } from "./operations/preflight.ts";
 import {
-  findOutdated,
+  findStuckOutdatedPods,
   type OutdatedPod,
   replaceStuckPod,
 } from "./operations/replace-stuck-pods.ts";
-import { resizeNext, resizeWaits } from "./operations/resize-resources.ts";
+import { pendingResizes, resizeNextPod } from "./operations/resize-resources.ts";
 import { endRestore } from "./operations/restore/in-place.ts";
 import {
   backfillPodSpecHashes,
@@ -30,7 +35,7 @@ import { clearSwitchoverRequest, requestSwitchoverCheck } from "./operations/swi
 import {
   blockOnUnreadySidecars,
   endReadinessOverride,
-  sidecarWaits,
+  unreadySidecarWarnings,
 } from "./operations/unready-sidecars.ts";
 import { upgradeAgents } from "./operations/upgrade-agents.ts";
 
@@ -49,9 +54,9 @@ type OperationInput = {
 
 type OperationStep = {
   readonly actions: readonly Action[];
-  /** True makes the disruptive operations later in the list wait. */
+  /** If true, the disruptive operations later in OPERATIONS are skipped in this reconcile. */
   readonly isInProgress?: boolean;
-  /** True if no watch event may follow, so that the Cluster has to be polled. */
+  /** True if the Cluster must be polled, because these writes might not cause a watch event. */
   readonly needsPolling?: boolean;
 };
 
@@ -70,13 +75,15 @@ const OPERATIONS: readonly Operation[] = [
   },
   {
     name: "apply prerequisite objects",
-    plan: ({ prerequisites }) => applyStep(prerequisites),
+    plan: ({ prerequisites }) => stepForAppliedObjects(prerequisites),
   },
   {
     name: "apply the StatefulSet, which also scales and stops the Cluster",
     plan: ({ snapshot, effective }) => {
       const actions = applyIfDifferent(snapshot, effective.statefulSet);
-      const step = applyStep(actions.map((action) => ({ ...action, skipAfterFailure: true })));
+      const step = stepForAppliedObjects(
+        actions.map((action) => ({ ...action, skipAfterFailure: true })),
+      );
       return effective.stopping === undefined ? step : { ...step, isInProgress: true };
     },
   },
@@ -101,7 +108,7 @@ const OPERATIONS: readonly Operation[] = [
     plan: ({ preflightActions }) => ({ actions: preflightActions }),
   },
   {
-    // Not disruptive: mysqld has never run in a Pod that is replaced.
+    // This operation is not disruptive, because it replaces only Pods in which mysqld never ran.
     name: "replace stuck Pods",
     plan: ({ outdated }) => ({
       actions: replaceStuckPod(outdated),
@@ -113,7 +120,7 @@ const OPERATIONS: readonly Operation[] = [
     isDisruptive: true,
     plan: ({ rollout, hashBackfill }) => ({
       actions: restartNextMember(rollout),
-      // Until every Pod has its hash, it is not known which ones need a restart.
+      // Until every Pod has a Pod spec hash annotation, it is unknown which Pods need a restart.
       isInProgress: rollout !== undefined || hashBackfill.length > 0,
     }),
   },
@@ -122,7 +129,7 @@ const OPERATIONS: readonly Operation[] = [
     isDisruptive: true,
     plan: ({ snapshot, instances }) => {
       const template = ownStatefulSet(snapshot)?.spec.template;
-      const actions = template === undefined ? [] : resizeNext(instances, template, snapshot);
+      const actions = template === undefined ? [] : resizeNextPod(instances, template, snapshot);
       return { actions, isInProgress: actions.length > 0 };
     },
   },
@@ -144,7 +151,8 @@ const OPERATIONS: readonly Operation[] = [
     },
   },
   {
-    // Last, so that a failure here (Prometheus Operator is missing) skips no other write.
+    // This operation is last, so that its failure (for example, when Prometheus Operator is not
+    // installed) does not cause other writes to be skipped.
     name: "apply the ServiceMonitor",
     plan: ({ snapshot, effective }) => ({
       actions: applyServiceMonitor(snapshot, effective.context),
@@ -152,9 +160,13 @@ const OPERATIONS: readonly Operation[] = [
   },
 ];
 
-/** Applying objects holds back restarts, because a recreated Pod needs the new objects. */
-function applyStep(actions: readonly Action[]): OperationStep {
-  // An update that admission control reverts changes nothing, so no watch event follows it.
+/**
+ * Builds the step for writes that apply objects. Such a step counts as in progress, which postpones
+ * member restarts, because a recreated Pod needs the updated objects.
+ */
+function stepForAppliedObjects(actions: readonly Action[]): OperationStep {
+  // Poll after updating an existing object. If admission control reverts the update, the object
+  // does not change and no watch event arrives.
   const needsPolling = actions.some(({ live }) => live !== undefined);
   return { actions, isInProgress: actions.length > 0, needsPolling };
 }
@@ -181,13 +193,13 @@ export function planOperations(
   const instances = deriveInstances(cluster.metadata.name, members, snapshot);
   const needed = effective.stopping === undefined
     ? blockOnUnreadySidecars(
-      findRollout(snapshot, instances, effective.isBetweenVersions),
+      findRollout(snapshot, instances, effective.isMidUpgrade),
       instances,
     )
     : undefined;
   const { actions: preflightActions, blocker, trial } = planPreflight(snapshot, needed);
   const rollout = needed && blocker !== undefined ? { ...needed, blocker } : needed;
-  const outdated = findOutdated(snapshot);
+  const outdated = findStuckOutdatedPods(snapshot);
   const steps = planSteps({
     snapshot,
     effective,
@@ -198,7 +210,7 @@ export function planOperations(
     outdated,
     rollout,
   });
-  const waits = findWaits(snapshot, instances);
+  const waits = findPendingOperations(snapshot, instances);
   return {
     actions: steps.flatMap(({ actions }) => actions),
     outdated,
@@ -218,12 +230,15 @@ function dependsOnUnwatchedObjects(snapshot: ClusterSnapshot): boolean {
     hasUnstartedPods(snapshot.pods, ownStatefulSet(snapshot));
 }
 
-function findWaits(snapshot: ClusterSnapshot, instances: readonly Instance[]): PendingOperation[] {
+function findPendingOperations(
+  snapshot: ClusterSnapshot,
+  instances: readonly Instance[],
+): PendingOperation[] {
   const template = ownStatefulSet(snapshot)?.spec.template;
   if (template === undefined) return [];
   return [
-    ...resizeWaits(instances, template),
-    ...expansionWaits(snapshot),
-    ...sidecarWaits(instances),
+    ...pendingResizes(instances, template),
+    ...pendingVolumeExpansions(snapshot),
+    ...unreadySidecarWarnings(instances),
   ];
 }

@@ -5,10 +5,13 @@ import { randomInt } from "node:crypto";
 import { Secret } from "../../base/secret.ts";
 
 /** Letters and digits only: a password must pass through option files and URIs without quoting. */
-const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-const LENGTH = 24; // 142 bits
+const PASSWORD_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+const PASSWORD_LENGTH = 24; // 142 bits of entropy
 
 export function generatePassword(): Secret {
-  const letters = Array.from({ length: LENGTH }, () => ALPHABET[randomInt(ALPHABET.length)]);
+  const letters = Array.from(
+    { length: PASSWORD_LENGTH },
+    () => PASSWORD_ALPHABET[randomInt(PASSWORD_ALPHABET.length)],
+  );
   return new Secret(letters.join(""));
 }

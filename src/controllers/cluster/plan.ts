@@ -1,7 +1,8 @@
-// Plans one reconcile: the verdict, and the writes in the order in which they must happen, each
-// with its reason. write/apply.ts performs them. A Cluster in its desired state gets an empty plan.
+// Plans one reconcile. The plan holds the Cluster's classification (`verdict`, from classify.ts)
+// and the ordered list of API writes, each with its reason. write/apply.ts performs the writes. A
+// Cluster in its desired state gets a plan without writes.
 //
-// Planning is pure, so the caller generates the passwords and passes them in.
+// Planning is a pure function, so the caller generates the random passwords and passes them in.
 
 import { classifyCluster } from "./classify.ts";
 import type { ClusterSnapshot } from "./model/snapshot.ts";
@@ -11,7 +12,7 @@ import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planVolumeDeletion } from "./operations/delete-volumes.ts";
 import { computeEffectiveSpec } from "./operations/effective-spec.ts";
 import { planRestore } from "./operations/restore/init-from-backup.ts";
-import { releaseClaim } from "./operations/restore/release-claim.ts";
+import { evictPodsBlockingClaimDeletion } from "./operations/restore/release-claim.ts";
 import type { RenderSettings } from "./render/context.ts";
 
 export type PlanOptions = {
@@ -51,7 +52,7 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
     case "free": {
       const prerequisites = [
         ...applyPrerequisites(snapshot, effective.context, options.passwords),
-        ...releaseClaim(snapshot.claimHolders),
+        ...evictPodsBlockingClaimDeletion(snapshot.podsBlockingClaimDeletion),
       ];
       // With spec.initFrom, no member starts until the backup has been restored.
       const restore = planRestore(snapshot, effective);

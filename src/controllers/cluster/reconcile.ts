@@ -1,7 +1,7 @@
 // One reconcile of one Cluster: observe, plan, write, update the status.
 //
-// Reconciles are level-triggered and stateless, so the next one completes one that was interrupted.
-// plan.ts decides the writes and status/status.ts derives the status; this file runs the steps.
+// Reconciles are level-triggered and stateless, so an interrupted reconcile is completed by the
+// next reconcile. plan.ts decides the writes and status/status.ts derives the status.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
@@ -28,7 +28,10 @@ export type ClusterReconciler = Observer & {
   readonly options: Omit<PlanOptions, "passwords">;
 };
 
-/** Caps the retry backoff, because no watch event reports a corrected StorageClass or quota. */
+/**
+ * The longest delay before a failed write is retried. It is short because no watch event arrives
+ * when the user fixes the cause, such as a StorageClass or a quota.
+ */
 const MAX_RETRY_DELAY_MS = 30_000;
 
 type ReconcileRequest = {
@@ -61,8 +64,9 @@ export async function reconcileCluster(
     return { snapshot: admitted, plan: planCluster(admitted, { ...options, passwords }) };
   };
   const first = await observeAndPlan(true);
-  // Cached Secret lookups are trusted only if there is nothing to do. Before writing or reporting a
-  // wait, read the Secrets again: a restarted member needs them to exist.
+  // A plan based on cached Secret lookups is used only if the Cluster needs no change. Otherwise,
+  // read the Secrets from the API server and plan again, because a restarted member cannot start if
+  // a Secret has been deleted.
   const isSteady = first.plan.verdict.state === "free" && first.plan.actions.length === 0;
   const { plan, snapshot } = first.snapshot.usedSecretCache && !isSteady
     ? await observeAndPlan(false)
@@ -88,7 +92,8 @@ export async function reconcileCluster(
   });
   for (const event of events) reconciler.recorder.emit(cluster, event);
   if (performed.failure !== undefined) {
-    // A write that keeps failing must not delay polling, for example of the preflight Pod.
+    // Retry no later than the next planned poll, so that a write that keeps failing does not slow
+    // down polling, for example of the preflight Pod.
     retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, MAX_RETRY_DELAY_MS));
     throw performed.failure.error;
   }

@@ -3,7 +3,10 @@
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../api/kinds.ts";
 
-/** An error message if some member could not mount the claim. `running` is the live StatefulSet. */
+/**
+ * Returns an error message if the claim's access modes do not let every member mount it. `running`
+ * is the Cluster's existing StatefulSet.
+ */
 export function describeUnsharedClaim(
   { metadata: { name, namespace }, spec: { accessModes = [] } }: PersistentVolumeClaim,
   spec: ClusterSpec,
@@ -12,7 +15,8 @@ export function describeUnsharedClaim(
   if (spec.members === 1 || accessModes.includes("ReadWriteMany")) return undefined;
   const isOneNode = spec.nodeSelector?.["kubernetes.io/hostname"] !== undefined;
   if (isOneNode && accessModes.includes("ReadWriteOnce")) return undefined;
-  // Accept a claim that several members already mount. A stopped Cluster has 0 replicas.
+  // Accept the claim if the existing StatefulSet already mounts it with several members. A
+  // StatefulSet with 0 replicas (a stopped Cluster) is accepted too.
   const { replicas = 0, template } = running?.spec ?? {};
   const isMounted = template?.spec.volumes
     ?.some(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === name);

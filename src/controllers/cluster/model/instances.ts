@@ -17,7 +17,7 @@ import type { ClusterSnapshot } from "./snapshot.ts";
 import { absentFromRecoveryPlans, findStopEvidence } from "./stop-proof.ts";
 import { warningFor } from "./pod-warnings.ts";
 
-/** One instance with the facts that conditions are derived from. */
+/** One MySQL instance: its derived state, Pod and agent report. Input for the conditions. */
 export type Instance = {
   readonly name: string;
   readonly ordinal: number;
@@ -27,7 +27,10 @@ export type Instance = {
   readonly report?: InstanceReport;
   /** The reason that Kubernetes gives for the Pod not running. */
   readonly problem?: string;
-  /** Evidence that mysqld has exited. Set only if a recovery plan lists this member as absent. */
+  /**
+   * Describes the evidence that mysqld has exited. Set only for a member that an agent's outage
+   * recovery plan lists as "Absent".
+   */
   readonly stopped?: string;
 };
 
@@ -43,7 +46,10 @@ export function restartOrder({ ordinal, pod, report }: Instance): number {
 
 type ReportedState = { readonly state: InstanceState; readonly message?: string };
 
-/** One instance per ordinal below `members` and per additional Pod, sorted by ordinal. */
+/**
+ * Returns an Instance for each desired member (ordinals 0 to `members` - 1) and for each existing
+ * Pod with a higher ordinal, sorted by ordinal.
+ */
 export function deriveInstances(
   clusterName: string,
   members: number,
@@ -141,30 +147,31 @@ function stateFromReport(
     return { state: "Unknown", message: problem ?? "its agent is not running" };
   }
   if (report.state !== "Online") {
-    // The agent reports that mysqld does not respond; the kubelet may know why.
-    const known = [describe(report), problem].filter((part) => part !== undefined);
+    // Add the Pod's problem to the agent's message: the kubelet may know why mysqld is down.
+    const known = [describeReport(report), problem].filter((part) => part !== undefined);
     return withMessage(report.state, known.length === 0 ? undefined : known.join("; "));
   }
-  if (!isServing(pod, now)) return onlineButNotReady(pod, report, problem);
+  if (!isServing(pod, now)) return stateOfUnreadyOnlineInstance(pod, report, problem);
   if (!report.quorum) return withMessage("Unreachable", "it is cut off from the majority");
   const isTerminating = pod.metadata.deletionTimestamp !== undefined;
   return withMessage(
     "Online",
-    describe(report) ?? (isTerminating ? "its Pod is stopping" : undefined),
+    describeReport(report) ?? (isTerminating ? "its Pod is stopping" : undefined),
   );
 }
 
 /**
- * Handles an Online report on an unready Pod. Either the next readiness probe is still to come (the
- * report is newer), or the report is left over from a dead agent or node.
+ * The state of an instance whose agent reports Online while its Pod is not Ready. If the report is
+ * newer than the loss of readiness, the next readiness probe may still succeed. Otherwise, the
+ * report is left over from an agent or node that has died.
  */
-function onlineButNotReady(
+function stateOfUnreadyOnlineInstance(
   pod: Pod,
   report: InstanceReport,
   problem = "its Pod is not Ready yet",
 ): ReportedState {
   const unreadyAt = readyCondition(pod)?.lastTransitionTime ?? "";
-  // Both times are RFC 3339 in UTC. Kubernetes omits fractional seconds, so they are cut off.
+  // Both times are RFC 3339 in UTC. Compare whole seconds, as Kubernetes stores no fractions.
   const isReportNewer = report.observedAt.slice(0, 19) >= unreadyAt.slice(0, 19);
   if (isReportNewer && !containersWereReady(pod)) {
     return { state: "Recovering", message: `it is in the group; ${problem}` };
@@ -175,7 +182,7 @@ function onlineButNotReady(
 const READ_ONLY_MESSAGE = "the primary rejects writes because super_read_only was set manually. " +
   "To allow writes: SET GLOBAL read_only = OFF";
 
-function describe(report: InstanceReport): string | undefined {
+function describeReport(report: InstanceReport): string | undefined {
   const { waiting, action, progress, readOnly } = report;
   if (readOnly && waiting === undefined && action === undefined) return READ_ONLY_MESSAGE;
   const what = waiting !== undefined
@@ -188,18 +195,21 @@ function withMessage(state: InstanceState, message: string | undefined): Reporte
   return message === undefined ? { state } : { state, message };
 }
 
-/** Marks an Online instance Unreachable if a peer with an equal or newer view disagrees. */
+/**
+ * Marks an Online instance as Unreachable if a peer reports it as unreachable or expelled. Only
+ * peers with the same or a newer Group Replication view count.
+ */
 function checkAgainstPeers(instance: Instance, all: readonly Instance[]): Instance {
   const { name, state, report } = instance;
   if (state !== "Online" || report === undefined) return instance;
   for (const other of all) {
     if (other === instance || other.state !== "Online" || other.report === undefined) continue;
-    const own = report.viewId ?? "";
-    const theirs = other.report.viewId ?? "";
-    const isNewer = isOlderView(own, theirs);
+    const ownViewId = report.viewId ?? "";
+    const peerViewId = other.report.viewId ?? "";
+    const isNewer = isOlderView(ownViewId, peerViewId);
     const seen = other.report.members.find(({ host }) => host.split(".")[0] === name);
     const expelled = seen === undefined && isNewer;
-    if (expelled || (seen?.state === "UNREACHABLE" && (isNewer || own === theirs))) {
+    if (expelled || (seen?.state === "UNREACHABLE" && (isNewer || ownViewId === peerViewId))) {
       const message = `${other.name} ${expelled ? "sees it outside the group" : "cannot reach it"}`;
       return { ...instance, state: "Unreachable", message };
     }

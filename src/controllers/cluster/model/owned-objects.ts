@@ -38,7 +38,10 @@ import type { KubeObject } from "../../../kube/object.ts";
 
 export type ObjectIdentity = { readonly type: ResourceType<KubeObject>; readonly name: string };
 
-/** The owned kinds that are watched. Secrets are not, so their values are never cached. */
+/**
+ * The kinds of owned objects that the operator watches. Secrets are left out, so that their values
+ * are never cached.
+ */
 export const WATCHED_KINDS: readonly ResourceType<KubeObject>[] = [
   serviceAccounts,
   roles,
@@ -68,16 +71,22 @@ export function idOf(kind: string, name: string): string {
   return `${kind} ${name}`;
 }
 
-/** Names of the Secrets that are generated only once, because the members store their passwords. */
-export function generatedSecrets(clusterName: string, spec: ClusterSpec): string[] {
+/**
+ * The names of the generated root and agent password Secrets. They must never be regenerated,
+ * because the MySQL accounts keep the original passwords.
+ */
+export function generatedSecretNames(clusterName: string, spec: ClusterSpec): string[] {
   const agent = agentSecretName(clusterName);
   return spec.rootPasswordSecret === undefined
     ? [rootPasswordSecretName(clusterName, spec), agent]
     : [agent];
 }
 
-/** The name of the exporter's Secret, if needed. It can be regenerated at any time. */
-export function exporterSecrets(clusterName: string, { metrics }: ClusterSpec): string[] {
+/**
+ * The name of the metrics exporter's Secret, or an empty list without `spec.metrics`. This Secret
+ * can be regenerated at any time.
+ */
+export function exporterSecretNames(clusterName: string, { metrics }: ClusterSpec): string[] {
   return metrics === undefined ? [] : [exporterSecretName(clusterName)];
 }
 
@@ -87,7 +96,7 @@ export function neededObjects(clusterName: string, spec: ClusterSpec): ObjectIde
     { type: serviceAccounts, name: agentServiceAccountName(n) },
     { type: roles, name: agentRoleName(n) },
     { type: roleBindings, name: agentRoleBindingName(n) },
-    ...[...generatedSecrets(n, spec), ...exporterSecrets(n, spec)]
+    ...[...generatedSecretNames(n, spec), ...exporterSecretNames(n, spec)]
       .map((name) => ({ type: secrets, name })),
     { type: configMaps, name: configMapName(n) },
     { type: services, name: headlessServiceName(n) },
@@ -96,7 +105,7 @@ export function neededObjects(clusterName: string, spec: ClusterSpec): ObjectIde
     { type: podDisruptionBudgets, name: disruptionBudgetName(n) },
     ...spec.ipAllowlist === undefined ? [] : [networkPolicyOf(n)],
     { type: leases, name: leaseName(n) },
-    ...spec.metrics?.serviceMonitor ? [monitorOf(n)] : [],
+    ...spec.metrics?.serviceMonitor ? [serviceMonitorOf(n)] : [],
     { type: statefulSets, name: statefulSetName(n) },
   ];
 }
@@ -106,7 +115,7 @@ const networkPolicyOf = (clusterName: string): ObjectIdentity => ({
   name: networkPolicyName(clusterName),
 });
 
-const monitorOf = (clusterName: string): ObjectIdentity => ({
+const serviceMonitorOf = (clusterName: string): ObjectIdentity => ({
   type: serviceMonitors,
   name: serviceMonitorName(clusterName),
 });
@@ -115,6 +124,6 @@ const monitorOf = (clusterName: string): ObjectIdentity => ({
 export function obsoleteObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
   return [
     ...spec.ipAllowlist === undefined ? [networkPolicyOf(clusterName)] : [],
-    ...spec.metrics?.serviceMonitor ? [] : [monitorOf(clusterName)],
+    ...spec.metrics?.serviceMonitor ? [] : [serviceMonitorOf(clusterName)],
   ];
 }

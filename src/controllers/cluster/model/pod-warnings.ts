@@ -6,7 +6,7 @@ import { type Pod, type StatefulSet, statefulSets } from "../../../api/kinds.ts"
 import { idOf } from "./owned-objects.ts";
 import { hasStarted } from "../../pod-problem.ts";
 
-/** The latest warning Event message for each object, by objectId. */
+/** The message of each object's latest warning Event. Keys have the form "Pod main-0". */
 export type PodWarnings = ReadonlyMap<string, string>;
 
 /** True if one of the StatefulSet's Pods does not exist or has not started. */

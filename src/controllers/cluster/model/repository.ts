@@ -7,8 +7,9 @@ import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../api/cluster/repo
 import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
 
 /**
- * spec.repository overrides the operator's flag, which overrides the default. A Cluster that got
- * Oracle's repository as an older operator's default keeps it, because a different image name would
+ * Returns the server image repository: `spec.repository`, else the operator's
+ * `--mysql-server-image` flag, else the default. Older operators defaulted to Oracle's repository.
+ * A Cluster that already uses that repository keeps it, because a different image name would
  * restart every member.
  */
 export function chooseRepository(
@@ -21,8 +22,8 @@ export function chooseRepository(
 }
 
 /**
- * The server image as the operator rendered it, before admission control could rewrite it. Older
- * templates lack the annotation.
+ * The server image as the operator rendered it, before admission control could rewrite it. It is
+ * read from a Pod template annotation, or from the container if an older operator wrote none.
  */
 export function renderedImageOf(statefulSet: StatefulSet | undefined): string | undefined {
   const template = statefulSet?.spec.template;
@@ -35,8 +36,9 @@ function serverImageOf(pod: Pod["spec"] | undefined): string | undefined {
 }
 
 /**
- * Prefers the StatefulSet's image, then the status, which survives a deleted StatefulSet. Pods are
- * the last resort, because they lag behind during a rolling restart.
+ * The server images that the Cluster uses now. They come from the StatefulSet or, if that was
+ * deleted, from `status.image`. The Pods' images are the last resort, because they lag behind
+ * during a rolling restart.
  */
 function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
   const image = renderedImageOf(ownStatefulSet(snapshot)) ??
@@ -44,7 +46,10 @@ function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
   return image === undefined ? snapshot.pods.map(({ spec }) => serverImageOf(spec)) : [image];
 }
 
-/** Matches only the end of the name, because admission control may have added a mirror. */
+/**
+ * True for Oracle's `community-server` image. Only the end of the image name is matched, because
+ * admission control may have replaced the registry with a mirror.
+ */
 function isOracleImage(image: string | undefined): boolean {
   return /\/community-server[:@][^/]*$/.test(image ?? "");
 }

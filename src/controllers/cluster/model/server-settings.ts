@@ -1,5 +1,5 @@
-// Checks server settings without a server: which of the user's settings are ignored, and how a
-// changed setting can take effect.
+// Checks the user's mysqld settings without running mysqld. Finds the settings that are ignored,
+// and decides how a changed setting can take effect.
 
 import { PENDING_ROOT_PASSWORD } from "../../../api/agent/instance-report.ts";
 import { parseVersion, seriesOf } from "../../../api/cluster/version.ts";
@@ -7,7 +7,8 @@ import { readUserSettings } from "../../../mysql/config/my-cnf.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
 /**
- * One message per ignored setting. With `fatal`, only those that would keep mysqld from starting.
+ * Returns a message for each setting in my.cnf or `spec.mysqld` that the operator ignores. If
+ * `fatal` is true, only settings that would keep mysqld from starting are included.
  */
 export function ignoredSettings(
   { cluster, parsed, userText }: ClusterSnapshot,
@@ -30,9 +31,9 @@ const FIXED_AT_INITIALIZATION = new Set([
   "lower_case_table_names",
 ]);
 
-/** Group Replication rejects a member whose value differs from the group's. */
+/** Variables that must be equal on all members, or Group Replication rejects the member. */
 export const FIXED_FOR_GROUP: ReadonlySet<string> = new Set(["default_table_encryption"]);
-/** Cloning requires the donor and the recipient to have the same value. */
+/** Variables that must be equal on the donor and the recipient of a clone. */
 export const MUST_MATCH_FOR_CLONE: ReadonlySet<string> = new Set([
   "character_set_filesystem",
   "character_set_server",
@@ -41,16 +42,18 @@ export const MUST_MATCH_FOR_CLONE: ReadonlySet<string> = new Set([
 
 /** How a changed setting can take effect on a member that already has data. */
 export type ChangeKind =
-  /** The member picks it up when its Pod is recreated. */
+  /** The change takes effect when the member's Pod is recreated. */
   | "needsRestart"
-  /** Never: mysqld would not start on its existing data directory. */
+  /** The change cannot take effect: mysqld would not start on its existing data directory. */
   | "fixedAtInitialization"
-  /** Never: the group would not accept the restarted member. */
+  /** The change cannot take effect: the group would reject the restarted member. */
   | "fixedForGroup"
-  /** Through ALTER USER; a restart does not change a password. */
+  /** A changed root password takes effect only through ALTER USER, not through a restart. */
   | "rootPassword";
 
-/** `change` is an entry of an instance report's `pending` list. */
+/**
+ * Classifies a change that an agent lists under `pending` in its report, usually a variable name.
+ */
 export function kindOfChange(change: string): ChangeKind {
   if (FIXED_AT_INITIALIZATION.has(change)) return "fixedAtInitialization";
   if (FIXED_FOR_GROUP.has(change)) return "fixedForGroup";

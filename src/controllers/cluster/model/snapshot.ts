@@ -1,6 +1,7 @@
-// The immutable input of one reconcile: everything that was read about a Cluster.
+// The snapshot is the immutable input of one reconcile: everything that was read about a Cluster.
 //
-// Classification, planning and status derivation use only this, never a cache, client or clock.
+// Classification, planning and status derivation read only the snapshot, never a watch cache, the
+// API client or the clock.
 
 import type { Backup } from "../../../api/backup/backup.ts";
 import type { Cluster, ParsedSpec } from "../../../api/cluster/cluster.ts";
@@ -21,12 +22,12 @@ export type ConfigChange = {
   readonly changed: string;
 };
 
-/** The objects that are read only while spec.initFrom is being restored. */
+/** The objects that are fetched only while the backup in `spec.initFrom` is being restored. */
 export type RestoreFacts = {
   /** The Backup named in spec.initFrom. */
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
-  /** The Cluster that the Backup was taken from. Read only for `until.latest`. */
+  /** The Cluster that the Backup was taken from. Read only if `initFrom.until.latest` is set. */
   readonly sourceCluster?: Cluster | undefined;
   readonly job?: Job | undefined;
   readonly pods: readonly Pod[];
@@ -46,13 +47,19 @@ export type ClusterSnapshot = {
   /** The validated spec with defaults. Use this instead of cluster.spec. */
   readonly parsed: ParsedSpec;
   /**
-   * The existing object for each name that the Cluster needs, whether the Cluster owns it or not,
-   * by objectId. Secrets have no values.
+   * The existing Kubernetes object for each name that the Cluster needs, whether the Cluster owns
+   * that object or not. Keys have the form "Service main". Secrets are stored without their values.
    */
   readonly live: ReadonlyMap<string, KubeObject>;
-  /** By objectId, the hash of each write that admission control altered. It is not repeated. */
+  /**
+   * For each object whose last write was altered by admission control, the hash of that write. The
+   * operator does not send the same write again. Keys have the form "Service main".
+   */
   readonly overruled?: ReadonlyMap<string, string>;
-  /** The agent image after admission control. Read only before an in-place agent upgrade. */
+  /**
+   * The agent image as admission control would rewrite it in a new Pod. Set only just before an
+   * in-place agent upgrade.
+   */
   readonly admittedAgentImage?: string | undefined;
   /** One message for each referenced Secret or ConfigMap that is missing or lacks a key. */
   readonly missingReferences: readonly string[];
@@ -62,30 +69,33 @@ export type ClusterSnapshot = {
   readonly warnings: PodWarnings;
   /** The content of my.cnf in the ConfigMap named by spec.config. */
   readonly userText?: string | undefined;
-  /** The members' volume claims. Read only for Cluster deletion and volume expansion. */
+  /** The members' volume claims. Fetched only for Cluster deletion and volume expansion. */
   readonly claims: readonly PersistentVolumeClaim[];
   /** Finished Job Pods that keep a deleted claim from being removed. */
-  readonly claimHolders?: readonly Pod[];
-  /** The preflight Pod. Read only while a rolling restart may be needed. */
+  readonly podsBlockingClaimDeletion?: readonly Pod[];
+  /**
+   * The Pod that validates a changed configuration before a rolling restart. Fetched only while a
+   * restart may be needed.
+   */
   readonly preflightPod?: Pod | undefined;
   /** Set only while a Cluster with spec.initFrom has no members yet. */
   readonly restore?: RestoreFacts | undefined;
   /** The in-place Restore for which the members are stopped; undefined if it was deleted. */
   readonly restoring?: Restore | undefined;
-  /** Change times of the ConfigMaps that the Pods mount. Read only while a Pod fails to start. */
+  /** When the ConfigMaps that the Pods mount were changed. Empty unless a Pod fails to start. */
   readonly configChanges: readonly ConfigChange[];
   /** The Pods with the Cluster's label, unordered. */
   readonly pods: readonly Pod[];
   /** The latest report of each agent, by Pod name. */
   readonly reports: ReadonlyMap<string, InstanceReport>;
   /**
-   * By name, the Nodes of members that need a restart or that a recovery plan lists as absent.
-   * Empty if the operator may not read Nodes.
+   * The Nodes of the members that need a restart, or that an outage recovery plan lists as
+   * "Absent". Keyed by Node name. Empty if the operator may not read Nodes.
    */
   readonly nodes: ReadonlyMap<string, Node>;
 };
 
-/** The live StatefulSet; undefined if it is missing or the Cluster does not own it. */
+/** The Cluster's existing StatefulSet; undefined if it is missing or has another owner. */
 export function ownStatefulSet({ cluster, live }: ClusterSnapshot): StatefulSet | undefined {
   const found = live.get(idOf("StatefulSet", statefulSetName(cluster.metadata.name)));
   return found && isOwnedBy(found, cluster) ? found as StatefulSet : undefined;

@@ -8,7 +8,7 @@
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
 
-const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
+const OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service";
 
 /** Describes the evidence that mysqld has exited; undefined if there is none. */
 export function findStopEvidence(pod: Pod | undefined, node: Node | undefined): string | undefined {
@@ -18,8 +18,8 @@ export function findStopEvidence(pod: Pod | undefined, node: Node | undefined): 
     type === "Ready" && status === "True"
   );
   // Like Kubernetes, honour the taint only while the node is not Ready.
-  if (!alive && node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE)) {
-    return `node ${name} is not Ready and has the taint ${OUT_OF_SERVICE}`;
+  if (!alive && node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE_TAINT)) {
+    return `node ${name} is not Ready and has the taint ${OUT_OF_SERVICE_TAINT}`;
   }
   const container = pod.status?.containerStatuses?.find(({ name }) => name === "mysql");
   const { state = {}, lastState = {} } = container ?? {};
@@ -28,7 +28,7 @@ export function findStopEvidence(pod: Pod | undefined, node: Node | undefined): 
   return `the kubelet of ${name} reported that mysqld exited`;
 }
 
-/** Names of the members that a reported recovery plan lists as absent. */
+/** The names of the members that any agent's outage recovery plan lists as "Absent". */
 export function absentFromRecoveryPlans(reports: readonly InstanceReport[]): Set<string> {
   return new Set(
     reports.flatMap((report) => report.plan?.members ?? [])

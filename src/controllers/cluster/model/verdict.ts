@@ -12,7 +12,7 @@ export type ClusterVerdict =
     readonly foreign?: readonly string[];
   };
 
-/** Keeps the exact wording of the Event that oracle/mysql-operator emits for a name conflict. */
+/** The Event message for a name conflict, worded exactly as in oracle/mysql-operator. */
 export function alreadyExists(object: string): string {
   return `${object} already exists and is not managed by Cluster`;
 }

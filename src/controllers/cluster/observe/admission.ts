@@ -1,6 +1,8 @@
-// Asks the API server which agent image a new member's Pod would get. A policy that rewrites images
-// only when Pods are created does not see an in-place agent upgrade, and the node may be unable to
-// pull the image under its original name.
+// Finds out which agent image a new member Pod would get, by creating a Pod as a dry run.
+//
+// An admission policy may rewrite images (for example, to a mirror) only when a Pod is created. An
+// in-place agent upgrade patches an existing Pod, so it must use the rewritten image name itself.
+// The node may be unable to pull the image under its original name.
 
 import { type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import { preflightPodName } from "../../../api/names.ts";
@@ -10,7 +12,10 @@ import type { KubeRequest } from "../../../kube/request.ts";
 import { resourcePath } from "../../../kube/resource.ts";
 import { containerOf, emptyClaimVolumes } from "../../jobs/job-pod.ts";
 
-/** Undefined if the API server refuses the dry run, for example because of a quota. */
+/**
+ * Returns the agent image after admission control. Returns undefined if the API server refuses the
+ * dry run, for example because of a quota.
+ */
 export async function observeAdmittedAgentImage(
   client: KubeClient,
   statefulSet: StatefulSet,
@@ -36,7 +41,10 @@ export async function observeAdmittedAgentImage(
   }
 }
 
-/** A member Pod in which every container has the agent's small resources, to fit any quota. */
+/**
+ * Renders a member Pod for the dry run. Every container gets the agent's small resource requests,
+ * so that the Pod is unlikely to exceed a quota.
+ */
 function renderDryRunPod(statefulSet: StatefulSet): object {
   const { template } = statefulSet.spec;
   const { containers, initContainers = [], volumes = [] } = template.spec;

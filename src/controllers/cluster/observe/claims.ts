@@ -43,16 +43,16 @@ export async function getClaims(
   return found.flatMap((claim) => claim ?? []);
 }
 
-type ClaimHolderQuery = {
+type BlockingPodQuery = {
   readonly cluster: Cluster;
   readonly spec: ClusterSpec;
   readonly members: readonly Pod[];
 };
 
 /** The finished Job Pods that block the deletion of the first member's claim. */
-export async function observeClaimHolders(
+export async function observePodsBlockingClaimDeletion(
   client: KubeClient,
-  { cluster: { metadata: { name, namespace }, status }, members, spec }: ClaimHolderQuery,
+  { cluster: { metadata: { name, namespace }, status }, members, spec }: BlockingPodQuery,
   signal: AbortSignal,
 ): Promise<Pod[]> {
   const first = podName(name, 0);

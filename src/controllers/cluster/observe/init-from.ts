@@ -1,5 +1,6 @@
-// Reads the input of operations/restore/init-from-backup.ts. Jobs and Backups are read directly
-// instead of watched, so a Cluster without spec.initFrom needs no permission to read them.
+// Reads the objects needed to restore `spec.initFrom` (see operations/restore/init-from-backup.ts).
+// Jobs and Backups are fetched on demand instead of watched, so the operator needs no permission to
+// read them for a Cluster without `spec.initFrom`.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusters } from "../../../api/group.ts";

@@ -1,9 +1,10 @@
-// Builds the snapshot for one reconcile. It only reads.
+// Reads everything that one reconcile needs to know about a Cluster into a ClusterSnapshot.
 //
-// Watched objects come from the caches. The rest is read with GET: Secrets (never watched, so the
-// operator does not hold them all), objects that the spec refers to, and objects missing from the
-// caches, because an object without the Cluster label may have the needed name. Only the names and
-// keys of Secrets are kept, and while all members run, these lookups are cached.
+// Watched objects come from the watch caches. The following are read from the API server: Secrets
+// (never watched, so the operator does not hold them all), objects that the spec refers to, and
+// objects missing from the watch caches (an object without the Cluster label may have the needed
+// name). Only the names and keys of Secrets are kept. While all members run, Secret lookups are
+// cached.
 
 import { type Cluster, parseClusterSpec } from "../../../api/cluster/cluster.ts";
 import {
@@ -51,7 +52,7 @@ import {
 } from "../model/owned-objects.ts";
 import { podProblem } from "../../pod-problem.ts";
 import type { ClusterSnapshot, ConfigChange } from "../model/snapshot.ts";
-import { getClaims, observeClaimHolders, observeClaimsToDelete } from "./claims.ts";
+import { getClaims, observeClaimsToDelete, observePodsBlockingClaimDeletion } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
 import { absentFromRecoveryPlans } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
@@ -73,8 +74,8 @@ export type Observer = {
   readonly secrets: SeenSecrets;
 };
 
-/** The name of the Pod cache's index by Cluster key. */
-export const PODS_BY_CLUSTER = "cluster";
+/** The name of the Pod cache index that finds Pods by their Cluster's `namespace/name`. */
+export const PODS_BY_CLUSTER_INDEX = "cluster";
 
 /** `namespace/name` of the Cluster whose label an object carries. */
 export function clusterKeyFromLabel({ metadata }: KubeObject): string[] {
@@ -82,7 +83,9 @@ export function clusterKeyFromLabel({ metadata }: KubeObject): string[] {
   return name === undefined ? [] : [`${metadata.namespace}/${name}`];
 }
 
-/** With `mayUseSecretCache`, Secrets that were seen recently are not read again. */
+/**
+ * Builds the snapshot. If `mayUseSecretCache` is true, recently seen Secrets are not read again.
+ */
 export async function observeCluster(
   observer: Observer,
   { cluster, mayUseSecretCache }: {
@@ -110,7 +113,7 @@ export async function observeCluster(
       configChanges: [],
     };
   }
-  // While a Pod is starting, read the Secrets afresh: it cannot start without them.
+  // Bypass the Secret cache while a Pod is starting, because a missing Secret may be the cause.
   const usedSecretCache = mayUseSecretCache && stored !== undefined &&
     !hasUnstartedPods(pods, stored);
   const getSecret = (name: string) =>
@@ -121,7 +124,7 @@ export async function observeCluster(
     );
   const reading = { spec: parsed.spec, getSecret, signal };
   const [live, { missingReferences, userText }, nodes, configChanges] = await Promise.all([
-    observeLive(observer, cluster, reading),
+    observeExistingObjects(observer, cluster, reading),
     observeReferences(observer.client, cluster, { ...reading, running: stored }),
     observeNodes(observer.client, seen, signal),
     observeConfigChanges(observer.client, seen, { spec: parsed.spec, signal }),
@@ -148,10 +151,18 @@ export async function observeCluster(
     ? undefined
     : await observer.client.of(restores).get({ namespace, name: restoreName }, signal);
   const subject = { cluster, spec: parsed.spec, members: pods };
-  const claimHolders = await observeClaimHolders(observer.client, subject, signal);
+  const podsBlockingClaimDeletion = await observePodsBlockingClaimDeletion(
+    observer.client,
+    subject,
+    signal,
+  );
   const starting = { pods, statefulSet, now: seen.now };
   const warnings = await observeWarnings(observer.client, starting, signal);
-  const restart = await observeRestart(observer.client, { ...seen, reports, statefulSet }, signal);
+  const restart = await observeRestartInputs(
+    observer.client,
+    { ...seen, reports, statefulSet },
+    signal,
+  );
   return {
     ...seen,
     reports,
@@ -163,7 +174,7 @@ export async function observeCluster(
     configChanges,
     overruled: observer.overruled.intentsOf([...live.values(), ...pods], objectId),
     usedSecretCache,
-    claimHolders,
+    podsBlockingClaimDeletion,
     nodes: new Map([...nodes, ...restart.nodes]),
     preflightPod: restart.preflightPod,
     ...(backup !== undefined && { restore: backup }),
@@ -172,8 +183,9 @@ export async function observeCluster(
 }
 
 /**
- * Drops the pending settings that an agent computed from an outdated ConfigMap, because the user
- * may have reverted them since. A pending root password does not depend on the ConfigMap.
+ * Removes the pending settings from each report that its agent computed from an outdated ConfigMap,
+ * because the user may have reverted those settings since. A pending root password change is kept,
+ * because it does not depend on the ConfigMap.
  */
 export function dropStalePendingChanges(
   reports: ReadonlyMap<string, InstanceReport>,
@@ -191,7 +203,7 @@ export function dropStalePendingChanges(
 }
 
 /** Reads the preflight Pod and the members' Nodes, if a rolling restart may be needed. */
-async function observeRestart(
+async function observeRestartInputs(
   client: KubeClient,
   seen: Pick<ClusterSnapshot, "cluster" | "pods" | "reports"> & {
     statefulSet: StatefulSet | undefined;
@@ -256,8 +268,7 @@ async function observeConfigChanges(
   const found = await Promise.all(names.map(async (name) => {
     const configMap = await client.of(configMaps).get({ namespace, name }, signal);
     if (configMap === undefined) return [];
-    // Kubernetes records no modification time, but each field manager has the time of its last
-    // write.
+    // Kubernetes records no modification time, so use the newest time in `managedFields`.
     const { creationTimestamp: created = "", managedFields = [] } = configMap
       .metadata as KubeObject["metadata"] & { managedFields?: { time?: string }[] };
     const changed = managedFields.reduce(
@@ -282,13 +293,13 @@ function observePods(observer: Observer, cluster: Cluster): Pod[] {
   const { recent, stores } = observer;
   const { name, namespace } = cluster.metadata;
   const statefulSet = storedStatefulSet(observer, cluster);
-  return stores.pods.byIndex(PODS_BY_CLUSTER, `${namespace}/${name}`).filter((pod) => {
+  return stores.pods.byIndex(PODS_BY_CLUSTER_INDEX, `${namespace}/${name}`).filter((pod) => {
     const controller = pod.metadata.ownerReferences?.find((reference) => reference.controller);
     return controller === undefined || controller.uid === statefulSet?.metadata.uid;
   }).map((pod) => recent.latest(pod));
 }
 
-async function observeLive(
+async function observeExistingObjects(
   observer: Observer,
   cluster: Cluster,
   { spec, getSecret, signal }: SecretReadContext,
@@ -310,8 +321,8 @@ async function observeLive(
       ? await client.of(needed.type).get(ref, signal)
       : recent.latest(stored);
   };
-  // A ServiceMonitor can be left over only while the StatefulSet still has an exporter, because the
-  // StatefulSet is updated after obsolete objects are deleted.
+  // Look for an obsolete ServiceMonitor only while the StatefulSet still has an exporter container.
+  // Obsolete objects are deleted before the StatefulSet is updated, so none can remain afterwards.
   const hadMonitor = storedStatefulSet(observer, cluster)?.spec.template.spec.containers
     .some((container) => container.name === EXPORTER);
   const found = await Promise.all(neededObjects(name, spec).map(read));

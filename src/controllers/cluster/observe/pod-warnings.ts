@@ -9,8 +9,8 @@ import { idOf } from "../model/owned-objects.ts";
 import { hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
 
 /** Events are read only after a Pod has been starting for this long. */
-const STARTUP_GRACE_MS = 8_000;
-const MAX_EVENTS = 500;
+const EVENT_LOOKUP_DELAY_MS = 8_000;
+const MAX_LISTED_EVENTS = 500;
 
 export async function observeWarnings(
   client: KubeClient,
@@ -24,22 +24,22 @@ export async function observeWarnings(
   if (statefulSet === undefined || !hasUnstartedPods(pods, statefulSet)) return new Map();
   const isOverdue = [statefulSet, ...pods.filter((pod) => !hasStarted(pod))]
     .some(({ metadata }) =>
-      now - (parseTime(metadata.creationTimestamp) ?? now) > STARTUP_GRACE_MS
+      now - (parseTime(metadata.creationTimestamp) ?? now) > EVENT_LOOKUP_DELAY_MS
     );
   if (!isOverdue) return new Map();
   const { namespace } = statefulSet.metadata;
-  const selection = { namespace, fieldSelector: "type=Warning", limit: MAX_EVENTS };
+  const selection = { namespace, fieldSelector: "type=Warning", limit: MAX_LISTED_EVENTS };
   try {
     return latestWarnings((await client.of(events).list(selection, signal)).items);
   } catch (error) {
-    if (isForbidden(error)) return new Map(); // older RBAC rules cannot list Events
+    if (isForbidden(error)) return new Map(); // an older Role may not allow listing Events
     throw error;
   }
 }
 
 /** Keeps the most recent warning for each object. */
 export function latestWarnings(items: readonly Event[]): PodWarnings {
-  const sorted = items.toSorted((a, b) => seenAt(a) < seenAt(b) ? -1 : 1);
+  const sorted = items.toSorted((a, b) => lastOccurrenceTime(a) < lastOccurrenceTime(b) ? -1 : 1);
   return new Map(sorted.flatMap(({ involvedObject: { kind = "", name = "" }, reason, message }) => {
     // Skip probe failures, which are only symptoms, and warnings that the Pod's status repeats.
     if (kind === "Pod" && /^(BackOff|Unhealthy|FailedScheduling)$/.test(reason ?? "")) return [];
@@ -47,6 +47,6 @@ export function latestWarnings(items: readonly Event[]): PodWarnings {
   }));
 }
 
-function seenAt({ eventTime, lastTimestamp, series }: Event): string {
+function lastOccurrenceTime({ eventTime, lastTimestamp, series }: Event): string {
   return series?.lastObservedTime ?? lastTimestamp ?? eventTime ?? "";
 }

@@ -8,8 +8,8 @@ import type { Action } from "../../write/apply.ts";
 import { firstDifference } from "../../write/difference.ts";
 import { fingerprintOf, withFingerprint } from "../../write/fingerprint.ts";
 import {
-  exporterSecrets,
-  generatedSecrets,
+  exporterSecretNames,
+  generatedSecretNames,
   idOf,
   objectId,
   obsoleteObjects,
@@ -58,11 +58,11 @@ function missingSecrets(
   const { spec } = context;
   const { metadata: { name: clusterName }, status } = cluster;
   const isMissing = (name: string) => !live.has(idOf("Secret", name));
-  const own = generatedSecrets(clusterName, spec).filter(isMissing).map((name) => {
+  const own = generatedSecretNames(clusterName, spec).filter(isMissing).map((name) => {
     const isAgentSecret = name === agentSecretName(clusterName);
     return renderPasswordSecret(context, name, isAgentSecret ? passwords.agent : passwords.root);
   });
-  const exporters = exporterSecrets(clusterName, spec).filter(isMissing)
+  const exporters = exporterSecretNames(clusterName, spec).filter(isMissing)
     .map(() => renderExporterSecret(context, passwords.exporter));
   return [...status?.bootstrap === undefined ? own : [], ...exporters]
     .map((object) => ({ type: "create", resource: typeOf(object), object, reason: "missing" }));
@@ -77,7 +77,8 @@ export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject)
     ? firstDifference(desired, live) ?? describeRemovedField(object, live)
     : "its owner reference is missing";
   const intent = fingerprintOf(object);
-  // If admission control altered this same apply before, repeating it would change nothing.
+  // Skip the apply if nothing differs. Also skip it if admission control altered an identical apply
+  // before, because repeating it would change nothing.
   if (reason === undefined || snapshot.overruled?.get(objectId(desired)) === intent) return [];
   const resource = typeOf(object);
   if (live === undefined) return [{ type: "apply", resource, object, reason }];
@@ -88,8 +89,12 @@ export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject)
 }
 
 /**
- * The live object has every desired field, so a different fingerprint means a field was removed.
+ * Detects that a field was removed from the desired object since the last apply. The caller has
+ * checked that the existing object has every desired field, so only a removal can explain a
+ * different fingerprint (the hash of the applied object).
  */
 function describeRemovedField(object: KubeObject, live: KubeObject): string | undefined {
-  return fingerprintOf(object) === fingerprintOf(live) ? undefined : "a field is no longer wanted";
+  return fingerprintOf(object) === fingerprintOf(live)
+    ? undefined
+    : "a field was removed from the desired object";
 }

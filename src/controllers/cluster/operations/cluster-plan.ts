@@ -18,7 +18,7 @@ export type ClusterPlan = {
   readonly outdated?: readonly OutdatedPod[];
   /** The rolling restart that is needed, if any. */
   readonly rollout?: Rollout;
-  /** The preflight check of the change that needs the rolling restart. */
+  /** The state of the preflight check, which validates a change before the rolling restart. */
   readonly trial?: Trial;
   /** Changes that are waiting for Kubernetes, such as a volume expansion. */
   readonly waits?: readonly PendingOperation[];

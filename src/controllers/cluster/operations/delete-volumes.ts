@@ -11,12 +11,18 @@ import type { KubeObject } from "../../../kube/object.ts";
 import type { Action } from "../../write/apply.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
-/** Users see this name when they check why a Cluster's deletion is pending. */
+/**
+ * The finalizer of a Cluster with `deletionPolicy: Delete`. Users see its name when they check why
+ * a deletion is pending.
+ */
 export const FINALIZER = "mysql.oracle.com/delete-volumes";
 /** The finalizer that `kubectl delete --cascade=orphan` adds. All objects are then kept. */
 const ORPHAN_FINALIZER = "orphan";
 
-/** Manages the finalizer and claim ownership. Runs in every state, even when paused. */
+/**
+ * Plans the writes to the Cluster's finalizer and to the claims' owner references. This runs even
+ * for a paused or invalid Cluster.
+ */
 export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
   const { cluster, parsed, claims } = snapshot;
   const { finalizers = [], deletionTimestamp } = cluster.metadata;
@@ -50,13 +56,16 @@ export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
   }];
 }
 
-/** Older operator versions made the StatefulSet own the claims. This reverts that setting. */
+/**
+ * Sets the StatefulSet's claim retention policy `whenDeleted` to "Retain". Older operator versions
+ * set it to "Delete", which made the StatefulSet own the claims.
+ */
 function retainClaimsOfStatefulSet(snapshot: ClusterSnapshot): Action[] {
   const statefulSet = ownStatefulSet(snapshot);
   const { whenDeleted } = statefulSet?.spec.persistentVolumeClaimRetentionPolicy ?? {};
   if (statefulSet === undefined || whenDeleted !== "Delete") return [];
   const body = { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain" } } };
-  const reason = "deleting it must not delete the volumes";
+  const reason = "deleting the StatefulSet must not delete the volumes";
   return [{ type: "patch", resource: statefulSets, object: statefulSet, body, reason }];
 }
 

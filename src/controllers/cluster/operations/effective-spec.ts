@@ -1,8 +1,8 @@
 // Computes the effective spec: the part of the desired spec that can be applied now.
 //
-// Some changes must wait for the agents (a member leaves the group before its Pod is deleted), and
-// some are impossible (another kind of volume, a downgrade). Such a change is never applied in
-// part: the live value stays, and the status explains why.
+// Some changes must wait for the agents: for example, a member must leave the group before its Pod
+// is deleted. Other changes are impossible, such as another kind of volume or a downgrade. Such a
+// change is never applied in part. The current value stays in effect, and the status explains why.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { serverImage } from "../../../api/names.ts";
@@ -11,7 +11,7 @@ import { BACKUPS_DISABLED } from "../../backup/availability.ts";
 import { firstDifference } from "../../write/difference.ts";
 import { withLiveSizeAndLabels } from "./expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
-import { DOMAIN_VARIABLE } from "../render/containers.ts";
+import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
 import { chooseRepository, renderedImageOf } from "../model/repository.ts";
@@ -20,11 +20,12 @@ import { planShutdown, type Stop } from "./stop.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 import { upgradeObstacles, versionsOf, whyVersionChangeRefused } from "./upgrade-mysql.ts";
 
-const ARCHIVE_WITHOUT_BACKUPS = "Without Backups, spec.archive allows no point-in-time recovery " +
+const ARCHIVE_WITHOUT_BACKUPS_WARNING =
+  "Without Backups, spec.archive allows no point-in-time recovery " +
   `and is never pruned. ${BACKUPS_DISABLED}`;
 
 export type EffectiveSpecSettings = RenderSettings & {
-  /** The operator was given no --mysql-server-image. */
+  /** True if the operator was started without the `--mysql-server-image` flag. */
   readonly hasDefaultRepository?: boolean;
   readonly areBackupsDisabled?: boolean;
 };
@@ -39,7 +40,7 @@ export type EffectiveSpec = {
   /** Set while all members are stopping or stopped; describes the progress. */
   readonly stopping?: Pick<Stop, "reason" | "message">;
   /** True if the version change is refused while the members run different versions. */
-  readonly isBetweenVersions?: boolean;
+  readonly isMidUpgrade?: boolean;
   /** A warning, set if spec.archive is configured while Backups are disabled. */
   readonly backupsDisabled?: string;
 };
@@ -56,7 +57,8 @@ export function computeEffectiveSpec(
   const shutdown = planShutdown(snapshot, spec, replicas);
   const stop = shutdown !== undefined && "replicas" in shutdown ? shutdown : undefined;
   if (shutdown !== undefined && "refusal" in shutdown) refusals.push(shutdown.refusal);
-  // Stopped members still belong to the group, and can leave it only while it is running.
+  // A stopped Cluster is not scaled down: its members still belong to the group, and can leave the
+  // group only while it is running.
   const { bootstrap, members: knownMembers = 0, stopped } = cluster.status ?? {};
   const isStopped = bootstrap?.at !== undefined && (stop !== undefined || stopped !== undefined);
   const { members, message: scaleDown } = planScaleDown(
@@ -66,14 +68,14 @@ export function computeEffectiveSpec(
   );
   const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;
   const wantedImage = serverImage(chooseRepository(snapshot, spec, flag), spec.version);
-  const kept = keepVersion(snapshot, { running, version: spec.version, wantedImage });
+  const kept = checkVersionChange(snapshot, { running, version: spec.version, wantedImage });
   if (kept !== undefined) refusals.push(kept.refusal);
   const context = {
     cluster,
     spec: kept === undefined ? spec : { ...spec, version: versionOf(kept.image) },
     members,
     serverImage: kept?.image ?? wantedImage,
-    // The members' host names contain the domain, so it must not change.
+    // Keep the existing StatefulSet's cluster domain, because the members' host names contain it.
     settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },
   };
   const rendered = renderStatefulSet(context);
@@ -86,22 +88,22 @@ export function computeEffectiveSpec(
     refusals,
     ...(scaleDown !== undefined && stop === undefined && { scaleDown }),
     ...(stop !== undefined && { stopping: stop }),
-    ...(kept?.isBetweenVersions && { isBetweenVersions: true }),
+    ...(kept?.isMidUpgrade && { isMidUpgrade: true }),
     ...(settings.areBackupsDisabled && spec.archive &&
-      { backupsDisabled: ARCHIVE_WITHOUT_BACKUPS }),
+      { backupsDisabled: ARCHIVE_WITHOUT_BACKUPS_WARNING }),
   };
-  return keepClaims(effective, running);
+  return keepExistingClaimTemplates(effective, running);
 }
 
 /** If the version change is not allowed, returns the image to keep and the refusal message. */
-function keepVersion(
+function checkVersionChange(
   { cluster, reports }: ClusterSnapshot,
   { running, version, wantedImage }: {
     readonly running: StatefulSet | undefined;
     readonly version: string;
     readonly wantedImage: string;
   },
-): { image: string; refusal: string; isBetweenVersions: boolean } | undefined {
+): { image: string; refusal: string; isMidUpgrade: boolean } | undefined {
   const image = renderedImageOf(running);
   const isSame = image === undefined || versionOf(image) === versionOf(wantedImage);
   if (isSame || cluster.status?.bootstrap === undefined) return undefined;
@@ -111,17 +113,23 @@ function keepVersion(
   if (why === undefined) return undefined;
   const refusal = `spec.version ${version}: ${why}. The members keep the image ${image}; ` +
     `set spec.version back to ${versionOf(image)}`;
-  return { image, refusal, isBetweenVersions: runningVersions.length > 1 };
+  return { image, refusal, isMidUpgrade: runningVersions.length > 1 };
 }
 
-/** Claim templates are immutable, so this keeps the live ones and refuses any difference. */
-function keepClaims(effective: EffectiveSpec, running: StatefulSet | undefined): EffectiveSpec {
+/**
+ * Keeps the existing StatefulSet's volume claim templates, which are immutable. Adds a refusal
+ * message if the spec changes them in any way other than a larger size.
+ */
+function keepExistingClaimTemplates(
+  effective: EffectiveSpec,
+  running: StatefulSet | undefined,
+): EffectiveSpec {
   if (running === undefined) return effective;
   const { volumeClaimTemplates: wanted = [], ...spec } = effective.statefulSet.spec;
   const { volumeClaimTemplates: live = [] } = running.spec;
   const same = withLiveSizeAndLabels(wanted, live);
   const change = firstDifference({ template: same }, { template: live });
-  // The reverse comparison finds a label that was removed.
+  // Compare the labels in the opposite direction too, to find a label that the user removed.
   const difference = change ??
     firstDifference({ labels: labelsOf(live) }, { labels: labelsOf(wanted) });
   const refusal = difference &&
@@ -144,7 +152,7 @@ function labelsOf(templates: NonNullable<StatefulSet["spec"]["volumeClaimTemplat
 
 function domainOf(statefulSet: StatefulSet | undefined): string | undefined {
   return statefulSet?.spec.template.spec.initContainers?.flatMap(({ env = [] }) => env)
-    .find(({ name }) => name === DOMAIN_VARIABLE)?.value;
+    .find(({ name }) => name === CLUSTER_DOMAIN_ENV_NAME)?.value;
 }
 
 /** Returns the image's tag, ignoring a registry port and a digest. */

@@ -11,7 +11,10 @@ import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
 type Templates = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>;
 type Size = string | number | undefined;
 
-/** The desired size by claim name, where the spec's size exceeds the StatefulSet's template. */
+/**
+ * Maps the name of each claim that must be expanded to its desired size. A claim is included if the
+ * size in the spec exceeds the size in the StatefulSet's claim template.
+ */
 export function expandedClaimSizes(
   spec: ClusterSpec,
   statefulSet: StatefulSet,
@@ -56,7 +59,7 @@ export function expandClaims(
 }
 
 /** Reports the claims whose capacity is still below their requested size. */
-export function expansionWaits({ claims, cluster }: ClusterSnapshot): PendingOperation[] {
+export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): PendingOperation[] {
   const { name, namespace } = cluster.metadata;
   return claims.flatMap((claim): PendingOperation[] => {
     const { capacity, conditions = [] } = claim.status ?? {};
@@ -77,9 +80,10 @@ export function expansionWaits({ claims, cluster }: ClusterSnapshot): PendingOpe
 }
 
 /**
- * Returns the desired claim templates with the live size (unless the desired size is smaller) and
- * any live labels that they lack, so that an expansion does not count as a template change.
- * Defaults added by the API server are left out, so that every apply sends the same object.
+ * Returns the desired claim templates, adjusted so that a volume expansion does not count as a
+ * template change. Each takes the size of the existing (`live`) template, unless the desired size
+ * is smaller. It also takes the existing labels that it lacks. Defaults added by the API server are
+ * left out, so that every apply sends the same object.
  */
 export function withLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
   return wanted.map((template) => {

@@ -21,11 +21,14 @@ import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 export type PreflightPlan = {
   readonly trial?: Trial;
   readonly actions: readonly Action[];
-  /** Set until the check has passed. */
+  /** Why the rolling restart must wait. Set until the preflight check has passed. */
   readonly blocker?: RestartBlocker;
 };
 
-/** Plans the next step of the check. It does not advance while the restart is blocked anyway. */
+/**
+ * Plans the next step of the preflight check. The check does not advance while something else
+ * blocks the rolling restart.
+ */
 export function planPreflight(
   snapshot: ClusterSnapshot,
   rollout: Rollout | undefined,
@@ -63,7 +66,8 @@ export function planPreflight(
     return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
   }
   const problem = podProblem(preflightPod);
-  // An injected container may keep the Pod running, or fail by itself.
+  // Use the mysql container's exit code, not only the Pod's phase. A container that a webhook
+  // injected may keep the Pod running, or may fail for unrelated reasons.
   const exitCode = containerOf(preflightPod, "mysql")?.state?.terminated?.exitCode;
   if (exitCode === 0 || preflightPod.status?.phase === "Succeeded") {
     return { trial: { of, state: "Passed" }, actions: evictPreflightPod(preflightPod), blocker };
@@ -87,7 +91,10 @@ export function planPreflight(
   };
 }
 
-/** True if a container failed by itself. Exit codes of 128 and above mean a signal. */
+/**
+ * True if a container exited with an error, as opposed to being killed by a signal (exit code 128
+ * or above).
+ */
 function hasFailedByItself({ status }: Pod): boolean {
   const { containerStatuses = [], initContainerStatuses = [] } = status ?? {};
   return [...initContainerStatuses, ...containerStatuses].some(({ state }) => {
@@ -96,7 +103,10 @@ function hasFailedByItself({ status }: Pod): boolean {
   });
 }
 
-/** Hashes the Pod template and configuration. A new restart request changes the hash too. */
+/**
+ * Identifies the change that a preflight check validates, by hashing the Pod template and the
+ * configuration. `kubectl rollout restart` changes the template, and so the hash too.
+ */
 function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
   const name = configMapName(snapshot.cluster.metadata.name);
   const config = snapshot.live.get(idOf(configMaps.kind, name));
@@ -115,7 +125,7 @@ function evictPreflightPod(pod: Pod | undefined): Action[] {
 }
 
 /** Small requests, so that the preflight Pod can be scheduled next to the members. */
-const RESOURCES = {
+const PREFLIGHT_POD_RESOURCES = {
   requests: { cpu: "20m", memory: "128Mi" },
   limits: { cpu: "1", memory: "512Mi" },
 };
@@ -137,8 +147,8 @@ function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet,
     },
     spec: {
       ...basePodSpec(spec.template),
-      initContainers: [configContainer(spec.template, name, RESOURCES)],
-      containers: [serverContainer(spec.template, VALIDATE_COMMAND, RESOURCES)],
+      initContainers: [configContainer(spec.template, name, PREFLIGHT_POD_RESOURCES)],
+      containers: [serverContainer(spec.template, VALIDATE_COMMAND, PREFLIGHT_POD_RESOURCES)],
       volumes: [...spec.template.spec.volumes ?? [], ...emptyClaimVolumes(statefulSet)],
     },
   };

@@ -16,20 +16,23 @@ import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
 export type OutdatedPod = {
   readonly pod: Pod;
-  /** Replaced: evicted now. Next: waits for another Pod. Kept: the user has to decide. */
+  /**
+   * What happens to the Pod. "Replaced": it is evicted in this reconcile. "Next": it is evicted
+   * after another Pod has been replaced. "Kept": it stays until the user deletes it.
+   */
   readonly fate: "Replaced" | "Next" | "Kept";
-  /** Names the Pod, the cause and the remedy. */
+  /** A message for the user with the Pod's name, the cause and the remedy. */
   readonly message: string;
 };
 
-export function findOutdated(snapshot: ClusterSnapshot): OutdatedPod[] {
+export function findStuckOutdatedPods(snapshot: ClusterSnapshot): OutdatedPod[] {
   const { pods } = snapshot;
   let first = pods.find(isTerminating);
   return pods.filter((pod) => !isTerminating(pod) && doesNotStart(pod))
     .toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1)
     .flatMap((pod): OutdatedPod[] => {
       const { name } = pod.metadata;
-      const change = changeSince(pod, snapshot);
+      const change = describeChangeSinceCreation(pod, snapshot);
       if (change === undefined) return [];
       const what = `${name} does not start and was created before ${change}`;
       const keepReason = reasonToKeep(pod, snapshot);
@@ -60,11 +63,12 @@ export function replaceStuckPod(outdated: readonly OutdatedPod[]): Action[] {
 }
 
 /** Describes the change made since the Pod was created; undefined if there is none. */
-function changeSince(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
+function describeChangeSinceCreation(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   if (hasOldTemplate(pod, snapshot)) return "the StatefulSet's template was changed";
   const podCreatedAt = pod.metadata.creationTimestamp ?? "";
-  // Times have a resolution of one second. An update in the same second may have come after the
-  // Pod. A ConfigMap created in that second is current, because the Pod waited for it.
+  // Timestamps have a resolution of one second. If a ConfigMap was updated in the second in which
+  // the Pod was created, assume that the update came later. If the ConfigMap was only created in
+  // that second, the Pod has its current content, because a Pod waits for its ConfigMaps.
   const change = snapshot.configChanges.find(({ created, changed }) =>
     changed > podCreatedAt || changed === podCreatedAt && changed > created
   );
@@ -81,10 +85,10 @@ export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): bo
 }
 
 /**
- * Whether a running Pod differs from the template in a way that only a restart changes. Images and
- * resources are compared through the annotations, because admission may rewrite them in Pods alone.
- * For a Pod created by an older operator, only the metadata is compared, which covers the
- * user's changes.
+ * True if a running Pod differs from the StatefulSet's template in a way that needs a restart.
+ * Images and resources are compared through annotations, because admission control may rewrite them
+ * in Pods but not in the template. For a Pod created by an older operator, only labels and
+ * annotations are compared. That is enough to detect the user's changes.
  */
 export function differsFromTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownStatefulSet(snapshot)?.spec.template;
@@ -117,12 +121,12 @@ function reasonToKeep(pod: Pod, { pods, reports }: ClusterSnapshot): string | un
   if (containerOf(pod, "agent")?.restartCount) {
     return "its agent was restarted, so it is unknown whether mysqld has run in it";
   }
-  const witness = pods.find((other) =>
+  const reportingPeer = pods.find((other) =>
     reports.get(other.metadata.name)?.members.some(({ host, state }) =>
       host.split(".")[0] === name && (state === "ONLINE" || state === "RECOVERING")
     )
   );
-  return witness && `${witness.metadata.name} sees it in the group`;
+  return reportingPeer && `${reportingPeer.metadata.name} sees it in the group`;
 }
 
 function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSnapshot): string {
@@ -131,7 +135,10 @@ function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSn
     (isOnVolume ? "Its volume is kept" : "The data in it will be lost");
 }
 
-/** Checks the mysql container too, because another container may fail while mysqld runs. */
+/**
+ * True if the Pod has a problem and its mysql container has not started. A problem alone is not
+ * enough, because another container may fail while mysqld runs.
+ */
 function doesNotStart(pod: Pod): boolean {
   return podProblem(pod) !== undefined && !containerOf(pod, "mysql")?.started;
 }

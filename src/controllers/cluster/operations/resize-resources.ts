@@ -31,17 +31,26 @@ type ContainerResources = {
   readonly desired: Resources;
 };
 
-/** After this time a deferred resize becomes a restart, so the scheduler can pick another node. */
-const MAX_DEFERRED_MINUTES = 5;
-/** The restarted Pod may be unschedulable, and a smaller group cannot tolerate a missing member. */
+/**
+ * If the kubelet defers a resize for this long, the Pod is recreated instead, so that the scheduler
+ * can pick another node.
+ */
+const DEFERRED_RESIZE_TIMEOUT_MINUTES = 5;
+/**
+ * A deferred resize falls back to a restart only with at least this many members. The recreated Pod
+ * may be unschedulable, and a smaller group cannot tolerate a missing member.
+ */
 const MIN_MEMBERS_FOR_RESTART = 3;
 
-/** Removes the annotation that allows an in-place resize, so the rolling restart takes over. */
-const FALL_BACK_TO_RESTART = {
+/**
+ * A Pod patch that removes the annotation that allows an in-place resize. The rolling restart then
+ * applies the change instead.
+ */
+const FALL_BACK_TO_RESTART_PATCH = {
   metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } },
 };
 
-/** True if an in-place resize is enough to bring the Pod up to the template. */
+/** True if an in-place resize is enough to make the Pod match the StatefulSet's template. */
 export function canBeResized(pod: Pod, template: Template): boolean {
   const hashWithoutResources = pod.metadata.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION];
   return hashWithoutResources !== undefined &&
@@ -53,7 +62,7 @@ export function canBeResized(pod: Pod, template: Template): boolean {
 }
 
 /** Plans the next write of the resize, for one Pod at a time. */
-export function resizeNext(
+export function resizeNextPod(
   instances: readonly Instance[],
   template: Template,
   { now, overruled }: Pick<ClusterSnapshot, "now" | "overruled">,
@@ -83,7 +92,7 @@ export function resizeNext(
       subresource: "resize",
       body,
       intent: desiredHash,
-      refused: FALL_BACK_TO_RESTART,
+      refused: FALL_BACK_TO_RESTART_PATCH,
       reason,
     }];
   }
@@ -92,19 +101,19 @@ export function resizeNext(
     const since = parseTime(condition.lastTransitionTime) ?? now;
     const isOverdue = condition.reason === "Deferred" &&
       instances.length >= MIN_MEMBERS_FOR_RESTART &&
-      now - since >= MAX_DEFERRED_MINUTES * 60_000;
+      now - since >= DEFERRED_RESIZE_TIMEOUT_MINUTES * 60_000;
     const reason = `the node of ${name} lacks capacity for the resize: the Pod will be restarted`;
     return isOverdue || condition.reason === "Infeasible"
-      ? [{ ...change, body: FALL_BACK_TO_RESTART, reason }]
+      ? [{ ...change, body: FALL_BACK_TO_RESTART_PATCH, reason }]
       : [];
   }
-  if (!hasKubeletSeen(pod)) return [];
+  if (!hasKubeletSeenCurrentSpec(pod)) return [];
   const body = { metadata: { annotations: { [POD_SPEC_HASH_ANNOTATION]: desiredHash } } };
   return [{ ...change, body, reason: `${name} has the desired resources` }];
 }
 
 /** The resizes that a kubelet has deferred or has failed to carry out. */
-export function resizeWaits(
+export function pendingResizes(
   instances: readonly Instance[],
   template: Template,
 ): PendingOperation[] {
@@ -115,7 +124,7 @@ export function resizeWaits(
       hasOutdatedHash(pod, template);
     const { namespace } = pod.metadata;
     const otherwise = restarts
-      ? `After ${MAX_DEFERRED_MINUTES} minutes the member is restarted instead`
+      ? `After ${DEFERRED_RESIZE_TIMEOUT_MINUTES} minutes the member is restarted instead`
       : `To restart the member instead: kubectl -n ${namespace} delete pod ${name}`;
     const remedy = reason === "Deferred"
       ? "Free up capacity on the node, or revert spec.resources"
@@ -136,7 +145,7 @@ export function resizeCondition({ status }: Pod) {
  * True once the kubelet has seen the current Pod spec; only then does a missing resize condition
  * mean success. Older kubelets report no observedGeneration, and are assumed to have seen it.
  */
-function hasKubeletSeen({ metadata: { generation = 0 }, status = {} }: Pod): boolean {
+function hasKubeletSeenCurrentSpec({ metadata: { generation = 0 }, status = {} }: Pod): boolean {
   const { observedGeneration = generation } = status as { observedGeneration?: number };
   return observedGeneration >= generation;
 }
@@ -168,9 +177,10 @@ function resizePatch(pod: Pod, template: Template): { spec: object } {
 }
 
 /**
- * Pairs the current and desired resources of each running container, and of each finished init
- * container that requests more than desired (a Pod reserves the larger of the two kinds).
- * Kubernetes before 1.36 refuses to resize init containers, which leads to a restart of the Pod.
+ * Pairs the current and desired resources of each long-running container. A finished init container
+ * is included if it requests more than desired, because a Pod reserves at least its largest init
+ * container's request. Kubernetes before 1.36 refuses to resize init containers, so the Pod is then
+ * restarted.
  */
 function compareResources(pod: Pod, { spec }: Template): ContainerResources[] {
   const all = ({ containers, initContainers = [] }: PodSpec) => [...containers, ...initContainers];
@@ -180,16 +190,19 @@ function compareResources(pod: Pod, { spec }: Template): ContainerResources[] {
     name,
     desired: withDefaults(resources),
     current: withDefaults(own.get(name) ?? {}),
-  })).filter((pair) => running.has(pair.name) || requestsMore(pair));
+  })).filter((pair) => running.has(pair.name) || requestsMoreThanDesired(pair));
 }
 
-/** Kubernetes defaults a missing request to the limit, in Pods but not in templates. */
+/**
+ * Sets each missing request to its limit. Kubernetes does this in Pods but not in templates, so
+ * both sides need it before they are compared.
+ */
 function withDefaults(resources: Resources): Resources {
   const { limits, requests } = resources;
   return limits === undefined ? resources : { ...resources, requests: { ...limits, ...requests } };
 }
 
-function requestsMore({ current, desired }: ContainerResources): boolean {
+function requestsMoreThanDesired({ current, desired }: ContainerResources): boolean {
   return Object.entries(desired.requests ?? {}).some(([name, amount]) =>
     (quantityValue(current.requests?.[name] ?? 0) ?? 0) > (quantityValue(amount) ?? 0)
   );

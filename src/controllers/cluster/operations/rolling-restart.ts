@@ -24,11 +24,14 @@ import { ignoredSettings, isAppliedByRestart, preventsRejoin } from "../model/se
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
 /** `kubectl rollout restart` sets this annotation on the Pod template. */
-const RESTARTED_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
+const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
 
 /** Why a rolling restart cannot restart its next member now. */
 export type RestartBlocker = {
-  /** `refused` makes the condition Ready report ChangeRefused; `waiting` does not affect it. */
+  /**
+   * With "refused", the Ready condition becomes False with the reason ChangeRefused. "waiting" does
+   * not affect the Ready condition.
+   */
   readonly kind: "waiting" | "refused";
   /** One or more complete sentences for the user. */
   readonly message: string;
@@ -38,7 +41,10 @@ export type Rollout = {
   /** The members to restart, in restart order. */
   readonly members: readonly { readonly pod: Pod; readonly why: string }[];
   readonly blocker?: RestartBlocker;
-  /** The primary's name, if it is next and its agent must check that a switchover is possible. */
+  /**
+   * The primary's Pod name. Set only if the primary restarts next, so that its agent must first
+   * check that a switchover is possible.
+   */
   readonly checking?: string;
 };
 
@@ -61,9 +67,13 @@ export function restartNextMember(rollout: Rollout | undefined): Action[] {
   }];
 }
 
-/** Adds the hashes to Pods that an older operator created, treating those Pods as up to date. */
+/**
+ * Adds the Pod spec hash annotations to Pods that an older operator created without them. Those
+ * Pods are assumed to be up to date.
+ */
 export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: StatefulSet): Action[] {
-  const restartedAt = annotationsOf(ownStatefulSet(snapshot)?.spec.template)[RESTARTED_ANNOTATION];
+  const restartedAt =
+    annotationsOf(ownStatefulSet(snapshot)?.spec.template)[RESTARTED_AT_ANNOTATION];
   const desired = annotationsOf(wanted.spec.template);
   const hashWithoutResources = {
     [HASH_WITHOUT_RESOURCES_ANNOTATION]: desired[HASH_WITHOUT_RESOURCES_ANNOTATION],
@@ -71,12 +81,13 @@ export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: Statefu
   const all = {
     [POD_SPEC_HASH_ANNOTATION]: desired[POD_SPEC_HASH_ANNOTATION],
     ...hashWithoutResources,
-    ...(restartedAt !== undefined && { [RESTARTED_ANNOTATION]: restartedAt }),
+    ...(restartedAt !== undefined && { [RESTARTED_AT_ANNOTATION]: restartedAt }),
   };
   return snapshot.pods.flatMap((object) => {
     const own = annotationsOf(object);
     const hasHash = own[POD_SPEC_HASH_ANNOTATION] !== undefined;
-    // The hash without resources cannot be reconstructed for an outdated Pod.
+    // A Pod may have the full hash but lack the hash that excludes `spec.resources`. That second
+    // hash can be added only if the Pod is up to date, because an older spec is no longer known.
     const isOutdated = own[POD_SPEC_HASH_ANNOTATION] !== desired[POD_SPEC_HASH_ANNOTATION];
     if (hasHash && (isOutdated || own[HASH_WITHOUT_RESOURCES_ANNOTATION] !== undefined)) return [];
     const body = { metadata: { annotations: hasHash ? hashWithoutResources : all } };
@@ -88,7 +99,7 @@ export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: Statefu
 export function findRollout(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
-  isBetweenVersions = false,
+  isMidUpgrade = false,
 ): Rollout | undefined {
   const statefulSet = ownStatefulSet(snapshot);
   if (statefulSet === undefined) return undefined;
@@ -101,7 +112,7 @@ export function findRollout(
   if (outdated.length === 0) return undefined;
   const members = outdated.map(({ pod, why }) => ({ pod, why }));
   // The user reverted spec.version in the middle of an upgrade, so upgrade no further members.
-  if (isBetweenVersions) {
+  if (isMidUpgrade) {
     return { members, blocker: waiting("The restart is paused until spec.version is corrected") };
   }
   const { replicas = 0 } = statefulSet.spec;
@@ -110,7 +121,7 @@ export function findRollout(
   const staying = instances.filter(({ ordinal }) => ordinal < replicas);
   const first = outdated[0]?.instance;
   const delay = findReasonToWait(statefulSet, staying, first) ??
-    findUnsafeFinding(snapshot, instances, first);
+    describeRestartRisk(snapshot, instances, first);
   if (delay !== undefined) return { members, blocker: waiting(delay) };
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
@@ -126,9 +137,11 @@ export function findRollout(
 }
 
 /**
- * Checks for findings that make a restart unsafe. They do not apply to a member that is offline.
+ * Returns a message if an agent reports a problem that makes a restart unsafe: differing schemas or
+ * damaged InnoDB Cluster metadata. The check is skipped if the member to restart (`first`) is not
+ * ONLINE.
  */
-function findUnsafeFinding(
+function describeRestartRisk(
   { cluster }: ClusterSnapshot,
   instances: readonly Instance[],
   first: Instance | undefined,
@@ -164,7 +177,9 @@ export function reasonToRestart(
   if (isOutdated && !(pod && canBeResized(pod, spec.template))) {
     return "its Pod spec was changed";
   }
-  if (wanted[RESTARTED_ANNOTATION] !== own[RESTARTED_ANNOTATION]) return "a restart was requested";
+  if (wanted[RESTARTED_AT_ANNOTATION] !== own[RESTARTED_AT_ANNOTATION]) {
+    return "a restart was requested";
+  }
   const settings = report?.pending?.filter(isAppliedByRestart) ?? [];
   return settings.length === 0 ? undefined : `settings were changed: ${settings.join(", ")}`;
 }
@@ -222,8 +237,9 @@ function findReasonToWait(
 }
 
 /**
- * True if `other` precedes `first` in the restart order but has not seen the changed ConfigMap. The
- * update reaches Pods in any order, and until then an agent cannot report a pending setting.
+ * True if the member `other` precedes `first` in the restart order, but has not seen the changed
+ * ConfigMap yet. A ConfigMap update reaches the Pods in any order, and an agent cannot report that
+ * its member needs a restart until the update has arrived.
  */
 function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
   const seen = other.report?.pendingBy;
@@ -233,7 +249,8 @@ function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
 }
 
 /**
- * A Pod that requests more than its node can allocate may never start: its volume may pin it there.
+ * Returns a message if the recreated Pod would request more than its current node can allocate.
+ * Such a Pod may never start, because its volume may bind it to that node.
  */
 function checkNodeCapacity(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   const node = snapshot.nodes.get(pod.spec.nodeName ?? "");
@@ -252,7 +269,10 @@ function checkNodeCapacity(pod: Pod, snapshot: ClusterSnapshot): string | undefi
   return undefined;
 }
 
-/** True for a failing member, which may need exactly the change that its restart applies. */
+/**
+ * True if the member is failing rather than just rejoining. The rolling restart does not wait for
+ * such a member to be ONLINE, because the pending change may be the fix.
+ */
 function isFailing({ pod, report }: Instance): boolean {
   const failureReasons = [
     "ActionFailed",

@@ -9,7 +9,10 @@ import type { ClusterSnapshot } from "../model/snapshot.ts";
 
 export type ScaleDown = {
   readonly members: number;
-  /** Names the members still to be removed, and the precondition. Undefined if there are none. */
+  /**
+   * A status message that names the members still to be removed and what their removal waits for.
+   * Undefined if no member remains to be removed.
+   */
   readonly message?: string;
 };
 
@@ -19,12 +22,14 @@ export function planScaleDown(
   running: number,
 ): ScaleDown {
   const { name } = cluster.metadata;
-  // Use the newest report: a former primary may be dead and its report still present.
+  // Only a primary reports the members in the InnoDB Cluster metadata (`registered`). Use the
+  // newest such report, because a dead former primary's report may still be present.
   const [primaryReport] = [...reports.values()].filter((report) =>
     report.quorum && report.registered
   )
     .toSorted((a, b) => a.observedAt > b.observedAt ? -1 : 1);
-  // The reported metadata can be 30 s old and miss a new member, so check the group view too.
+  // The reported InnoDB Cluster metadata can be 30 s old and miss a new member, so check the Group
+  // Replication member list too.
   const isMember = (pod: string) =>
     primaryReport?.members.some(({ host, serverUuid }) =>
       host.split(".")[0] === pod || serverUuid === reports.get(pod)?.serverUuid

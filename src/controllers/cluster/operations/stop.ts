@@ -1,8 +1,8 @@
-// Stops the members in order, for spec.stopped or an in-place restore.
+// Stops the members in order, for `spec.stopped` or an in-place restore.
 //
-// The first member stops last. It then has every acknowledged transaction, so it can reboot the
-// group when all members are back, without a clone or an approval. If all stopped at once, it could
-// be unknown which member has the latest data.
+// The first member (ordinal 0) stops last, so it has every acknowledged transaction. When all
+// members are back, it can reboot the group without a clone or the user's approval. If all members
+// stopped at once, it could be unknown which one has the latest data.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import type { Reason } from "../../../api/conditions.ts";
@@ -16,7 +16,7 @@ export type Stop = {
   readonly reason: Extract<Reason, "Stopped" | "Restoring">;
   readonly message: string;
 };
-/** Stopping is refused if it would lose the data. */
+/** Either the next step of stopping the members, or a refusal if stopping would lose the data. */
 export type Shutdown = { readonly refusal: string } | Stop;
 
 /** Plans the next step of stopping; undefined if the Cluster should be running. */
@@ -45,9 +45,11 @@ export function planShutdown(
   const isAlone = pods.every(({ metadata: { name } }) => name === lastToStop);
   const hasGroup = status?.bootstrap?.at !== undefined;
   if (!hasGroup || isAlone) return stop(0, `stopping ${lastToStop}; ${keptObjects}`);
-  // Wait for the first member only before the others start to stop; that cannot be undone.
+  // Wait for member 0 to be ONLINE, but only while the StatefulSet still has several replicas. Once
+  // the other members have begun to stop, that cannot be undone.
   if (running > 1 && reports.get(lastToStop)?.state !== "Online") {
-    // A restore must work even without a healthy member. Each member keeps its data.
+    // For a Restore, stop all members at once, because a restore must work even without a healthy
+    // member. Each member keeps its data.
     if (restore !== undefined) return stop(0, `stopping all members; ${keptObjects}`);
     return stop(running, `waiting for ${lastToStop} to be ONLINE, because it must stop last`);
   }

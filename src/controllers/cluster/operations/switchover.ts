@@ -1,6 +1,6 @@
-// The operator's part of a switchover. A user requests one with an annotation, and the primary's
-// agent performs it. The operator then removes the annotation, because it would otherwise undo a
-// later failover.
+// The operator's part of a switchover. A user requests a switchover with an annotation on the
+// Cluster, and the primary's agent performs it. The operator then removes the annotation, because a
+// leftover request would move the primary back after a later failover.
 
 import { clusters } from "../../../api/group.ts";
 import {
@@ -17,8 +17,9 @@ import type { ClusterSnapshot } from "../model/snapshot.ts";
 type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
 
 /**
- * Removes a switchover request that has been fulfilled. The operator's own request
- * (upgrade-agents.ts) is also removed if its candidate is not ONLINE.
+ * Removes a switchover request annotation once the requested member is the primary. A request that
+ * the operator made for an agent upgrade (upgrade-agents.ts) is also removed if the requested
+ * member is not ONLINE.
  */
 export function clearSwitchoverRequest(
   { cluster }: SwitchoverInput,
@@ -68,7 +69,7 @@ export function withoutAnnotations(
   return { type: "patch", resource: clusters, object: cluster, body, reason };
 }
 
-/** A message if the requested primary is not an ONLINE member. */
+/** Returns a message if the user requested a switchover to a Pod that is not an ONLINE member. */
 export function describeBlockedSwitchover(
   { cluster }: SwitchoverInput,
   instances: readonly Instance[],

@@ -35,8 +35,9 @@ export function blockOnUnreadySidecars(
 }
 
 /**
- * Ends the primary Service's readiness override when it is no longer justified. The agents do this
- * too, but a single member has no peer to notice that its agent has died.
+ * Removes the readiness override (`publishNotReadyAddresses`) from the primary Service when it is
+ * no longer justified. The override keeps a primary reachable while a sidecar makes its Pod
+ * unready. The agents remove it too, but a single member has no peer to notice that its agent died.
  */
 export function endReadinessOverride(
   { cluster, live, now, pods }: ClusterSnapshot,
@@ -52,11 +53,11 @@ export function endReadinessOverride(
   return [{ type: "patch", resource: services, object, body, reason }];
 }
 
-export function sidecarWaits(instances: readonly Instance[]): PendingOperation[] {
+export function unreadySidecarWarnings(instances: readonly Instance[]): PendingOperation[] {
   return instances.flatMap(({ name, pod }): PendingOperation[] => {
     if (pod === undefined || !hasUnreadySidecar(pod)) return [];
-    // Omit the kubelet's reason: it alternates with every retry, and each change would emit an
-    // Event.
+    // Leave the kubelet's reason out of the message. That reason changes with every container
+    // restart, and each changed message would emit a new Event.
     const describe = `kubectl -n ${pod.metadata.namespace} describe pod ${name}`;
     const message = `${name} runs, but container ${unreadySidecars(pod).join(", ")} is not ready ` +
       `(${describe} shows why). Repair or remove that container: ` +

@@ -19,16 +19,20 @@ import { type Instance, restartOrder } from "../model/instances.ts";
 import { containerOf, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
-const AGENT = "agent";
+const AGENT_CONTAINER_NAME = "agent";
 
 type Member = Instance & { readonly pod: Pod };
 
 /**
- * `named` is the image as the operator is configured; `image` is the same after admission control.
+ * The agent image to upgrade to. `named` is the image name in the operator's configuration. `image`
+ * is that name after admission control has rewritten it, for example to a mirror.
  */
-type Target = { readonly named: string; readonly image: string };
+type TargetImage = { readonly named: string; readonly image: string };
 
-/** Plans the next write; none if all agents are current or one is still restarting. */
+/**
+ * Plans the next write of the agent upgrade. Returns no write if all agents are up to date, or if
+ * an agent is still restarting.
+ */
 export function upgradeAgents(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
@@ -43,9 +47,11 @@ export function upgradeAgents(
   const old = members.filter(({ pod }) => isOutdated(pod, { named, image }));
   if (old.length === 0) return [];
   const unchanged = old.filter(({ pod }) => agentOf(pod.spec)?.image === target.image);
-  if (unchanged.length > 0) return unchanged.map(({ pod }) => annotate(pod, target));
+  if (unchanged.length > 0) return unchanged.map(({ pod }) => recordAgentImage(pod, target));
   // An agent whose image cannot be pulled, or that is in a crash loop, is replaced at once.
-  const broken = old.find(({ pod }) => containerOf(pod, AGENT)?.state?.waiting !== undefined);
+  const broken = old.find(({ pod }) =>
+    containerOf(pod, AGENT_CONTAINER_NAME)?.state?.waiting !== undefined
+  );
   if (broken !== undefined) return [upgradeAgent(broken.pod, target)];
   const areAllHealthy = members.length === instances.length &&
     members.every(({ pod, state }) => state === "Online" && !isAgentRestarting(pod));
@@ -61,10 +67,11 @@ export function upgradeAgents(
 }
 
 /**
- * Compares the agent image annotation if it is reliable, otherwise the container's image. An older
- * operator neither writes the annotation nor updates it when it upgrades an agent.
+ * True if the Pod's agent does not run the target image. The Pod's agent image annotation is
+ * compared if it is reliable, and otherwise the container's image. The annotation is unreliable if
+ * an older operator created the Pod or last upgraded its agent.
  */
-function isOutdated(pod: Pod, { named, image }: Target): boolean {
+function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
   const agent = agentOf(pod.spec);
   if (agent === undefined) return false;
   const { annotations = {} } = pod.metadata;
@@ -74,33 +81,36 @@ function isOutdated(pod: Pod, { named, image }: Target): boolean {
 }
 
 /** Records the agent image in the Pod's annotations. This alone restarts nothing. */
-function annotate(pod: Pod, { named }: Target): Action {
+function recordAgentImage(pod: Pod, { named }: TargetImage): Action {
   const annotations = {
     [AGENT_IMAGE_ANNOTATION]: named,
-    [UPGRADED_AGENT_ANNOTATION]: containerOf(pod, AGENT)?.containerID ?? "",
-    [UPGRADED_FROM_ANNOTATION]: agentIdentity(pod),
+    [UPGRADED_AGENT_ANNOTATION]: containerOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? "",
+    [UPGRADED_FROM_ANNOTATION]: agentContainerIdAndImage(pod),
   };
   const reason = `${pod.metadata.name}'s agent already runs ${named}`;
   const body = { metadata: { annotations } };
   return { type: "patch", resource: pods, object: pod, body, reason };
 }
 
-function upgradeAgent(pod: Pod, target: Target): Action {
+function upgradeAgent(pod: Pod, target: TargetImage): Action {
   const { image } = target;
   const initContainers = pod.spec.initContainers?.map((container) =>
-    container.name === AGENT ? { ...container, image } : container
+    container.name === AGENT_CONTAINER_NAME ? { ...container, image } : container
   );
-  const patch = annotate(pod, target);
+  const patch = recordAgentImage(pod, target);
   const body = { ...patch.body, spec: { initContainers } };
   const reason = `${pod.metadata.name}'s agent is upgraded to ${image} without restarting mysqld`;
   return { ...patch, body, reason, event: "AgentReplaced" };
 }
 
-function agentIdentity(pod: Pod): string {
-  return `${containerOf(pod, AGENT)?.containerID ?? ""} ${agentOf(pod.spec)?.image}`;
+function agentContainerIdAndImage(pod: Pod): string {
+  return `${containerOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? ""} ${agentOf(pod.spec)?.image}`;
 }
 
-/** Requests a switchover that the candidate's agent performs, as the primary's may be too old. */
+/**
+ * Requests a switchover to the member `name`. That member's agent performs the switchover, because
+ * the primary's agent may be too old to support it.
+ */
 function requestSwitchover(name: string, { cluster }: ClusterSnapshot): Action[] {
   const { annotations = {} } = cluster.metadata;
   if (annotations[SET_PRIMARY_ANNOTATION] ?? annotations[UPGRADE_SWITCHOVER_ANNOTATION]) return [];
@@ -111,15 +121,18 @@ function requestSwitchover(name: string, { cluster }: ClusterSnapshot): Action[]
 
 /** True while the old agent container is still running or the new one is not ready. */
 function isAgentRestarting(pod: Pod): boolean {
-  const agent = containerOf(pod, AGENT);
+  const agent = containerOf(pod, AGENT_CONTAINER_NAME);
   if (agent?.ready !== true) return true;
   const { annotations = {} } = pod.metadata;
   // If admission control rewrote the new image to the old one, the kubelet restarts nothing.
-  const isUnchanged = annotations[UPGRADED_FROM_ANNOTATION] === agentIdentity(pod);
+  const isUnchanged = annotations[UPGRADED_FROM_ANNOTATION] === agentContainerIdAndImage(pod);
   return agent.containerID === annotations[UPGRADED_AGENT_ANNOTATION] && !isUnchanged;
 }
 
-/** Finds the agent among the native sidecars. Only those can be upgraded in place. */
+/**
+ * Finds the agent container among the Pod's native sidecars. An agent that is not a native sidecar
+ * cannot be upgraded in place.
+ */
 function agentOf(spec: PodSpec): Container | undefined {
-  return sidecarsOf(spec).find(({ name }) => name === AGENT);
+  return sidecarsOf(spec).find(({ name }) => name === AGENT_CONTAINER_NAME);
 }

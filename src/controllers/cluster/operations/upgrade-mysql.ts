@@ -1,8 +1,8 @@
 // Decides whether a running group may change to another MySQL version.
 //
-// MySQL opens data of its own release series and of the previous one, never of a later one. Patch
-// downgrades work within a series, except in 8.0. An upgrade changes the data files, so it cannot
-// be undone by going back to the old image.
+// MySQL opens data files of its own release series and of the previous series, never of a later
+// series. Patch downgrades work within a series, except in 8.0. An upgrade changes the data files,
+// so it cannot be undone by going back to the old image.
 
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import {
@@ -15,10 +15,11 @@ import {
 
 const SERIES: readonly string[] = SUPPORTED_SERIES;
 /**
- * The prefix of the one upgrade obstacle that 8.4 can be configured to accept. The text is part of
- * the instance report, which agents of all versions write, so it must not change.
+ * The start of the agent's message about accounts that use mysql_native_password. Such accounts do
+ * not block an upgrade to 8.4, which can be configured to accept them. Agents of all versions write
+ * this text into their reports, so it must not change.
  */
-const NATIVE_PASSWORDS = "accounts that log in with mysql_native_password";
+const NATIVE_PASSWORD_OBSTACLE_PREFIX = "accounts that log in with mysql_native_password";
 
 /** The distinct server versions in the reports, oldest first. */
 export function versionsOf(reports: Iterable<InstanceReport>): string[] {
@@ -26,7 +27,10 @@ export function versionsOf(reports: Iterable<InstanceReport>): string[] {
   return [...versions].toSorted(compareVersionStrings);
 }
 
-/** Findings of the primary's agent that would break clients in the next release series. */
+/**
+ * The problems, reported by the primary's agent, that would break clients after an upgrade to the
+ * next MySQL release series.
+ */
 export function upgradeObstacles(reports: Iterable<InstanceReport>): string[] {
   return [...reports].flatMap((report) => report.upgradeObstacles ?? []);
 }
@@ -40,7 +44,7 @@ export function whyVersionChangeRefused(
   const next = parseVersion(wanted);
   for (const version of running) {
     const current = parseVersion(version);
-    const why = current && next && refusal(current, next, obstacles);
+    const why = current && next && whyChangeFromVersionRefused(current, next, obstacles);
     if (why !== undefined) return `the members run ${running.join(" and ")}: ${why}`;
   }
   return undefined;
@@ -55,7 +59,7 @@ export function describeAllowedVersions(running: string): string {
   return after === undefined ? within : `${within} or ${after}`;
 }
 
-function refusal(
+function whyChangeFromVersionRefused(
   current: MysqlVersion,
   next: MysqlVersion,
   obstacles: readonly string[],
@@ -65,7 +69,9 @@ function refusal(
   const steps = SERIES.indexOf(to) - SERIES.indexOf(from);
   if (steps < 0) return `MySQL ${to} cannot open data of ${from}`;
   if (steps > 1) return `upgrade to ${SERIES[SERIES.indexOf(from) + 1]} first`;
-  const blocking = obstacles.filter((one) => to !== "8.4" || !one.startsWith(NATIVE_PASSWORDS));
+  const blocking = obstacles.filter((one) =>
+    to !== "8.4" || !one.startsWith(NATIVE_PASSWORD_OBSTACLE_PREFIX)
+  );
   if (steps === 1 && blocking.length > 0) return blocking.join(". ");
   const isDowngrade = from === "8.0" && to === "8.0" && compareVersions(next, current) < 0;
   return isDowngrade ? "an 8.0 group does not accept an older member" : undefined;

@@ -11,23 +11,28 @@ import { AGENT_PORT, MYSQL_PORT, POD_PATHS } from "../../../api/agent/pod-paths.
 import { type RenderContext, RESTRICTED_SECURITY_CONTEXT } from "./context.ts";
 import { agentMounts, settingsMounts, sharedMounts, tlsMounts } from "./volumes.ts";
 
-export const DOMAIN_VARIABLE = "CLUSTER_DOMAIN";
+export const CLUSTER_DOMAIN_ENV_NAME = "CLUSTER_DOMAIN";
 
 /**
- * What an idle member needs. With less memory, MySQL 9.7 is killed when Group Replication starts.
+ * The default resource requests of mysqld, enough for an idle member. With less memory, MySQL 9.7
+ * is OOM-killed when Group Replication starts.
  */
-const SERVER_REQUESTS = { requests: { cpu: "100m", memory: "640Mi" } };
-const AGENT_REQUESTS = { requests: { cpu: "20m", memory: "128Mi" } };
+const DEFAULT_SERVER_RESOURCES = { requests: { cpu: "100m", memory: "640Mi" } };
+const DEFAULT_AGENT_RESOURCES = { requests: { cpu: "20m", memory: "128Mi" } };
 
-/** The agent answers the probes over HTTP, because the server image may contain no MySQL client. */
+/**
+ * Builds an HTTP probe that the agent answers. An exec probe is not used, because the server image
+ * may contain no MySQL client.
+ */
 function probe(path: string, timing: Omit<Probe, "httpGet">): Probe {
   return { httpGet: { path, port: AGENT_PORT, scheme: "HTTP" }, timeoutSeconds: 3, ...timing };
 }
 
 /**
- * A short period, so that Services update quickly. One slow response does not make a Pod unready.
+ * The readiness probe. Its period is short, so that Service endpoints update quickly. It takes two
+ * failures, so that one slow response does not make a Pod unready.
  */
-const READINESS = probe("/ready", { periodSeconds: 2, failureThreshold: 2 });
+const READINESS_PROBE = probe("/ready", { periodSeconds: 2, failureThreshold: 2 });
 
 function agentEnvironment({ cluster, settings }: RenderContext): EnvVar[] {
   const field = (name: string, fieldPath: string) => ({
@@ -39,11 +44,14 @@ function agentEnvironment({ cluster, settings }: RenderContext): EnvVar[] {
     field("POD_NAMESPACE", "metadata.namespace"),
     field("POD_UID", "metadata.uid"),
     { name: "MYSQL_CLUSTER_NAME", value: cluster.metadata.name },
-    { name: DOMAIN_VARIABLE, value: settings.clusterDomain },
+    { name: CLUSTER_DOMAIN_ENV_NAME, value: settings.clusterDomain },
   ];
 }
 
-/** Passed in the Pod template, because a mounted ConfigMap could be out of date at startup. */
+/**
+ * The environment variables that tell the `config` init container about the last Restore. They are
+ * set in the Pod template, because a mounted ConfigMap could be out of date at startup.
+ */
 function restoreEnvironment({ cluster }: RenderContext): EnvVar[] {
   const { restore } = cluster.status?.bootstrap ?? {};
   if (restore === undefined) return [];
@@ -54,23 +62,25 @@ function restoreEnvironment({ cluster }: RenderContext): EnvVar[] {
   ];
 }
 
-function fromAgentImage(context: RenderContext): Omit<Container, "name"> {
+function agentImageContainerFields(context: RenderContext): Omit<Container, "name"> {
   const { settings, spec } = context;
   return {
     image: settings.agentImage,
     imagePullPolicy: settings.imagePullPolicy,
     env: agentEnvironment(context),
-    resources: resourcesOf(spec.resources?.agent, AGENT_REQUESTS),
+    resources: resourcesOf(spec.resources?.agent, DEFAULT_AGENT_RESOURCES),
     securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
   };
 }
 
-function fromServerImage({ settings, spec, serverImage }: RenderContext): Omit<Container, "name"> {
+function serverImageContainerFields(
+  { settings, spec, serverImage }: RenderContext,
+): Omit<Container, "name"> {
   return {
     image: serverImage,
     imagePullPolicy: settings.imagePullPolicy,
-    resources: resourcesOf(spec.resources?.server, SERVER_REQUESTS),
+    resources: resourcesOf(spec.resources?.server, DEFAULT_SERVER_RESOURCES),
     securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
   };
@@ -100,25 +110,25 @@ export function renderInitContainers(context: RenderContext): Container[] {
   const settings = [...sharedMounts(context), ...settingsMounts(context), ...tlsMounts(context)];
   return [{
     name: "config",
-    ...fromAgentImage(context),
+    ...agentImageContainerFields(context),
     env: [...agentEnvironment(context), ...restoreEnvironment(context)],
     args: ["agent", "init"],
     volumeMounts: settings,
   }, {
     name: "initialize",
-    ...fromServerImage(context),
+    ...serverImageContainerFields(context),
     command: ["/bin/sh", `${POD_PATHS.run}/initialize.sh`],
     volumeMounts: sharedMounts(context),
   }, {
     name: "agent",
-    ...fromAgentImage(context),
+    ...agentImageContainerFields(context),
     args: ["agent", "run"],
     restartPolicy: "Always",
     ports: [{ name: "agent", containerPort: AGENT_PORT, protocol: "TCP" }],
-    // mysqld starts only after this probe succeeds, so it runs every second.
+    // Probe every second, because the mysql container starts only after this probe succeeds.
     startupProbe: probe("/live", { periodSeconds: 1, failureThreshold: 120 }),
     livenessProbe: probe("/live", { periodSeconds: 10, failureThreshold: 6 }),
-    readinessProbe: READINESS,
+    readinessProbe: READINESS_PROBE,
     volumeMounts: [...settings, ...agentMounts(context)],
   }];
 }
@@ -126,15 +136,16 @@ export function renderInitContainers(context: RenderContext): Container[] {
 export function renderServerContainer(context: RenderContext): Container {
   return {
     name: "mysql",
-    ...fromServerImage(context),
+    ...serverImageContainerFields(context),
     command: ["/bin/sh", `${POD_PATHS.run}/mysqld.sh`],
     ports: [{ name: "mysql", containerPort: MYSQL_PORT, protocol: "TCP" }],
-    // Crash recovery of a large database may take long: one hour before the kubelet gives up.
+    // Allow one hour for startup, because crash recovery of a large database can be slow.
     startupProbe: probe("/startup", { periodSeconds: 1, failureThreshold: 3600 }),
-    readinessProbe: READINESS,
-    // No liveness probe: a server that is cloning or recovering looks dead and must not be killed,
-    // and the container's script restarts a mysqld that exits. The agent handles /drain only after
-    // it has verified that the Pod is terminating (agent/act/drain-gate.ts).
+    readinessProbe: READINESS_PROBE,
+    // There is no liveness probe, because a server that is cloning or recovering looks dead and
+    // must not be killed. The container's script restarts a mysqld that exits.
+    // The agent acts on the preStop request to /drain only after it has verified that the Pod is
+    // terminating (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
     volumeMounts: [...sharedMounts(context), ...tlsMounts(context)],
   };

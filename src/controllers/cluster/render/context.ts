@@ -1,8 +1,10 @@
-// The input of all renderers, and the metadata that all objects of a Cluster share.
+// The input of all functions that render a Cluster's Kubernetes objects, and the metadata that
+// those objects share.
 //
-// Renderers are pure: the same Cluster always gives the same objects with the same key order. They
-// must not read live objects, the time or random numbers. Values that depend on live state come
-// from operations/effective-spec.ts; `members` may be used only for replicas and the Role.
+// The render functions are pure: the same Cluster always gives the same objects with the same key
+// order. They must not read existing objects, the time or random numbers. Values that depend on the
+// current state come from operations/effective-spec.ts. The member count (`members`) may be used
+// only for the StatefulSet's replicas and the agents' Role.
 
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { clusterLabels } from "../../../api/labels.ts";

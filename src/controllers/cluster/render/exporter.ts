@@ -23,12 +23,15 @@ import { objectHeader, type RenderContext, RESTRICTED_SECURITY_CONTEXT } from ".
 
 /** The name of the exporter's container and of its port. */
 export const EXPORTER = "exporter";
-const VOLUME = "exporter-login";
-const REQUESTS = { requests: { cpu: "10m", memory: "32Mi" } };
+const LOGIN_VOLUME_NAME = "exporter-login";
+const EXPORTER_RESOURCES = { requests: { cpu: "10m", memory: "32Mi" } };
 /** Appended to the password, because validate_password may require each character class. */
 const CHARACTER_CLASS_SUFFIX = "aA1-";
 
-/** Holds the password for the agents, which create the account, and the exporter's option file. */
+/**
+ * Renders the exporter's Secret. It has two keys: the password, from which the agents create the
+ * MySQL account, and an option file with which the exporter logs in.
+ */
 export function renderExporterSecret(
   context: Pick<RenderContext, "cluster" | "settings">,
   generated: SecretValue,
@@ -59,14 +62,14 @@ export function exporterVolumes({ cluster, spec }: RenderContext): Volume[] {
     { key: OPTION_FILE_KEY, path: `.${OPTION_FILE_KEY}` },
   ];
   const secretName = exporterSecretName(cluster.metadata.name);
-  return [{ name: VOLUME, secret: { secretName, items, defaultMode: 0o440 } }];
+  return [{ name: LOGIN_VOLUME_NAME, secret: { secretName, items, defaultMode: 0o440 } }];
 }
 
 /** Mounts the exporter's Secret. Used by the agent and the exporter containers. */
 export function exporterMounts({ spec }: RenderContext): NonNullable<Container["volumeMounts"]> {
   return spec.metrics === undefined
     ? []
-    : [{ name: VOLUME, mountPath: POD_PATHS.exporter, readOnly: true }];
+    : [{ name: LOGIN_VOLUME_NAME, mountPath: POD_PATHS.exporter, readOnly: true }];
 }
 
 export function renderExporter(context: RenderContext): Container[] {
@@ -80,7 +83,7 @@ export function renderExporter(context: RenderContext): Container[] {
     env: [{ name: "HOME", value: POD_PATHS.exporter }],
     workingDir: POD_PATHS.exporter,
     ports: [{ name: EXPORTER, containerPort: EXPORTER_PORT, protocol: "TCP" }],
-    resources: REQUESTS,
+    resources: EXPORTER_RESOURCES,
     securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
     volumeMounts: exporterMounts(context),
@@ -94,7 +97,8 @@ export function renderServiceMonitor(context: RenderContext): ServiceMonitor[] {
   return [{
     ...objectHeader(context, { type: serviceMonitors, name }),
     spec: {
-      // Only the headless Service has the exporter port.
+      // This selector matches all of the Cluster's Services, but only the headless Service has the
+      // exporter port.
       selector: { matchLabels: selectorLabels(metadata.name) },
       endpoints: [{ port: EXPORTER }],
     },

@@ -45,7 +45,12 @@ import { leases } from "../../../kube/resource.ts";
 import { objectHeader, type RenderContext } from "./context.ts";
 import { EXPORTER } from "./exporter.ts";
 
-const PORTS = [{ name: "mysql", port: MYSQL_PORT, targetPort: "mysql", protocol: "TCP" }];
+const MYSQL_SERVICE_PORTS = [{
+  name: "mysql",
+  port: MYSQL_PORT,
+  targetPort: "mysql",
+  protocol: "TCP",
+}];
 /** The key of the settings file in the agents' ConfigMap. */
 export const SETTINGS_KEY = "cluster.json";
 
@@ -68,8 +73,8 @@ export function renderObjects(context: RenderContext): KubeObject[] {
 }
 
 /**
- * A Secret with a generated password. It is created once and never updated: the members store the
- * password, and a different one here would lock out the agents or root.
+ * Renders a Secret with a generated password. The Secret is created once and never updated. The
+ * MySQL account keeps the original password, so a new value would lock out the agents or root.
  */
 export function renderPasswordSecret(
   context: Pick<RenderContext, "cluster" | "settings">,
@@ -85,7 +90,7 @@ export function renderPasswordSecret(
 
 function renderServiceAccount(context: RenderContext): ServiceAccount {
   const name = agentServiceAccountName(context.cluster.metadata.name);
-  // The token is mounted explicitly into the one container that needs it (volumes.ts).
+  // The ServiceAccount token is mounted explicitly, into the agent container only (volumes.ts).
   return {
     ...objectHeader(context, { type: serviceAccounts, name }),
     automountServiceAccountToken: false,
@@ -93,9 +98,9 @@ function renderServiceAccount(context: RenderContext): ServiceAccount {
 }
 
 /**
- * The agents' permissions. Every rule names its objects, so an agent cannot touch another Cluster
- * in the namespace. There is none for Secrets, which the kubelet mounts. The rules are minimal
- * because an attacker who breaks out of mysqld could gain them.
+ * Renders the agents' Role. Every rule lists `resourceNames`, so an agent cannot touch another
+ * Cluster in the namespace. The Role gives no access to Secrets, because the kubelet mounts them.
+ * The rules are minimal, because an attacker who breaks out of mysqld could gain these permissions.
  */
 function renderRole(context: RenderContext): Role {
   const { cluster, spec, members } = context;
@@ -134,9 +139,9 @@ function renderRoleBinding(context: RenderContext): RoleBinding {
 }
 
 /**
- * The agents' settings, as one JSON document (src/agent/settings.ts). The number of members is left
- * out, so that scaling does not affect a starting Pod. Agents read it from the Cluster, like
- * everything else that may change while a Pod runs.
+ * Renders the ConfigMap with the agents' settings, as one JSON file (see src/agent/settings.ts).
+ * The number of members is left out, so that scaling does not affect a starting Pod. Agents read
+ * that number from the Cluster object, like everything else that may change while a Pod runs.
  */
 function renderConfigMap(context: RenderContext): ConfigMap {
   const { cluster: { metadata: { name, uid } }, spec } = context;
@@ -145,13 +150,14 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     serverVersion: spec.version,
     baseServerId: spec.baseServerId,
     multiPrimary: spec.multiPrimary,
-    groupReplication: sorted(spec.groupReplication),
-    mysqld: sorted(spec.mysqld ?? {}),
+    groupReplication: withSortedKeys(spec.groupReplication),
+    mysqld: withSortedKeys(spec.mysqld ?? {}),
     dataClaim: spec.volumeClaimTemplate?.metadata.name ?? null,
     primaryService: spec.multiPrimary ? null : primaryServiceName(name),
     leaseName: leaseName(name),
     tls: spec.sslSecret !== undefined,
-    // Omitted when unset, so that the file stays identical to what older operators wrote.
+    // Omit the "archive" key when unset, so that the file equals the one that older operators
+    // wrote.
     ...(spec.archive !== undefined && { archive: spec.archive }),
   };
   return {
@@ -160,7 +166,7 @@ function renderConfigMap(context: RenderContext): ConfigMap {
   };
 }
 
-function sorted(map: object): Record<string, unknown> {
+function withSortedKeys(map: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(map).sort(([a], [b]) => a < b ? -1 : 1));
 }
 
@@ -168,43 +174,48 @@ const EXPORTER_PORTS = [
   { name: EXPORTER, port: EXPORTER_PORT, targetPort: EXPORTER, protocol: "TCP" },
 ];
 
-/** The headless Service NAME, which gives each member a DNS name. */
+/** The headless Service, which has the Cluster's name and gives each member a DNS name. */
 function renderHeadlessService(context: RenderContext): Service {
   const name = context.cluster.metadata.name;
   return {
     ...objectHeader(context, { type: services, name: headlessServiceName(name) }),
     spec: {
       clusterIP: "None",
-      // Members must find each other before they are ready: readiness means being in the group.
+      // Members must resolve each other before they are Ready, because a Pod becomes Ready only
+      // after its member has joined the group.
       publishNotReadyAddresses: true,
       selector: selectorLabels(name),
-      ports: context.spec.metrics === undefined ? PORTS : [...PORTS, ...EXPORTER_PORTS],
+      ports: context.spec.metrics === undefined
+        ? MYSQL_SERVICE_PORTS
+        : [...MYSQL_SERVICE_PORTS, ...EXPORTER_PORTS],
     },
   };
 }
 
 /**
- * The Service NAME-primary, for writes. In single-primary mode it is applied without a selector,
- * and server-side apply leaves that field to the agents. The primary's agent selects its Pod by
- * name in one write, which takes effect ten times faster than moving a role label between Pods. In
- * multi-primary mode the Service selects by role label.
+ * The Service `<cluster>-primary`, for writes. In single-primary mode the operator applies it
+ * without a selector, so server-side apply leaves that field to the agents. The primary's agent
+ * sets the selector to its own Pod's name in one write. That takes effect ten times faster than
+ * moving a role label between Pods. In multi-primary mode the Service selects by role label.
  */
 function renderPrimaryService(context: RenderContext): Service {
   const { cluster, spec } = context;
   const name = primaryServiceName(cluster.metadata.name);
-  const selector = spec.multiPrimary ? { selector: withRole(context, "primary") } : {};
+  const selector = spec.multiPrimary ? { selector: selectorForRole(context, "primary") } : {};
   return clientService(context, { name, options: spec.services.primary, selector });
 }
 
-/** The Service NAME-replicas, for reads. */
+/** The Service `<cluster>-replicas`, for reads. */
 function renderReplicasService(context: RenderContext): Service {
   const { cluster, spec } = context;
   const name = replicasServiceName(cluster.metadata.name);
-  const selector = { selector: withRole(context, spec.multiPrimary ? "primary" : "secondary") };
+  const selector = {
+    selector: selectorForRole(context, spec.multiPrimary ? "primary" : "secondary"),
+  };
   return clientService(context, { name, options: spec.services.replicas, selector });
 }
 
-function withRole({ cluster }: RenderContext, role: string): Record<string, string> {
+function selectorForRole({ cluster }: RenderContext, role: string): Record<string, string> {
   return { ...selectorLabels(cluster.metadata.name), [ROLE_LABEL]: role };
 }
 
@@ -221,19 +232,19 @@ function clientService(context: RenderContext, wanted: ClientService): Service {
   const sources = type === "LoadBalancer" && ranges
     ? { loadBalancerSourceRanges: ranges.map(toCidrBlock) }
     : {};
-  // It also refuses a traffic policy on a Service that is not reachable from outside.
+  // The API server refuses `externalTrafficPolicy` on a ClusterIP Service.
   const traffic = type !== "ClusterIP" && externalTrafficPolicy ? { externalTrafficPolicy } : {};
   return {
     ...objectHeader(context, { type: services, name: wanted.name }, annotations),
-    spec: { type, ...sources, ...traffic, ...wanted.selector, ports: PORTS },
+    spec: { type, ...sources, ...traffic, ...wanted.selector, ports: MYSQL_SERVICE_PORTS },
   };
 }
 
 /**
- * Node drains evict one member at a time and wait until it is ONLINE again, which keeps the quorum.
- * An unready Pod may always be evicted, because it would otherwise block drains and its own
- * replacement forever. The exception is a group without persistent volumes, where that Pod may hold
- * data that is still needed.
+ * Renders the PodDisruptionBudget. It makes node drains evict one member at a time and wait until
+ * that member is ONLINE again, which keeps the quorum. An unready Pod may always be evicted,
+ * because it would otherwise block drains and its own replacement forever. The exception is a group
+ * without persistent volumes, where an unready Pod may hold data that is still needed.
  */
 function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
   const { cluster: { metadata, status }, spec } = context;

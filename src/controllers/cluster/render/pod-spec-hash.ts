@@ -1,8 +1,8 @@
 // Hashes the spec fields that determine a member's Pod. A changed hash triggers a rolling restart.
 //
-// Only the spec is hashed, so neither a new operator's rendering nor a new field with a default may
-// change the hash. A test pins some hashes: changing one would restart every member of every
-// Cluster.
+// An operator upgrade must not change the hash, because that would restart every member of every
+// Cluster. So only the spec is hashed, not the rendered Pod, and a new spec field with a default
+// value must not affect the hash. A test checks some hashes against fixed values.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { fingerprint } from "../../write/fingerprint.ts";

@@ -32,9 +32,10 @@ import { objectHeader, type RenderContext } from "./context.ts";
 import { renderExporter } from "./exporter.ts";
 import { renderClaimTemplates, renderVolumes } from "./volumes.ts";
 
-const EVICT_ANNOTATION = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
-/** uid and gid of everything in the Pod, as in MySQL's own images. */
-const MYSQL_ID = 27;
+const SAFE_TO_EVICT_VOLUMES_ANNOTATION =
+  "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+/** The uid and gid that all containers run as. MySQL's own images use the same value. */
+const MYSQL_UID_AND_GID = 27;
 
 export function renderStatefulSet(context: RenderContext): StatefulSet {
   const { cluster, members } = context;
@@ -60,7 +61,10 @@ export function renderStatefulSet(context: RenderContext): StatefulSet {
   };
 }
 
-/** The labels omit the operator's version, so that the version alone never changes the template. */
+/**
+ * Renders the Pod template. Its labels omit the operator's version, so that a new version number
+ * alone never changes the template.
+ */
 function renderPodTemplate(context: RenderContext): PodTemplateSpec {
   const { cluster, spec } = context;
   const name = cluster.metadata.name;
@@ -75,9 +79,10 @@ function renderPodTemplate(context: RenderContext): PodTemplateSpec {
       annotations: {
         "prometheus.io/scrape": "true",
         "prometheus.io/port": String(AGENT_PORT),
-        // Otherwise the cluster autoscaler treats these emptyDirs as data and never removes the
-        // node.
-        ...(spec.volumeClaimTemplate !== undefined && { [EVICT_ANNOTATION]: "run,tmp" }),
+        // Mark the emptyDir volumes "run" and "tmp" as safe to evict. Otherwise the cluster
+        // autoscaler treats them as data and never removes the node.
+        ...(spec.volumeClaimTemplate !== undefined &&
+          { [SAFE_TO_EVICT_VOLUMES_ANNOTATION]: "run,tmp" }),
         ...spec.podMetadata?.annotations,
         [POD_SPEC_HASH_ANNOTATION]: podSpecHash(spec),
         [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(spec, "resources"),
@@ -100,9 +105,9 @@ function renderPod(context: RenderContext): PodSpec {
     enableServiceLinks: false,
     securityContext: {
       runAsNonRoot: true,
-      runAsUser: MYSQL_ID,
-      runAsGroup: MYSQL_ID,
-      fsGroup: MYSQL_ID,
+      runAsUser: MYSQL_UID_AND_GID,
+      runAsGroup: MYSQL_UID_AND_GID,
+      fsGroup: MYSQL_UID_AND_GID,
       fsGroupChangePolicy: "OnRootMismatch",
       seccompProfile: { type: "RuntimeDefault" },
       ...(spec.securityContext as PodSpec["securityContext"]),
@@ -132,7 +137,10 @@ function renderPlacement({ cluster, spec }: RenderContext): Partial<PodSpec> {
   return placement;
 }
 
-/** Preferred, not required: a Cluster must also start on fewer nodes than it has members. */
+/**
+ * Spreads the members across nodes. The anti-affinity is preferred rather than required, because a
+ * Cluster must also start on fewer nodes than it has members.
+ */
 function defaultAntiAffinity(labelSelector: object): Record<string, unknown> {
   const term = { labelSelector, topologyKey: "kubernetes.io/hostname" };
   return {

@@ -1,10 +1,10 @@
-// The volumes of a Pod and where each container mounts them.
+// Renders the volumes of a member's Pod, and each container's mounts.
 //
-// Passwords are on the volumes root-password and agent-password, which only the containers of the
-// operator's image mount. So is `agent-files`, a memory volume with the agent's option file, its
-// earlier passwords and MySQL Shell's folder. mysqld gets password hashes only. The API token is
-// mounted into the agent alone. All containers share the memory volume `run`: the server's option
-// files, scripts, the socket.
+// Only the containers that run the operator's image mount the volumes with passwords:
+// `root-password`, `agent-password` and `agent-files`. `agent-files` is an in-memory volume with
+// the agent's option file, the agent's earlier passwords and MySQL Shell's directory. mysqld gets
+// password hashes only. Only the agent container mounts the API token. The in-memory volume `run`
+// is shared between containers, and holds the server's option files, scripts and socket.
 
 import {
   agentSecretName,
@@ -23,7 +23,7 @@ type Mount = NonNullable<Container["volumeMounts"]>[number];
 type ClaimTemplate = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>[number];
 
 /** Readable only by the owner and by the group that all containers run as (fsGroup). */
-const GROUP_READABLE = 0o440;
+const GROUP_READABLE_MODE = 0o440;
 const TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 export function renderVolumes(context: RenderContext): Volume[] {
@@ -50,14 +50,14 @@ export function renderVolumes(context: RenderContext): Volume[] {
   if (spec.sslSecret !== undefined) {
     const items = ["ca.crt", "tls.crt", "tls.key"].map((key) => ({ key, path: key }));
     const secretName = spec.sslSecret.name;
-    volumes.push({ name: "ssl", secret: { secretName, items, defaultMode: GROUP_READABLE } });
+    volumes.push({ name: "ssl", secret: { secretName, items, defaultMode: GROUP_READABLE_MODE } });
   }
   return volumes;
 }
 
 function passwordVolume(name: string, secretName: string): Volume {
   const items = [{ key: PASSWORD_KEY, path: PASSWORD_KEY }];
-  return { name, secret: { secretName, items, defaultMode: GROUP_READABLE } };
+  return { name, secret: { secretName, items, defaultMode: GROUP_READABLE_MODE } };
 }
 
 /** The service account token volume, defined explicitly so that only the agent mounts it. */
@@ -66,9 +66,10 @@ function apiTokenVolume(): Volume {
   return {
     name: "api-token",
     projected: {
-      defaultMode: GROUP_READABLE,
+      defaultMode: GROUP_READABLE_MODE,
       sources: [
-        // Not 3607, Kubernetes' own value, which the API server would extend to one year.
+        // Do not use Kubernetes' default of 3607 seconds. The API server treats that value
+        // specially and extends the token's lifetime to one year.
         { serviceAccountToken: { path: "token", expirationSeconds: 3600 } },
         { configMap: { name: "kube-root-ca.crt", items: [{ key: "ca.crt", path: "ca.crt" }] } },
         { downwardAPI: { items: [namespace] } },

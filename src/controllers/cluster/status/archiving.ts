@@ -1,7 +1,9 @@
-// Derives the recovery window and the condition Archiving from the primary's report.
+// Derives `status.recoveryWindow` and the Archiving condition from the primary's report.
 //
-// The window is the last one reported for the current epoch, because it stays restorable while no
-// agent reports. The condition describes the present, and is True only with a recent checkpoint.
+// The recovery window is the range of times that point-in-time recovery can restore. The last
+// reported window is kept while no agent reports, because those times stay restorable. It is
+// dropped when a new epoch (one unbroken transaction history) begins. The condition describes the
+// present, and is True only if the archive has a recent checkpoint.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { findCondition, type NewCondition } from "../../../api/conditions.ts";
@@ -22,7 +24,11 @@ export type ArchiveFacts = {
 
 type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
-/** Added to spec.archive.intervalSeconds. Allows for once-a-minute reports and clock skew. */
+/**
+ * Archiving counts as late when the archive's newest checkpoint is older than this time plus
+ * `spec.archive.intervalSeconds`. The margin allows for clock skew, and for agents that report only
+ * once a minute.
+ */
 const MAX_CHECKPOINT_AGE_MS = 300_000;
 
 export function deriveRecoveryWindow(
@@ -76,8 +82,9 @@ export function deriveArchivingCondition(facts: ArchiveFacts): ConditionState {
 }
 
 /**
- * Keeps a reported archive failure across restarts and failovers. A new checkpoint clears it. Older
- * agents report no recovery window, so with them a primary that reports no failure clears it.
+ * Returns the stored ArchiveLate condition, so that an archiving failure stays visible across
+ * restarts and failovers until a new checkpoint is reported. Older agents report no checkpoints.
+ * With those agents, the failure is cleared as soon as a primary reports no failure.
  */
 function unresolvedFailure({ cluster, primaries }: ArchiveFacts): ConditionState | undefined {
   const before = findCondition(cluster.status?.conditions, "Archiving");
@@ -98,7 +105,10 @@ function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
   return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
 }
 
-/** The reported window of the current epoch. With several primaries, the one that ends latest. */
+/**
+ * The recovery window that the primary reports for the current epoch (the current unbroken
+ * transaction history). With several primaries, returns the window that ends latest.
+ */
 function reportedWindow(
   cluster: Cluster,
   primaries: readonly Instance[],

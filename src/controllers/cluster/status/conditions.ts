@@ -1,4 +1,5 @@
-// Derives the conditions of a Cluster. In each function, the first matching check decides.
+// Derives the conditions of a Cluster. Each condition has a function below, in which the first
+// check that matches determines the result.
 //
 //   Ready: every member is ONLINE, and no change to the spec is refused
 //   Available: a primary has quorum and accepts writes, whatever else is wrong
@@ -25,7 +26,7 @@ import {
 } from "./member-health.ts";
 import { describePendingChanges } from "./pending-changes.ts";
 import { describePoint } from "../../jobs/restored-point.ts";
-import { describeProblems, withEffect } from "./problems.ts";
+import { describeProblems, filterByEffect } from "./problems.ts";
 import {
   type ConditionState,
   deriveProgressConditions,
@@ -51,14 +52,15 @@ export function deriveConditions(
     ...summary,
     created: cluster.status?.bootstrap?.at !== undefined,
     stopping: outcome.plan.verdict.state === "free" ? outcome.plan.effective?.stopping : undefined,
-    // Pods with higher ordinals are being removed by a scale-down.
+    // Ignore ordinals at or above the member count: a scale-down is removing those Pods.
     absent: summary.instances.filter((one) =>
       one.ordinal < summary.members && (one.state !== "Online" || isBlockedByDisk(one))
     ),
     primaries: summary.primaries.filter((one) => !isBlockedByDisk(one) && !one.report?.readOnly),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
-  // A recovery plan that lists an absent member may become unnecessary when that member returns.
+  // An outage recovery plan counts as awaiting the user's approval only if it lists no member as
+  // "Absent". Otherwise the plan may become unnecessary when the absent member returns.
   const awaitsApproval = facts.stopping === undefined &&
     summary.instances.some(({ report }) =>
       report?.plan?.members.every(({ fate }) => fate !== "Absent")
@@ -80,7 +82,7 @@ export function deriveConditions(
   }));
 }
 
-const NO_PRIMARY = "No member is an ONLINE primary that accepts writes";
+const NO_PRIMARY_MESSAGE = "No member is an ONLINE primary that accepts writes";
 
 function ready(facts: ConditionFacts): ConditionState {
   const { plan, failure, online, instances, members, primaries, stopping } = facts;
@@ -99,13 +101,13 @@ function ready(facts: ConditionFacts): ConditionState {
   }
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   const count = `${online.length} of ${members} members are ONLINE`;
-  const damage = withEffect(facts.problems, "unready");
+  const damage = filterByEffect(facts.problems, "unready");
   if (online.length < members || instances.some(isBlockedByDisk)) {
     const missing = { message: `${count}. ${describeMembers(facts)}` };
     return no(reasonForMissingMembers(facts), describeProblems([missing, ...damage]));
   }
   if (primaries.length === 0) {
-    return no("NoPrimary", `${count}. ${NO_PRIMARY}. ${describeMembers(facts)}`);
+    return no("NoPrimary", `${count}. ${NO_PRIMARY_MESSAGE}. ${describeMembers(facts)}`);
   }
   if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
@@ -142,7 +144,10 @@ function available(facts: ConditionFacts): ConditionState {
   if (instances.every(({ report }) => report === undefined)) {
     return no("NoReport", `No agent has reported. ${describeMembers(facts)}`);
   }
-  return no(mostSevereReason(facts) ?? "NoPrimary", `${NO_PRIMARY}. ${describeMembers(facts)}`);
+  return no(
+    mostSevereReason(facts) ?? "NoPrimary",
+    `${NO_PRIMARY_MESSAGE}. ${describeMembers(facts)}`,
+  );
 }
 
 function progressing(facts: ConditionFacts): ConditionState {
@@ -178,7 +183,7 @@ function progressing(facts: ConditionFacts): ConditionState {
 
 function degraded(facts: ConditionFacts): ConditionState {
   const { created, absent, stopping } = facts;
-  const problems = withEffect(facts.problems, "unready", "degraded", "warning");
+  const problems = filterByEffect(facts.problems, "unready", "degraded", "warning");
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   if (isStartingAfterStop(facts)) {
     const persistent = mostSevereReason(facts, PERSISTENT_REASONS);
@@ -232,7 +237,7 @@ function applied(
     ...withReason("ChangeRefused", refusals),
     ...withReason("RestartNeeded", pending === undefined ? [] : [pending]),
     ...withReason("SettingIgnored", ignored),
-    ...withEffect(problems, "unapplied"),
+    ...filterByEffect(problems, "unapplied"),
     ...withReason("MembersNotOnline", switchover),
   ];
   if (all[0] === undefined) return yes("AsExpected", "The spec is applied to every member");

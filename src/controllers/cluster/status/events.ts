@@ -60,7 +60,7 @@ export const EVENTS = {
   ArchiveLate: { type: "Warning", when: "binary log archiving is failing or lagging" },
   RestartObstacle: {
     type: "Warning",
-    when: "something would prevent the group's reboot from a complete outage",
+    when: "an agent found a problem that would prevent the group's reboot from a complete outage",
   },
   Degraded: { type: "Warning", when: "the group has lost a member" },
   Recovered: { type: "Normal", when: "the Cluster is no longer degraded" },
@@ -86,7 +86,10 @@ export type StatusChange = {
   readonly pending: PendingChanges;
 };
 
-/** Wait reasons that resolve by themselves. All others emit a Warning Event. */
+/**
+ * The reasons for an agent's wait that resolve without user action. They emit a Normal Event
+ * (InstanceWaiting). All other reasons emit a Warning Event (InstanceStuck).
+ */
 const TRANSIENT_WAIT_REASONS = new Set<string>([
   "ServerStarting",
   "WaitingForLease",
@@ -96,7 +99,7 @@ const TRANSIENT_WAIT_REASONS = new Set<string>([
   "Recovering",
 ]);
 
-/** The Events for one status change, causes before effects. */
+/** The Events for one status change, ordered so that a cause comes before its effects. */
 export function eventsOf(change: StatusChange): EventContent[] {
   return [
     ...nameConflictEvents(change),
@@ -119,7 +122,10 @@ function event(reason: EventReason, message: string): EventContent {
   return { type: EVENTS[reason].type, reason, message };
 }
 
-/** One Event per conflicting object, as in oracle/mysql-operator. It is not repeated. */
+/**
+ * One Event for each object whose name conflicts, as in oracle/mysql-operator. A conflict that the
+ * stored status already reports emits no further Event.
+ */
 function nameConflictEvents({ before, verdict }: StatusChange): EventContent[] {
   if (verdict.state !== "blocked") return [];
   const ready = condition(before, "Ready");
@@ -165,8 +171,8 @@ function eventOnNewReason(
 }
 
 /**
- * Warnings that emit their own Event. The rest have one through a condition, or describe a choice
- * of the user, such as a single member.
+ * The reasons in `status.warnings` that emit their own Event. Any other warning either gets its
+ * Event from a condition change, or describes the user's own choice, such as a single member.
  */
 const WARNINGS_WITH_EVENT = new Set([
   ...Object.keys(FINDING_REASONS),
@@ -185,7 +191,10 @@ function warningEvents({ before, after }: StatusChange): EventContent[] {
     .map(({ reason, message }) => ({ type: "Warning", reason, message }));
 }
 
-/** One Event per set of pending changes, not one for each member that restarts. */
+/**
+ * The Events for the Applied condition. RestartNeeded is emitted once for each set of pending
+ * changes, not again each time a member restarts.
+ */
 function pendingChangeEvents(change: StatusChange): EventContent[] {
   const is = condition(change.after, "Applied");
   if (is?.reason !== "RestartNeeded") {
@@ -214,7 +223,10 @@ function verbOf(action: Action): string {
   return action.type === "create" || isFirstApply(action) ? "Created" : "Updated";
 }
 
-/** Omits the reason for objects that are created only because they were missing. */
+/**
+ * Describes a write for the Synced Event. The reason for the write is omitted if the object was
+ * simply missing.
+ */
 function describeWrite(action: Action): string {
   const { kind, metadata: { name } } = action.object;
   const wasMissing = isFirstApply(action) || kind === "Secret";
@@ -242,7 +254,7 @@ function transitionEvents({ before, after }: StatusChange): EventContent[] {
   if (before?.primary && after.primary && before.primary !== after.primary) {
     events.push(event("PrimaryChanged", `The primary is ${after.primary}, was ${before.primary}`));
   }
-  if (lacksMember(after) && !lacksMember(before)) {
+  if (isDegradedByLostMember(after) && !isDegradedByLostMember(before)) {
     events.push(event("Degraded", message("Degraded")));
   }
   if (changedTo("Degraded", "False") && !isStopped) {
@@ -252,8 +264,11 @@ function transitionEvents({ before, after }: StatusChange): EventContent[] {
   return events;
 }
 
-/** True if Degraded is caused by a lost member. An agent's finding has its own Event. */
-function lacksMember(status: ClusterStatus | undefined): boolean {
+/**
+ * True if the Degraded condition is True because a member was lost. It can also be True for a
+ * problem that an agent reports, but such a problem emits its own Event.
+ */
+function isDegradedByLostMember(status: ClusterStatus | undefined): boolean {
   const degraded = condition(status, "Degraded");
   return degraded?.status === "True" && !isFindingReason(degraded.reason);
 }

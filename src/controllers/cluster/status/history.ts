@@ -1,12 +1,16 @@
-// Maintains status.history: the members' latest state changes, which outlast Events. Only changes
-// of state or role are recorded, not changes of messages or counters.
+// Maintains `status.history`, which lists the members' latest state changes and keeps them after
+// Events have expired. Only changes of state or role are recorded, not changes of messages or
+// counters.
 
 import type { ClusterStatus, InstanceStatus, StateChange } from "../../../api/cluster/cluster.ts";
 import { formatTime } from "../../../base/clock.ts";
 
 export const MAX_HISTORY_ENTRIES = 20;
 
-/** The stored changes plus this reconcile's, oldest first. `now` is in milliseconds since 1970. */
+/**
+ * Returns the stored history plus the state changes seen in this reconcile, oldest first. `now` is
+ * in milliseconds since 1970.
+ */
 export function historyOf(
   before: ClusterStatus | undefined,
   instances: readonly InstanceStatus[],

@@ -1,4 +1,4 @@
-// The facts that the conditions are derived from, and the checks of the members' health that
+// The input from which a Cluster's conditions are derived, and the member health checks that
 // several conditions share.
 
 import { isFindingReason } from "../../../api/agent/findings.ts";
@@ -32,7 +32,10 @@ export type MemberSummary = {
 /** Disk problems that block commits, although the member still reports ONLINE. */
 const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
 
-/** Wait reasons that need user action or the return of a lost member, most severe first. */
+/**
+ * The reasons for an agent's wait that need user action or the return of a lost member, most severe
+ * first.
+ */
 const SEVERE_REASONS: readonly WaitReason[] = [
   "SplitBrain",
   "DataLost",
@@ -48,7 +51,7 @@ const SEVERE_REASONS: readonly WaitReason[] = [
   "ActionFailed",
 ];
 
-/** The severe wait reasons that never occur during a normal start of a stopped Cluster. */
+/** The subset of SEVERE_REASONS that never occurs during a normal start of a stopped Cluster. */
 export const PERSISTENT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
   "DataLost",
@@ -73,8 +76,8 @@ export function isStartingAfterStop(
 }
 
 /**
- * True if an absent member was in the group before. It stays true until all members are back,
- * because a recreated Pod has no report yet.
+ * True if a member that is not ONLINE has been in the group before. The result stays true until all
+ * members are back, because a recreated Pod has no report yet and would look like a new member.
  */
 export function hasLostMembers(
   { snapshot: { cluster }, absent, created }: ConditionFacts,
@@ -91,7 +94,10 @@ export function hasLostMembers(
 
 const JOIN_ACTIONS = ["create-cluster", "record-bootstrap", "add-instance"];
 
-/** True for a new member that is joining: it has data before it is ONLINE and its Pod is Ready. */
+/**
+ * True for a new member that is joining the group. Such a member already has data before it is
+ * ONLINE and Ready, and must not be mistaken for a lost member.
+ */
 function isJoining({ state, report }: Instance): boolean {
   return JOIN_ACTIONS.includes(report?.action?.type ?? "") ||
     report?.state === "Online" && state === "Recovering";
@@ -107,13 +113,15 @@ export function mostSevereReason(
 ): Reason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
-  // Agents report missing metadata as ForeignData. MetadataDamaged names the real cause.
+  // Agents report missing InnoDB Cluster metadata with the reason ForeignData. Prefer the reason
+  // MetadataDamaged, which names the real cause.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }
 
 /**
- * Describes each member that is not ONLINE, is waiting or is a read-only primary, then stuck Pods.
+ * Builds a status message about each member that is not ONLINE, is waiting, or is a read-only
+ * primary. The messages about Pods that fail to start with an outdated configuration follow.
  */
 export function describeMembers({ instances, plan: { outdated = [] } }: ConditionFacts): string {
   const clauses = instances

@@ -1,7 +1,8 @@
-// Finds the changes that have not reached every member yet, and explains how they will.
+// Finds the configuration changes that have not reached every member yet, and describes what is
+// needed to apply them.
 //
 // mysqld reads its settings at startup, so a change waits for the member's restart
-// (operations/rolling-restart.ts). Ignored settings are never pending.
+// (operations/rolling-restart.ts). Settings that the operator ignores never count as pending.
 
 import {
   type ChangeKind,
@@ -22,7 +23,7 @@ export type PendingChanges = {
 };
 
 /** Advice for the changes that a restart does not apply. */
-const ADVICE: readonly { readonly kind: ChangeKind; readonly text: string }[] = [
+const ADVICE_BY_CHANGE_KIND: readonly { readonly kind: ChangeKind; readonly text: string }[] = [
   {
     kind: "fixedAtInitialization",
     text: "A server with existing data cannot start with the new value: revert the change",
@@ -38,7 +39,7 @@ const ADVICE: readonly { readonly kind: ChangeKind; readonly text: string }[] = 
 ];
 
 export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
-  // Only members that have a Pod matter here, so no minimum number of members is passed.
+  // Pass 0 as the desired member count, because only members that have a Pod matter here.
   const instances = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot);
   const outdated = instances.flatMap(({ name, pod, report }) => {
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
@@ -68,7 +69,7 @@ export function describePendingChanges(
   const kinds = new Set(changes.map(kindOfChange));
   const sentences = [
     `Not yet applied to ${members.join(", ")}`,
-    ...ADVICE.filter(({ kind }) => kinds.has(kind)).map(({ text }) => text),
+    ...ADVICE_BY_CHANGE_KIND.filter(({ kind }) => kinds.has(kind)).map(({ text }) => text),
   ];
   if (rollout !== undefined) sentences.push(describeRollout(rollout));
   else if (changes.some(isAppliedByRestart)) sentences.push(describeManualRestart(snapshot));

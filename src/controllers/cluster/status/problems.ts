@@ -1,5 +1,6 @@
-// Collects `status.warnings`, most severe first: the agents' findings and the operator's own
-// observations. Missing members are reported by the conditions instead.
+// Collects `status.warnings`, most severe first. They include the problems that agents report
+// ("findings") and those that the operator detects itself. Missing members are reported by the
+// conditions instead.
 
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import type { Reason } from "../../../api/conditions.ts";
@@ -19,7 +20,7 @@ export type Problem = {
   readonly effect: FindingEffect;
 };
 
-type Observed = {
+type ProblemInput = {
   readonly stored: ClusterStatus | undefined;
   readonly plan: ClusterPlan;
   readonly instances: readonly Instance[];
@@ -30,10 +31,15 @@ type Observed = {
   readonly now: number;
 };
 
-const EFFECT_ORDER: readonly FindingEffect[] = ["unready", "degraded", "unapplied", "warning"];
+const EFFECTS_BY_SEVERITY: readonly FindingEffect[] = [
+  "unready",
+  "degraded",
+  "unapplied",
+  "warning",
+];
 const OOM_WARNING_DURATION_MS = 3_600_000;
 
-export function findProblems(observed: Observed): Problem[] {
+export function findProblems(observed: ProblemInput): Problem[] {
   const { archiving, instances, now, plan } = observed;
   if (plan.effective?.stopping !== undefined) return keepSchemaWarning(observed);
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
@@ -42,7 +48,7 @@ export function findProblems(observed: Observed): Problem[] {
   const problems = [
     ...restartObstacles(instances),
     ...(isArchiveBroken ? [warning(archiving.reason, archiving.message)] : []),
-    ...instances.flatMap((instance) => killedContainers(instance, now)),
+    ...instances.flatMap((instance) => outOfMemoryWarnings(instance, now)),
     ...(hasDifference ? [] : keepSchemaWarning(observed)),
     ...findings,
     ...(plan.waits ?? []).map((wait): Problem => ({ ...wait, effect: "unapplied" })),
@@ -50,22 +56,22 @@ export function findProblems(observed: Observed): Problem[] {
     ...redundancyWarnings(observed),
   ];
   return problems.toSorted((a, b) =>
-    EFFECT_ORDER.indexOf(a.effect) - EFFECT_ORDER.indexOf(b.effect)
+    EFFECTS_BY_SEVERITY.indexOf(a.effect) - EFFECTS_BY_SEVERITY.indexOf(b.effect)
   );
 }
 
 /**
- * Keeps a stored SchemasDiffer warning until an agent reports equal schemas. Only the primary's
- * agent knows of the difference, and forgets it on a restart or switchover, while one volume may
- * still hold the only copy of a table.
+ * Keeps a stored SchemasDiffer warning until an agent reports that the members' schemas are equal.
+ * Only the primary's agent knows of the difference, and it forgets the difference on a restart or
+ * switchover. The warning must stay, because one volume may still hold the only copy of a table.
  */
-function keepSchemaWarning({ instances, stored }: Observed): Problem[] {
+function keepSchemaWarning({ instances, stored }: ProblemInput): Problem[] {
   if (instances.some(({ report, state }) => state === "Online" && report?.schemasEqual)) return [];
   return (stored?.warnings ?? []).filter(({ reason }) => reason === "SchemasDiffer")
     .map(({ message }) => ({ reason: "SchemasDiffer", message, effect: "unready" }));
 }
 
-/** A finding that several members report identically is listed once. */
+/** The problems that the agents report. An identical problem on several members is listed once. */
 function findingsOf(instances: readonly Instance[]): Problem[] {
   // The last report of an agent that no longer runs says nothing about the present.
   const found = instances.filter(({ state }) => state !== "Unknown").flatMap(({ name, report }) =>
@@ -89,10 +95,10 @@ function restartObstacles(instances: readonly Instance[]): Problem[] {
 }
 
 /**
- * The agent reports when only mysqld is OOM-killed. A killed container shows only in the Pod
- * status.
+ * Warns about containers that were recently OOM-killed, which only the Pod status shows. If only
+ * the mysqld process is killed and its container survives, the agent reports that instead.
  */
-function killedContainers({ name, pod }: Instance, now: number): Problem[] {
+function outOfMemoryWarnings({ name, pod }: Instance, now: number): Problem[] {
   if (pod === undefined) return [];
   const containers = [
     { container: "mysql", field: "server" },
@@ -117,7 +123,7 @@ function backupsDisabled({ effective, verdict }: ClusterPlan): Problem[] {
   return message === undefined ? [] : [warning("BackupsDisabled", message)];
 }
 
-function redundancyWarnings({ members, plan }: Observed): Problem[] {
+function redundancyWarnings({ members, plan }: ProblemInput): Problem[] {
   const spec = plan.effective?.context.spec;
   const warnings: Problem[] = [];
   if (spec !== undefined && spec.volumeClaimTemplate === undefined) {
@@ -136,7 +142,10 @@ function warning(reason: Reason, message: string): Problem {
   return { reason, message, effect: "warning" };
 }
 
-export function withEffect(problems: readonly Problem[], ...effects: FindingEffect[]): Problem[] {
+export function filterByEffect(
+  problems: readonly Problem[],
+  ...effects: FindingEffect[]
+): Problem[] {
   return problems.filter(({ effect }) => effects.includes(effect));
 }
 

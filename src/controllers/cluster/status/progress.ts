@@ -12,7 +12,9 @@ import { describeRollout } from "./pending-changes.ts";
 
 export type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
-/** Reasons that the operator cannot resolve: the user has to change something. */
+/**
+ * Reasons of the Ready condition that make Stalled True, because only the user can resolve them.
+ */
 const STALLED_REASONS: readonly Reason[] = [
   "InvalidSpec",
   "InvalidConfig",
@@ -30,10 +32,12 @@ const STALLED_REASONS: readonly Reason[] = [
 ];
 
 /**
- * True if the plan updates the StatefulSet. Its rollout and trial then refer to the previous spec.
+ * True if the plan updates the StatefulSet. In that case, `plan.rollout` (the rolling restart) and
+ * `plan.trial` (the preflight check) still refer to the previous spec.
  */
 export function writesStatefulSet({ actions }: ClusterPlan): boolean {
-  // Mutating admission causes the same apply to be repeated occasionally. That is not an update.
+  // Compare the hashes of the applied objects. If admission control alters the StatefulSet, the
+  // operator occasionally repeats an identical apply, which does not count as an update.
   return actions.some(({ live, object }) =>
     object.kind === "StatefulSet" && fingerprintOf(object) !== fingerprintOf(live)
   );
@@ -72,7 +76,8 @@ export function deriveProgressConditions(
       Stalled: { ...stall, status: "True" },
     };
   }
-  // A Secret or ConfigMap that is missing may be created later by the same release.
+  // A missing Secret or ConfigMap counts as Reconciling, not Stalled, because the same Helm release
+  // or GitOps sync may still create it.
   const reconciling = ready.reason === "ReferenceMissing"
     ? { ...ready, status: "True" as const }
     : progressing;

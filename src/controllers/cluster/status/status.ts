@@ -1,8 +1,8 @@
 // Derives a Cluster's status from one reconcile: the snapshot, the plan, and any failed write.
 //
-// Times, the history and the last known recovery window are carried over from the stored status.
-// `bootstrap`, `recovery` and `restoredTo` are written by the agents and by restores; they are
-// never sent from here, so server-side apply keeps them.
+// Timestamps, the history and the last known recovery window are carried over from the stored
+// status. The status fields `bootstrap`, `recovery` and `restoredTo` are written by the agents and
+// by restores. The operator's status update omits them, so server-side apply keeps them.
 
 import type { Cluster, ClusterStatus } from "../../../api/cluster/cluster.ts";
 import { type Condition, type NewCondition, setCondition } from "../../../api/conditions.ts";
@@ -79,8 +79,9 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorStatus {
 }
 
 /**
- * During a switchover the new primary may report before the old one. A single-primary group has one
- * primary in each view, so of two such reports the later one counts.
+ * The members that are primary now. During a switchover, the new primary may report its role before
+ * the old primary reports its demotion. In single-primary mode, if two members claim the role in
+ * the same Group Replication view, the later report wins.
  */
 function currentPrimaries(online: readonly Instance[], { snapshot }: ReconcileOutcome): Instance[] {
   const { cluster, parsed } = snapshot;

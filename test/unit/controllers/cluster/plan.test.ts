@@ -340,6 +340,6 @@ t.test("planCluster() gives a reason for every write", async (t) => {
   t.equal(last?.reason, "spec.replicas 3 → 5");
   const unwanted = liveObjects(aCluster({ services: { primary: { annotations: { old: "1" } } } }));
   const [removal] = planCluster(aSnapshot({ live: unwanted }), OPTIONS).actions;
-  t.equal(removal?.reason, "a field is no longer wanted");
+  t.equal(removal?.reason, "a field was removed from the desired object");
   t.equal(last?.object.metadata.uid, "uid-of-StatefulSet main", "only to this very object");
 });

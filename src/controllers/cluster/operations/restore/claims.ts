@@ -1,6 +1,7 @@
-// Checks the volume claims of a Cluster with `spec.initFrom` before it has members. The first
-// member's claim records which `initFrom` was restored to it, so that a Cluster that is deleted and
-// applied again uses its retained volumes instead of restoring over them.
+// Checks the volume claims of a Cluster with `spec.initFrom` before the Cluster has members. An
+// annotation on the first member's claim records which `initFrom` was restored to that claim. A
+// Cluster that is deleted and created again therefore uses its retained volumes instead of
+// restoring over them.
 
 import type { Cluster } from "../../../../api/cluster/cluster.ts";
 import { clusters } from "../../../../api/group.ts";
@@ -14,7 +15,9 @@ import type { EffectiveSpec } from "../effective-spec.ts";
 export type ClaimsVerdict =
   /** The claims contain the data of `spec.initFrom`, and any later writes. */
   | { readonly state: "restored" }
-  /** The restore Job may run. The Job itself refuses to overwrite data on the first volume. */
+  /**
+   * The restore Job may run. The Job itself refuses to overwrite data on the first member's volume.
+   */
   | { readonly state: "free" }
   | { readonly state: "deleting" | "occupied"; readonly message: string };
 
@@ -32,8 +35,9 @@ export function classifyClaims(
   const first = claims.find(({ metadata }) => metadata.name === name);
   const restored = first?.metadata.annotations?.[INIT_FROM_ANNOTATION];
   if (restored === hashOfInitFrom(effective)) return { state: "restored" };
-  // A failed restore leaves only the first claim, so any other old claim belonged to a member.
-  const hadMembers = claims.some((claim) => claim !== first && isOlder(claim, cluster));
+  // A failed restore leaves only the first member's claim. Any other claim that is older than the
+  // Cluster must therefore have belonged to a member of an earlier Cluster.
+  const hadMembers = claims.some((claim) => claim !== first && isOlderThanCluster(claim, cluster));
   if (restored === undefined && !hadMembers) return { state: "free" };
   const message =
     `The volume claims ${namesOf(claims)} belong to an earlier Cluster of this name ` +
@@ -66,7 +70,7 @@ export function markRestored(claim: PersistentVolumeClaim, effective: EffectiveS
     resource: persistentVolumeClaims,
     object: claim,
     body: { metadata: { annotations: { [INIT_FROM_ANNOTATION]: hashOfInitFrom(effective) } } },
-    reason: "spec.initFrom was restored to it",
+    reason: "the backup in spec.initFrom was restored to this claim",
     skipAfterFailure: true,
   };
 }
@@ -75,7 +79,10 @@ function hashOfInitFrom({ context }: EffectiveSpec): string {
   return fingerprint(context.spec.initFrom ?? {});
 }
 
-/** Includes a claim of a deleted Cluster that the garbage collector has not reached yet. */
+/**
+ * True if the claim is terminating, or if it belongs to a deleted Cluster of the same name and
+ * awaits garbage collection.
+ */
 function isBeingDeleted({ metadata }: PersistentVolumeClaim, cluster: Cluster): boolean {
   return metadata.deletionTimestamp !== undefined ||
     (metadata.ownerReferences ?? []).some(({ kind, name, uid }) =>
@@ -83,7 +90,7 @@ function isBeingDeleted({ metadata }: PersistentVolumeClaim, cluster: Cluster): 
     );
 }
 
-function isOlder({ metadata }: PersistentVolumeClaim, cluster: Cluster): boolean {
+function isOlderThanCluster({ metadata }: PersistentVolumeClaim, cluster: Cluster): boolean {
   return (metadata.creationTimestamp ?? "") < (cluster.metadata.creationTimestamp ?? "");
 }
 

@@ -1,5 +1,5 @@
-// The Cluster's side of an in-place restore: the members stay stopped while a Restore replaces the
-// data on the first member's volume (controllers/restore/in-place.ts).
+// The Cluster controller's part of an in-place restore. It keeps the members stopped while a
+// Restore replaces the data on the first member's volume (controllers/restore/in-place.ts).
 
 import { RESTORE_ANNOTATION } from "../../../../api/labels.ts";
 import { podName } from "../../../../api/names.ts";
@@ -21,8 +21,9 @@ export function activeRestore({ cluster, restoring }: RestoreInput): string | un
 }
 
 /**
- * After a Restore with `previousData: Delete` each member deletes its previous data when it starts.
- * So the first member starts alone, until its agent reports a server on the restored data.
+ * True while only the first member may run. After a Restore with `previousData: Delete`, each
+ * member deletes its previous data when it starts. The other members therefore wait until the first
+ * member's agent reports that mysqld runs on the restored data.
  */
 export function startsFirstMemberAlone(
   { cluster, reports }: Pick<ClusterSnapshot, "cluster" | "reports">,

@@ -1,9 +1,10 @@
-// Initialises a Cluster from a backup (spec.initFrom). Before any member exists, a Job restores the
-// data to the first member's volume. That member starts on it (src/agent/init/scripts.ts) and
-// creates the group; the others are cloned.
+// Initialises a Cluster from a backup (`spec.initFrom`). Before any member exists, a Job restores
+// the data to the first member's volume. That member starts on the restored data
+// (src/agent/init/scripts.ts) and creates the group. The other members are cloned.
 //
-// Nothing is restored once the first claim is marked as restored, or a StatefulSet or a group
-// exists. Until then, a corrected spec starts a new Job, and a rerun finds the work already done.
+// Nothing is restored once the first member's claim is marked as restored, or a StatefulSet or a
+// group exists. Until then, correcting the spec starts a new Job. A Job that runs again after a
+// successful restore finds the work already done.
 
 import { findCondition, isTrue, type Reason } from "../../../../api/conditions.ts";
 import type { Backup } from "../../../../api/backup/backup.ts";
@@ -56,7 +57,7 @@ export function sourceOf(
 }
 
 /** A Job annotation with the hash of the spec fields that determine whether the Job can succeed. */
-const INPUTS_ANNOTATION = "mysql.oracle.com/restore-inputs";
+const INPUTS_HASH_ANNOTATION = "mysql.oracle.com/restore-inputs";
 
 /** Returns 1 for the Job NAME-restore, 2 for NAME-restore-2 and so on; 0 for any other name. */
 export function restoreJobNumber(clusterName: string, { metadata: { name } }: Job): number {
@@ -99,7 +100,8 @@ export function planRestore(
       ? parseRecoveryPoint(outcome.message)
       : undefined;
     const point = reached ?? recorded;
-    // Write the status first: it makes the API server reject further changes to spec.initFrom.
+    // Write `status.restoredTo` before marking the claim. Once that field is set, the API server
+    // rejects further changes to `spec.initFrom`.
     const actions = [
       ...reached ? [recordPoint(cluster, reached)] : [],
       markRestored(claim, effective),
@@ -137,15 +139,18 @@ function hashRestoreInputs({ userText }: ClusterSnapshot, { context }: Effective
   });
 }
 
-/** A Job that an older operator created has no hash, and is assumed to match. */
+/**
+ * True if the Job was created for this Cluster and its current spec. A Job from an older operator
+ * has no hash annotation, and is assumed to match the spec.
+ */
 function isForThisSpec(job: Job, snapshot: ClusterSnapshot, effective: EffectiveSpec): boolean {
   const { annotations, ownerReferences = [] } = job.metadata;
   if (ownerReferences.some(({ uid }) => uid !== snapshot.cluster.metadata.uid)) return false;
-  const inputs = annotations?.[INPUTS_ANNOTATION];
+  const inputs = annotations?.[INPUTS_HASH_ANNOTATION];
   return inputs === undefined || inputs === hashRestoreInputs(snapshot, effective);
 }
 
-function waitForBackup(
+function describeUnusableBackup(
   { cluster: { metadata }, parsed }: ClusterSnapshot,
   backup: Backup | undefined,
 ): Pick<RestorePlan, "reason" | "message"> {
@@ -172,8 +177,8 @@ function waitForBackup(
 }
 
 /**
- * Creates the first member's claim and a new Job. The operator has no permission to delete old
- * Jobs.
+ * Creates the first member's claim and a new restore Job. Each Job gets a new name, because the
+ * operator has no permission to delete earlier Jobs.
  */
 function startRestoreJob(
   snapshot: ClusterSnapshot,
@@ -192,7 +197,7 @@ function startRestoreJob(
     return restoreStep("BackupsDisabled", `${remedy}. ${BACKUPS_DISABLED}`);
   }
   const source = sourceOf(spec, backup);
-  if (source === undefined) return { ...waitForBackup(snapshot, backup), actions: [] };
+  if (source === undefined) return { ...describeUnusableBackup(snapshot, backup), actions: [] };
   const moved = until?.latest && describeMovedArchive(backup, sourceCluster);
   if (moved) return restoreStep("RestoreFailed", moved);
   if (missing.length > 0) return restoreStep("ReferenceMissing", missing.join(". "));
@@ -200,7 +205,7 @@ function startRestoreJob(
   const suffix = previous === undefined ? "" : `-${restoreJobNumber(clusterName, previous) + 1}`;
   const metadata = {
     ...jobMetadata(restoreJobName(clusterName) + suffix, cluster, clusterName),
-    annotations: { [INPUTS_ANNOTATION]: hashRestoreInputs(snapshot, effective) },
+    annotations: { [INPUTS_HASH_ANNOTATION]: hashRestoreInputs(snapshot, effective) },
   };
   const { template, volumeClaimTemplates } = effective.statefulSet.spec;
   const volume = volumeClaimTemplates?.[0]?.metadata?.name ?? "";
@@ -216,7 +221,8 @@ function startRestoreJob(
     reason: "the Cluster starts from a backup",
     skipAfterFailure: true,
   } as const;
-  // An earlier attempt may have failed because the volume was too small.
+  // Expand an existing claim to the size in the spec, because an earlier restore Job may have
+  // failed for lack of space.
   const size = String(wanted.spec?.resources?.requests?.["storage"] ?? 0);
   const prepare = claim === undefined
     ? [{ ...createAction, resource: persistentVolumeClaims, object: wanted }]

@@ -1,6 +1,6 @@
 // Allows the first member's claim to be deleted after a restore. Kubernetes keeps a deleted claim
-// while any Pod refers to it, even the finished Pod of a restore Job. That Pod is kept for its log
-// until the claim is deleted, and is then evicted.
+// while any Pod refers to it, even the finished Pod of a restore Job. The operator keeps that Pod
+// so that its log can be read, and evicts it only when the claim is being deleted.
 
 import { type Pod, pods } from "../../../../api/kinds.ts";
 import type { Action } from "../../../write/apply.ts";
@@ -15,7 +15,7 @@ export function isFinishedJobUsingClaim(
   return isFinished && isOfJob && claims.includes(claimName);
 }
 
-export function releaseClaim(holders: readonly Pod[] = []): Action[] {
+export function evictPodsBlockingClaimDeletion(holders: readonly Pod[] = []): Action[] {
   const reason = "the finished Job Pod blocks the deletion of a volume claim";
   return holders.map((object) => ({ type: "evict", resource: pods, object, reason }));
 }
