@@ -13,12 +13,12 @@ import {
   agentDirectoryOf,
   BUILT_IN_SETTINGS_FILE,
   caBundleFile,
-  prepareLaterStarts,
   readOptional,
   readPassword,
   renderServerFile,
   replaceFile,
   writeClientFile,
+  writeStartupSql,
 } from "./agent/init/init.ts";
 import { dataDirectory } from "./agent/init/scripts.ts";
 import { createDiskIo, type DiskIo } from "./agent/observe/disk.ts";
@@ -54,17 +54,21 @@ type InstanceContext = {
 export type AgentIo = {
   readonly exec: Exec;
   readonly open: OpenSession;
-  /** The login of the agents' account, with the Secret's previous passwords as fallbacks. */
+  /**
+   * Returns the login of the agents' MySQL account. It includes the account's previous passwords,
+   * which are tried if the current one is refused.
+   */
   readonly login: () => Promise<Login>;
   readonly agentAccount: Account;
   readonly rootAccount: Account;
   /**
-   * Writes the agents' password, once the server accepts it, for MySQL Shell and the next mysqld.
+   * Writes the agents' password to the files that MySQL Shell and the next mysqld start read. Call
+   * it only after the local server has accepted the password.
    */
   readonly adoptPassword: (password: Secret) => Promise<void>;
   /** Resolves to undefined if the Cluster has no metrics exporter. */
   readonly readExporterPassword: () => Promise<Secret | undefined>;
-  /** Whether mysqld.sh has a mysqld process running. */
+  /** Whether the mysqld process is running, as recorded by its wrapper script mysqld.sh. */
   readonly isRunning: () => Promise<boolean>;
   readonly countRestarts: () => number;
   readonly saveErrant: PerformOptions["saveErrant"];
@@ -73,7 +77,7 @@ export type AgentIo = {
   readonly openArchive: () => Promise<ArchiveLocation | undefined>;
   readonly disk: DiskIo;
   readonly serverFiles: ServerFiles;
-  /** Absent for servers without grant tables, as in the simulation. */
+  /** Reads accounts from the grant tables. Absent in the simulation, which has no such tables. */
   readonly readAccounts?: typeof readAccounts;
 };
 
@@ -83,7 +87,7 @@ export function createAgentIo(
   const { runDirectory, volumeDirectory } = config;
   const agentDirectory = agentDirectoryOf(config);
   const places = { volumeDirectory, dataDirectory: dataDirectory(config) };
-  const accountOf = (user: string, passwordFile: string, historyFile: string): Account => ({
+  const createAccount = (user: string, passwordFile: string, historyFile: string): Account => ({
     login: async () => ({
       user,
       password: new Secret(await readPassword(passwordFile)),
@@ -94,7 +98,7 @@ export function createAgentIo(
       write: (passwords) => replaceFile(historyFile, JSON.stringify(passwords), 0o600),
     },
   });
-  const agentAccount = accountOf(
+  const agentAccount = createAccount(
     AGENT_USER,
     config.agentPasswordFile,
     `${agentDirectory}/agent-passwords.json`,
@@ -106,7 +110,11 @@ export function createAgentIo(
       history: new EncryptedPasswordHistory({ account, agents: agentAccount, file, log }),
     };
   };
-  const root = accountOf("root", config.rootPasswordFile, `${agentDirectory}/root-passwords.json`);
+  const root = createAccount(
+    "root",
+    config.rootPasswordFile,
+    `${agentDirectory}/root-passwords.json`,
+  );
   return {
     exec: withLogSizeLimit(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
     open: openSession,
@@ -123,7 +131,7 @@ export function createAgentIo(
     rootAccount: withPersistentHistory(root, "root"),
     adoptPassword: async (password) => {
       await writeClientFile({ runDirectory, agentDirectory, settings }, password.reveal());
-      await prepareLaterStarts({ runDirectory, settings }, password.reveal());
+      await writeStartupSql({ runDirectory, settings }, password.reveal());
     },
     readExporterPassword: async () => {
       const text = await readOptional(config.exporterPasswordFile);
@@ -139,8 +147,9 @@ export function createAgentIo(
     openArchive: () => openArchive({ clock, config, identity, settings }, log),
     disk: createDiskIo(volumeDirectory),
     serverFiles: async () => ({
-      // Hash the files before they are compared. If one changes in between, the hash is outdated,
-      // so the operator ignores this result and waits for the next poll.
+      // `by` tells the operator which version of the mounted configuration this result is for.
+      // Compute this hash before reading the files below. If the configuration changes in between,
+      // the result carries the old hash, so the operator ignores it and waits for the next poll.
       by: hashConfigTexts(
         await readFile(`${config.configDirectory}/${SETTINGS_FILE}`, "utf8"),
         await readOptional(config.userConfigFile),
@@ -164,7 +173,10 @@ export function createAgentIo(
   };
 }
 
-/** How long one storage request is retried. The next round repeats a failed upload anyway. */
+/**
+ * How long a failing request to the archive's storage is retried. The limit can be short, because
+ * the archive task repeats a failed upload on its next run.
+ */
 const ARCHIVE_RETRY_TIMEOUT_MS = 20_000;
 
 async function openArchive(
@@ -190,7 +202,10 @@ async function openArchive(
   };
 }
 
-/** Reads the CA bundle. In an older Pod it does not exist until the certificates task has run. */
+/**
+ * Reads the bundle of trusted CA certificates, or the mounted ca.crt if there is no bundle. A Pod
+ * that an older operator created has no bundle until tasks/certificates.ts writes one.
+ */
 async function readCaBundle(config: AgentConfig): Promise<string> {
   const mounted = () => readFile(`${config.tlsDirectory}/ca.crt`, "utf8");
   return await readFile(caBundleFile(agentDirectoryOf(config)), "utf8").catch(mounted);
@@ -217,8 +232,8 @@ export async function readSettings(config: AgentConfig): Promise<AgentSettings> 
 }
 
 /**
- * Reads a small file on the memory volume; "" if it does not exist. The read is synchronous because
- * it is frequent, and the thread pool would cost more than the read itself.
+ * Reads a small file on a memory-backed volume. Returns "" if the file does not exist. The read is
+ * synchronous because it is frequent, and Node's thread pool would cost more than the read itself.
  */
 function readSmallFile(file: string): string {
   return existsSync(file) ? readFileSync(file, "utf8") : "";

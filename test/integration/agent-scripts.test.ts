@@ -10,7 +10,7 @@ import {
   renderOwnerFile,
   renderServerScript,
 } from "../../src/agent/init/scripts.ts";
-import { DRAIN_OFFERED, DRAIN_REQUESTED } from "../../src/agent/init/stop-signal.ts";
+import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../../src/agent/init/stop-signal.ts";
 
 const MARK = { cluster: "db/main", clusterUid: "uid", pod: "main-0" };
 const LIMIT_MS = 20_000;
@@ -298,13 +298,13 @@ t.test("mysqld.sh passes SIGTERM on only after the agent has drained the Pod", a
   const { root, run } = place(t);
   const exists = (file: string) => () => Promise.resolve(existsSync(join(root, file)) || "not yet");
   writeFileSync(join(root, "ends"), "wait\n");
-  writeFileSync(join(root, "run", DRAIN_OFFERED), "");
+  writeFileSync(join(root, "run", DRAIN_OFFERED_FILE), "");
   const { child, ended } = run("mysqld.sh");
   await waitFor("mysqld runs", LIMIT_MS, exists("waiting"));
   child.kill("SIGTERM");
-  await waitFor("the request to drain", LIMIT_MS, exists(`run/${DRAIN_REQUESTED}`));
+  await waitFor("the request to drain", LIMIT_MS, exists(`run/${DRAIN_REQUESTED_FILE}`));
   t.notMatch(read(root, "runs"), /stopped/);
-  rmSync(join(root, "run", DRAIN_REQUESTED));
+  rmSync(join(root, "run", DRAIN_REQUESTED_FILE));
   t.equal((await ended).code, 0);
   t.match(read(root, "runs"), /stopped/);
 });

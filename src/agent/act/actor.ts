@@ -1,8 +1,9 @@
-// Runs at most one action at a time, in the background, so that observations, probes and role
-// labels stay current. After acquiring the Lease it observes and decides again, and acts only if
-// the action type is unchanged. Even START GROUP_REPLICATION on the local server takes the Lease:
-// MySQL Shell resets all recovery passwords whenever it adds a member, and a concurrent START would
-// be refused for a minute.
+// Runs at most one action at a time. Actions run in the background, so that observations, probes
+// and role labels stay current. After acquiring the Cluster's Lease, the actor observes and decides
+// again, and acts only if the action type is unchanged.
+//
+// Even START GROUP_REPLICATION on the local server takes the Lease. MySQL Shell resets all recovery
+// passwords whenever it adds a member, and a START at the same time would be refused for a minute.
 //
 // The actor also tracks failures and their backoff. The actions themselves are in perform.ts.
 
@@ -22,7 +23,8 @@ import { ActionError, type Permit, SwitchoverPostponed } from "./call.ts";
 export type ActorOptions = {
   readonly lease: LeaseLock;
   /**
-   * Observes everything again. "withoutApi" uses the cached Cluster.
+   * Observes the local server and the peers again. "withApi" also reads the Cluster again, and
+   * "withoutApi" uses the cached Cluster.
    * @throws with "withApi", if the API server does not answer
    */
   readonly observeAgain: (how: "withApi" | "withoutApi", signal: AbortSignal) => Promise<Facts>;
@@ -41,15 +43,18 @@ export type RunningAction = {
   readonly attempt: number;
 };
 
-const LEASE_RETRY_MS = 700;
-const RETRY = { baseMs: 1_000, maxMs: 60_000, jitter: 0.3 };
+const LEASE_RETRY_DELAY_MS = 700;
+const RETRY_BACKOFF = { baseMs: 1_000, maxMs: 60_000, jitter: 0.3 };
 /** Initial backoff for failures that a retry is unlikely to fix. */
 const PERSISTENT_BACKOFF_MS = 30_000;
-/** Initial backoff when a server is unreachable. Such failures do not increase it. */
+/** Initial backoff when a server is unreachable. The backoff does not grow with such failures. */
 const UNREACHABLE_BACKOFF_MS = 2_000;
-/** Pause after a blocked switchover, long enough for the periodic check to see the blocker. */
-const BLOCKED_SWITCHOVER_PAUSE_MS = 3_000;
-const PERSISTENT_FAILURES: ReadonlySet<string> = new Set([
+/**
+ * Delay before a blocked switchover is retried. It gives the periodic check in
+ * tasks/switchover-check.ts time to find the blocking connection.
+ */
+const SWITCHOVER_RETRY_DELAY_MS = 3_000;
+const PERSISTENT_FAILURE_KINDS: ReadonlySet<string> = new Set([
   "incompatible",
   "denied",
   "usage",
@@ -68,7 +73,10 @@ export class Actor {
   #performing = false;
   #endedAt = -Infinity;
   #isSwitchoverBlocked = false;
-  /** Reported as a finding, since a member stays `steady` while a maintenance action fails. */
+  /**
+   * The action of a healthy member that keeps failing, if any. It is reported as a separate
+   * warning, because the member's state remains "steady" meanwhile.
+   */
   #failingMaintenance: { readonly type: string; readonly failure: RepeatedFailure } | undefined;
 
   constructor(options: ActorOptions) {
@@ -85,9 +93,9 @@ export class Actor {
     return this.#failingMaintenance?.failure.findings ?? [];
   }
 
-  /** Records whether the last check found the switchover blocked. */
-  setSwitchoverBlocked(isHeld: boolean): void {
-    this.#isSwitchoverBlocked = isHeld;
+  /** Records whether the periodic check found that the pending switchover is blocked. */
+  setSwitchoverBlocked(isBlocked: boolean): void {
+    this.#isSwitchoverBlocked = isBlocked;
   }
 
   /** The action in progress, if any. */
@@ -128,7 +136,7 @@ export class Actor {
       return;
     }
     const now = this.#options.clock.monotonic();
-    if (this.#leaseHolder !== undefined && now - this.#leaseTriedAt < LEASE_RETRY_MS) return;
+    if (this.#leaseHolder !== undefined && now - this.#leaseTriedAt < LEASE_RETRY_DELAY_MS) return;
     const attempt = (this.#history.failures[action.type] ?? 0) + 1;
     const since = formatTime(this.#options.clock.now());
     this.#running = { type: action.type, since, attempt };
@@ -172,12 +180,13 @@ export class Actor {
 
   #postpone({ message }: SwitchoverPostponed): void {
     const { clock, log } = this.#options;
-    // The entry in `failures` keeps `startIfIdle` from resetting the pause.
+    // Add an entry for "set-primary" to `failures`. Without one, `startIfIdle` would reset the
+    // history, and with it the retry delay.
     const failures = { "set-primary": 0, ...this.#history.failures };
     this.#history = {
       ...this.#history,
       failures,
-      retryAt: clock.monotonic() + BLOCKED_SWITCHOVER_PAUSE_MS,
+      retryAt: clock.monotonic() + SWITCHOVER_RETRY_DELAY_MS,
     };
     log.info("switchover held", { reason: message });
   }
@@ -186,7 +195,8 @@ export class Actor {
     const { lease, observeAgain } = this.#options;
     this.#leaseTriedAt = this.#options.clock.monotonic();
     // START GROUP_REPLICATION goes ahead without the Lease if the API server is down, so that a
-    // member can still rejoin. No other agent can keep the Lease for long in that case.
+    // member can still rejoin. No other agent can keep the Lease for long then, because it cannot
+    // renew it.
     const proceedWithoutLease = (error: unknown): "withoutLease" => {
       if (action.type === "start-group-replication" && !signal.aborted) return "withoutLease";
       throw error;
@@ -222,7 +232,9 @@ export class Actor {
     const { attempt } = this.#running ?? { attempt: 1 };
     this.#options.log.info("instance action begins", { ...action, action: action.type, attempt });
     this.#hasStarted = true;
-    // START and maintenance actions never make the server writable, so the guard stays active.
+    // While `#performing` is true, guard.ts does not enforce super_read_only. START
+    // GROUP_REPLICATION and a healthy member's actions never make the server writable, so they
+    // leave it false.
     this.#performing = action.type !== "start-group-replication" && !isMaintenance(action);
     try {
       await this.#options.perform(action, facts, permit);
@@ -241,9 +253,12 @@ export class Actor {
     // connections.
     const isCounted = this.#hasStarted && kind !== "unreachable";
     const failures = (this.#history.failures[action.type] ?? 0) + (isCounted ? 1 : 0);
-    const retry = PERSISTENT_FAILURES.has(kind)
-      ? { ...RETRY, baseMs: PERSISTENT_BACKOFF_MS }
-      : { ...RETRY, baseMs: kind === "unreachable" ? UNREACHABLE_BACKOFF_MS : RETRY.baseMs };
+    const retry = PERSISTENT_FAILURE_KINDS.has(kind)
+      ? { ...RETRY_BACKOFF, baseMs: PERSISTENT_BACKOFF_MS }
+      : {
+        ...RETRY_BACKOFF,
+        baseMs: kind === "unreachable" ? UNREACHABLE_BACKOFF_MS : RETRY_BACKOFF.baseMs,
+      };
     const delayMs = backoffDelay(failures - 1, retry, () => clock.random());
     const lastFailure = describeError(error);
     this.#history = {

@@ -10,19 +10,21 @@ import type { Session } from "../../mysql/session.ts";
 import { startApplier, stopApplier } from "../../mysql/statements.ts";
 import { ActionError, assertLeaseHeld, type Permit } from "./call.ts";
 
-/** An applier that commits nothing for this long is reported. */
-const STALLED_SECONDS = 60;
+/** The action fails if the applier commits nothing for this long. */
+const STALL_TIMEOUT_SECONDS = 60;
 
-/** Returns when everything received is executed. @throws ActionError, SqlError */
+/**
+ * Applies the relay log until every received transaction is executed. @throws ActionError, SqlError
+ */
 export async function applyReceived(session: Session, permit: Permit): Promise<void> {
   assertLeaseHeld(permit);
   await startApplier(session);
   let backlog = await readBacklog(session);
   let idleSeconds = 0;
   while (backlog.gtids !== "") {
-    if (!backlog.isApplying || idleSeconds >= STALLED_SECONDS) {
+    if (!backlog.isApplying || idleSeconds >= STALL_TIMEOUT_SECONDS) {
       const cause = backlog.isApplying
-        ? `the applier has committed nothing for ${STALLED_SECONDS} s`
+        ? `the applier has committed nothing for ${STALL_TIMEOUT_SECONDS} s`
         : await readApplierError(session) ?? "the applier has stopped";
       const rest = describeGtidSet(backlog.gtids);
       throw new ActionError("other", `the received transactions ${rest} are not applied: ${cause}`);

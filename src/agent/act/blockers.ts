@@ -1,5 +1,6 @@
-// Finds and kills the connections that would block a switchover. It connects to the primary, which
-// is a peer when this member takes over for an agent upgrade.
+// Finds and kills the client connections ("blockers") on the primary that would block a switchover.
+// The primary is usually the local server. It is a peer when this member promotes itself ahead of
+// an agent upgrade.
 
 import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
@@ -23,12 +24,18 @@ export type BlockerOptions = Uses<"identity" | "open" | "login" | "clock" | "log
   readonly rootAccount: { readonly login: () => Promise<Login> };
 };
 
-const TIMEOUT_MS = 3_000;
-const POLL_MS = 100;
-/** Maximum lag of the target. A new primary blocks writes until it has applied its backlog. */
+const SQL_TIMEOUT_MS = 3_000;
+const POLL_INTERVAL_MS = 100;
+/**
+ * The maximum replication lag of the member to be promoted. A new primary blocks writes until it
+ * has applied its backlog.
+ */
 const MAX_LAG_SECONDS = 2;
 
-/** Finds and kills blockers on one primary. Its sessions stay open until close(). */
+/**
+ * Finds and kills the connections that block a switchover on one primary. The sessions that this
+ * class opens stay open until close().
+ */
 export class Blockers {
   readonly #options: BlockerOptions;
   readonly #primary: ViewMember;
@@ -59,9 +66,11 @@ export class Blockers {
   }
 
   /**
-   * Kills the blockers before a switchover. Returns those from the first call that remain, since a
-   * killed statement blocks until it is rolled back. Later blockers are killed while still small
-   * and are not waited for, as an application may keep retrying. @throws SqlError
+   * Kills the connections that would block a switchover. Call it repeatedly until it returns an
+   * empty list: a killed statement keeps blocking until it is rolled back. Only connections that
+   * the first call found are returned. Later ones are killed early and not waited for, because an
+   * application may keep retrying.
+   * @throws SqlError
    */
   async end(): Promise<readonly Blocker[]> {
     const blockers = await this.#find();
@@ -70,7 +79,7 @@ export class Blockers {
     return blockers.filter(({ id }) => first.has(id));
   }
 
-  /** Kills every new blocker during a switchover, until close(). Never throws. */
+  /** Keeps killing connections that block the running switchover, until close(). Never throws. */
   async keepKilling(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#options;
     let refusingSince: number | undefined;
@@ -87,7 +96,7 @@ export class Blockers {
         if (err !== failure && !this.#isClosed) log.warn("cannot end blocking clients", { err });
         failure = err;
       }
-      await clock.sleep(POLL_MS, signal).catch(() => {}); // an abort ends the loop
+      await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop
     }
   }
 
@@ -107,7 +116,8 @@ export class Blockers {
       try {
         await killConnection(await this.#session(this.#primary), blocker.id);
       } catch (error) {
-        // With an older agent on the primary, the agent account may not kill root's connections.
+        // Retry as root. If the primary has an older agent, the agent's account may lack the
+        // privilege to kill root's connections.
         if (sqlErrno(error) !== KILL_DENIED) throw error;
         await killConnection(await this.#session(this.#primary, rootAccount.login), blocker.id);
       }
@@ -126,8 +136,8 @@ export class Blockers {
     const session = await open({
       server: isLocal ? identity.local : { host: member.host, port: member.port },
       login,
-      connectTimeoutMs: TIMEOUT_MS,
-      queryTimeoutMs: TIMEOUT_MS,
+      connectTimeoutMs: SQL_TIMEOUT_MS,
+      queryTimeoutMs: SQL_TIMEOUT_MS,
       clock,
     });
     this.#sessions.set(key, session);

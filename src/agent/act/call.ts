@@ -5,7 +5,7 @@ import type { ShellCall } from "../../mysql/shell/request.ts";
 import type { ShellFailureKind } from "../../mysql/shell/failure.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { Uses } from "../context.ts";
-import type { Facts, UpView } from "../decide/facts.ts";
+import type { Facts, UpState } from "../decide/facts.ts";
 import type { ClusterReader } from "../observe/cluster.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
@@ -17,15 +17,17 @@ export type PerformOptions = Uses<"identity" | "shell" | "log"> & {
   readonly cluster: ClusterReader;
   /** Saves the transactions that a clone will discard, and returns the directory. */
   readonly saveErrant: (session: Session, discarded: Discarded) => Promise<string>;
-  /** How to reach the primary for join heartbeats. */
+  /**
+   * How to connect to the primary to write no-op transactions during a join (join-heartbeat.ts).
+   */
   readonly heartbeat: PeerOptions;
-  /** Makes the member at that address the primary. @throws SwitchoverPostponed */
+  /** Makes the member at the address `request.to` the primary. @throws SwitchoverPostponed */
   readonly switchOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
 };
 
 export type SwitchoverRequest = { readonly to: string; readonly force?: boolean };
 
-/** An optional switchover was postponed. This is not a failure. */
+/** Thrown when a switchover is postponed because it would block writes. It is not a failure. */
 export class SwitchoverPostponed extends Error {
   override readonly name = "SwitchoverPostponed";
   readonly code = "AGENT_ACTION";
@@ -53,7 +55,10 @@ export type Permit = {
 
 export type ActionContext = { options: PerformOptions; permit: Permit };
 
-/** MySQL Shell calls that make members join a group. For these, `via` is the primary. */
+/**
+ * The MySQL Shell calls that make members join a group. They always connect to the primary, or to
+ * the server that becomes the primary.
+ */
 const JOINING_CALLS = new Set<string>(["add-instance", "rejoin-instance", "reboot-cluster"]);
 
 /** Runs MySQL Shell, connected to the address `via`. @throws ActionError */
@@ -81,7 +86,7 @@ export function assertLeaseHeld(permit: Permit): void {
   }
 }
 
-export function upView(facts: Facts): UpView {
+export function requireServerUp(facts: Facts): UpState {
   if (facts.local.server === "up") return facts.local;
   throw new ActionError("other", "mysqld no longer answers");
 }

@@ -9,17 +9,20 @@ import { isOnline, rejectsClients } from "../decide/facts.ts";
 
 type Attempt = { done: boolean; session?: Session | undefined };
 
-/** Tracks the backlog each time the local server is ONLINE but still fenced. */
+/** Checks whether a server that is ONLINE, but still refuses clients, has applied its backlog. */
 export class CatchUp {
   readonly #open: () => Promise<Session>;
-  /** The running or finished attempt. Each rejoin starts a new one. */
+  /** The current check, running or finished. A new check starts each time the server rejoins. */
   #attempt: Attempt | undefined;
 
   constructor(open: () => Promise<Session>) {
     this.#open = open;
   }
 
-  /** Whether a member that is ONLINE and fenced has caught up. Never blocks. */
+  /**
+   * Whether a member that is ONLINE and still refuses clients has applied its backlog. Never
+   * blocks.
+   */
   check(member: MemberFacts): boolean {
     if (!isOnline(member) || !rejectsClients(member)) {
       this.close();

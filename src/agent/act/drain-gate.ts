@@ -12,7 +12,7 @@ import { type Pod, pods } from "../../api/kinds.ts";
 import { startDeadline } from "../../base/clock.ts";
 import { describeError, isAbort } from "../../base/errors.ts";
 import type { Uses } from "../context.ts";
-import { DRAIN_OFFERED, DRAIN_REQUESTED } from "../init/stop-signal.ts";
+import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../init/stop-signal.ts";
 import { sharedRead } from "../shared-read.ts";
 
 export type DrainGateOptions = Uses<"identity" | "client" | "clock" | "log"> & {
@@ -23,11 +23,14 @@ export type DrainGateOptions = Uses<"identity" | "client" | "clock" | "log"> & {
 };
 export type DrainAnswer = { readonly status: number; readonly body: string };
 
-/** Timeout for reading the Pod, including retries. It uses up part of the Pod's grace period. */
+/** Timeout for reading the Pod, including retries. This time counts against the grace period. */
 const READ_TIMEOUT_MS = 5_000;
-/** How long after a refusal the agent watches for SIGTERM, which normally follows at once. */
-const OFFER_MS = 30_000;
-const POLL_MS = 100;
+/**
+ * How long the agent watches for SIGTERM after it has refused a request for /drain. If the request
+ * came from the kubelet, SIGTERM normally follows at once.
+ */
+const SIGTERM_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 100;
 
 /** True if the Pod with this uid is being deleted or no longer exists. "" matches any uid. */
 export function isTerminating(pod: Pod | undefined, uid: string): boolean {
@@ -38,21 +41,21 @@ export function isTerminating(pod: Pod | undefined, uid: string): boolean {
 export class DrainGate {
   readonly #options: DrainGateOptions;
   readonly #lifetime: AbortSignal;
-  readonly #offer: string;
-  readonly #request: string;
+  readonly #offerFile: string;
+  readonly #requestFile: string;
   readonly #readRefusal: () => Promise<string | undefined>;
   #draining: Promise<string> | undefined;
-  /** Set while the agent watches for SIGTERM. */
-  #offeredUntil: number | undefined;
+  /** When the agent will stop watching for SIGTERM. Undefined while it is not watching. */
+  #watchDeadline: number | undefined;
 
   constructor(options: DrainGateOptions, lifetime: AbortSignal) {
     this.#options = options;
     this.#lifetime = lifetime;
-    this.#offer = `${options.runDirectory}/${DRAIN_OFFERED}`;
-    this.#request = `${options.runDirectory}/${DRAIN_REQUESTED}`;
-    this.#readRefusal = sharedRead(options.clock, () => this.#refusal());
-    // mysqld.sh must not wait for an agent that was killed.
-    this.#withdraw();
+    this.#offerFile = `${options.runDirectory}/${DRAIN_OFFERED_FILE}`;
+    this.#requestFile = `${options.runDirectory}/${DRAIN_REQUESTED_FILE}`;
+    this.#readRefusal = sharedRead(options.clock, () => this.#findRefusalReason());
+    // Remove any files that a killed agent left behind, or mysqld.sh would wait for that agent.
+    this.#removeSignalFiles();
   }
 
   /** The answer to GET /drain: 200 after draining, or 403. */
@@ -67,7 +70,7 @@ export class DrainGate {
   }
 
   /** Why the request is refused; undefined if the API server shows that the Pod is terminating. */
-  async #refusal(): Promise<string | undefined> {
+  async #findRefusalReason(): Promise<string | undefined> {
     const { client, clock, identity: { namespace, podName: name, podUid }, log } = this.#options;
     const deadline = startDeadline(clock, READ_TIMEOUT_MS);
     try {
@@ -88,8 +91,8 @@ export class DrainGate {
 
   #offerDrain(reason: string): void {
     const { clock, log } = this.#options;
-    const isWatching = this.#offeredUntil !== undefined;
-    this.#offeredUntil = clock.monotonic() + OFFER_MS;
+    const isWatching = this.#watchDeadline !== undefined;
+    this.#watchDeadline = clock.monotonic() + SIGTERM_TIMEOUT_MS;
     if (isWatching) return;
     log.warn("drain request refused; the Pod is drained only if mysqld receives SIGTERM", {
       reason,
@@ -102,20 +105,21 @@ export class DrainGate {
   async #watchForSigterm(): Promise<void> {
     const { clock } = this.#options;
     try {
-      writeFileSync(this.#offer, "");
-      while (existsSync(this.#offer) && clock.monotonic() < (this.#offeredUntil ?? 0)) {
-        await clock.sleep(POLL_MS, this.#lifetime);
+      writeFileSync(this.#offerFile, "");
+      while (existsSync(this.#offerFile) && clock.monotonic() < (this.#watchDeadline ?? 0)) {
+        await clock.sleep(POLL_INTERVAL_MS, this.#lifetime);
       }
-      // Remove the file before the last check, so that mysqld.sh cannot rename it unnoticed.
-      rmSync(this.#offer, { force: true });
-      if (existsSync(this.#request)) await this.#drain();
+      // Remove the file "drain.offered" before checking for "drain.requested". Otherwise mysqld.sh
+      // could rename the file after the check, and its request would be missed.
+      rmSync(this.#offerFile, { force: true });
+      if (existsSync(this.#requestFile)) await this.#drain();
     } finally {
-      this.#offeredUntil = undefined;
-      this.#withdraw();
+      this.#watchDeadline = undefined;
+      this.#removeSignalFiles();
     }
   }
 
-  #withdraw(): void {
-    for (const file of [this.#offer, this.#request]) rmSync(file, { force: true });
+  #removeSignalFiles(): void {
+    for (const file of [this.#offerFile, this.#requestFile]) rmSync(file, { force: true });
   }
 }

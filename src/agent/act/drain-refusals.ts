@@ -3,15 +3,19 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 
-/** Delay before reporting. The kubelet's request can be refused too, but SIGTERM follows it. */
-const SIGTERM_MS = 5_000;
 /**
- * How long the finding lasts. Callers are not authenticated, so this limits them to causing two
- * report updates in this time.
+ * Delay before a refused request is reported. The kubelet's own request can be refused too. SIGTERM
+ * then follows within this time and starts a drain, which cancels the report.
  */
-const REPORTED_MS = 10 * 60_000;
+const WARNING_DELAY_MS = 5_000;
+/**
+ * How long the "DrainRefused" warning stays after the last refused request. Callers are not
+ * authenticated, and a long duration keeps them from causing more than two updates of the instance
+ * report in this time.
+ */
+const WARNING_DURATION_MS = 10 * 60_000;
 
-const FINDING: Finding = {
+const DRAIN_REFUSED_WARNING: Finding = {
   reason: "DrainRefused",
   message: "the agent was asked for /drain although its Pod is not stopping, and refused. Only " +
     "the kubelet should call it: find the client, or close the agent's port with a NetworkPolicy",
@@ -28,12 +32,14 @@ export class DrainRefusals {
 
   get findings(): readonly Finding[] {
     const now = this.#clock.monotonic();
-    return now - this.#firstAt >= SIGTERM_MS && now - this.#lastAt < REPORTED_MS ? [FINDING] : [];
+    return now - this.#firstAt >= WARNING_DELAY_MS && now - this.#lastAt < WARNING_DURATION_MS
+      ? [DRAIN_REFUSED_WARNING]
+      : [];
   }
 
   noteRefused(): void {
     const now = this.#clock.monotonic();
-    if (now - this.#lastAt >= REPORTED_MS) this.#firstAt = now;
+    if (now - this.#lastAt >= WARNING_DURATION_MS) this.#firstAt = now;
     this.#lastAt = now;
   }
 

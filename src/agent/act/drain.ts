@@ -1,9 +1,9 @@
-// Drains a stopping Pod (drain-gate.ts verifies that it is stopping): performs a switchover, moves
-// the primary Service and fences clients. On timeout, or if no member can take over, it skips the
-// switchover, and the group elects a primary when mysqld stops.
+// Drains a Pod that is stopping: performs a switchover, points the primary Service at the new
+// primary and disconnects clients. drain-gate.ts first verifies that the Pod is stopping. On
+// timeout, or if no member can take over, the group elects a primary when mysqld stops.
 //
-// This file also performs optional switchovers. Those wait while a client would block them, whereas
-// a drain kills that client's connection.
+// This file also performs the switchovers for a user's request, a scale-down or an agent upgrade.
+// Those wait while a client would block them, whereas a drain kills that client's connection.
 
 import { startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -12,18 +12,18 @@ import type { ViewMember } from "../../mysql/queries.ts";
 import { isConnectionLimitError, sqlErrno } from "../../mysql/session.ts";
 import { address } from "../../mysql/shell/request.ts";
 import type { Uses } from "../context.ts";
-import { TRANSACTIONS_SECONDS } from "../decide/blockers.ts";
-import { addressOf, isPrimary, type LocalView, ownRow, primariesOf } from "../decide/facts.ts";
+import { TRANSACTION_TIMEOUT_SECONDS } from "../decide/blockers.ts";
+import { addressOf, isPrimary, type LocalState, ownRow, primariesOf } from "../decide/facts.ts";
 import type { Roles } from "../publish/roles.ts";
 import { ownEndpoint, podOfMember } from "../settings.ts";
 import type { Blockers } from "./blockers.ts";
 import { ActionError, SwitchoverPostponed, type SwitchoverRequest } from "./call.ts";
 import { DrainRefusals } from "./drain-refusals.ts";
 
-type DrainParts = "identity" | "multiPrimary" | "lease" | "shell" | "client" | "clock" | "log";
-export type DrainOptions = Uses<DrainParts> & {
+type Dependencies = "identity" | "multiPrimary" | "lease" | "shell" | "client" | "clock" | "log";
+export type DrainOptions = Uses<Dependencies> & {
   readonly roles: Roles;
-  readonly observe: (signal: AbortSignal) => Promise<LocalView>;
+  readonly observe: (signal: AbortSignal) => Promise<LocalState>;
   readonly blockersOf: (primary: ViewMember) => Blockers;
   /** Kills the application connections on the local server. */
   readonly endClients: () => Promise<unknown>;
@@ -33,28 +33,32 @@ export type DrainOptions = Uses<DrainParts> & {
 
 /** Timeout for the entire drain. The Pod's grace period must also cover mysqld's shutdown. */
 const DRAIN_TIMEOUT_MS = 45_000;
-const POLL_MS = 200;
+const POLL_INTERVAL_MS = 200;
 /**
- * Delay between the Pod's deletion and the switchover. kube-proxy applies an EndpointSlice change
- * at once, but then pauses for 1 s (the default minSyncPeriod for iptables and nftables). Deleting
- * this Pod is one such change, and the other Pods of a drained node cause a second sync. The
- * Service's move to the new primary must not queue behind those.
+ * Delay between the Pod's deletion and the switchover, so that kube-proxy can apply the primary
+ * Service's new target at once. After each EndpointSlice change, kube-proxy pauses for 1 s (the
+ * default minSyncPeriod for iptables and nftables). Deleting this Pod causes one such pause, and
+ * the other Pods of a drained node cause a second.
  */
 const KUBE_PROXY_DELAY_MS = 2_500;
-/** A shorter grace period leaves no time for optional waits. */
-const SHORT_GRACE_SECONDS = 30;
+/** With a shorter termination grace period than this, the drain skips or shortens its waits. */
+const MIN_LONG_GRACE_SECONDS = 30;
 /**
- * Timeout for rollbacks and for the new primary to catch up. Other clients keep writing meanwhile.
+ * How long to wait, before a switchover, for killed statements to roll back and for the future
+ * primary to catch up. Other clients keep writing meanwhile.
  */
 const PREPARE_TIMEOUT_MS = 25_000;
 const SHORT_PREPARE_TIMEOUT_MS = 2_000;
-const ROLLING_BACK = "a killed statement is still being rolled back";
-/** MySQL Shell may hit max_connections on a member before its agent has opened the reserve. */
-const SHELL_TRIES = 3;
-const CONFIRM_EVERY_MS = 50;
+const ROLLBACK_PENDING_MESSAGE = "a killed statement is still being rolled back";
+/**
+ * MySQL Shell is retried, because it can hit max_connections on a member before that member's agent
+ * has raised the limit.
+ */
+const MAX_SHELL_ATTEMPTS = 3;
+const PRIMARY_POLL_INTERVAL_MS = 50;
 /** How long to wait for the new primary after MySQL Shell has exited. */
-const CONFIRM_TIMEOUT_MS = 5_000;
-/** If mysqld is still running after this long, the stop did not happen and clients may return. */
+const NEW_PRIMARY_TIMEOUT_MS = 5_000;
+/** Clients are refused for this long after a drain, in case mysqld does not stop after all. */
 const FENCE_DURATION_MS = 60_000;
 
 export class Drainer {
@@ -78,7 +82,7 @@ export class Drainer {
     return this.#options.clock.monotonic() - this.#fencedAt < FENCE_DURATION_MS;
   }
 
-  /** Call when mysqld has stopped, so that the next mysqld may admit clients. */
+  /** Call when mysqld has stopped, so that clients are admitted again after it restarts. */
   noteStopped(): void {
     this.#fencedAt = -Infinity;
   }
@@ -101,7 +105,8 @@ export class Drainer {
     return result;
   }
 
-  // On shutdown, mysqld leaves the group before it closes connections, which allows stale reads.
+  // Disconnects and refuses clients. On shutdown, mysqld leaves the group before it closes
+  // connections, so clients could otherwise read stale data.
   async #fenceClients(): Promise<void> {
     const { clock, close, log } = this.#options;
     this.#fencedAt = clock.monotonic();
@@ -115,7 +120,7 @@ export class Drainer {
     for (let first = true, tries = 1;; first = false) {
       const local = await observe(signal);
       if (local.server !== "up" || !isPrimary(local.member)) return "not the primary";
-      if (candidatesOf(local).length === 0) return "no other ONLINE member";
+      if (switchoverCandidates(local).length === 0) return "no other ONLINE member";
       const pod = first ? await this.#readDeletionState(signal) : undefined;
       // The Pod was force-deleted. MySQL Shell connects by name and would reach the replacement.
       if (pod === "gone") return "the Pod is gone, and its name may now resolve to a replacement";
@@ -127,22 +132,22 @@ export class Drainer {
       }
       const held = await lease.tryAcquire("set-primary-instance", signal);
       if (held === undefined) {
-        await clock.sleep(POLL_MS, signal);
+        await clock.sleep(POLL_INTERVAL_MS, signal);
         continue;
       }
       try {
         return await this.#prepareAndSwitch({ prepareMs, isStillHeld: held.isStillHeld }, signal);
       } catch (error) {
         const isUnreachable = error instanceof ActionError && error.kind === "unreachable";
-        if (!isUnreachable || tries++ === SHELL_TRIES) throw error;
+        if (!isUnreachable || tries++ === MAX_SHELL_ATTEMPTS) throw error;
       } finally {
         await held.release();
       }
     }
   }
 
-  // longGrace: the Pod is being deleted, with enough time to wait for kube-proxy.
-  // shortGrace: the Pod is being deleted with a short grace period.
+  // Returns "gone" if the Pod no longer exists. For a Pod that is being deleted, returns
+  // "longGrace" if the grace period leaves time to wait for kube-proxy, and otherwise "shortGrace".
   async #readDeletionState(
     signal: AbortSignal,
   ): Promise<"gone" | "longGrace" | "shortGrace" | undefined> {
@@ -153,9 +158,10 @@ export class Drainer {
     if (pod === "unknown") return undefined;
     if (podUid !== "" && pod?.metadata.uid !== podUid) return "gone";
     const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod?.metadata ?? {};
-    // A container restart changes nothing for kube-proxy.
+    // Only the container is stopping. No endpoint changes, so there is no need to wait for
+    // kube-proxy.
     if (deletionTimestamp === undefined) return undefined;
-    return deletionGracePeriodSeconds >= SHORT_GRACE_SECONDS ? "longGrace" : "shortGrace";
+    return deletionGracePeriodSeconds >= MIN_LONG_GRACE_SECONDS ? "longGrace" : "shortGrace";
   }
 
   async #prepareAndSwitch(
@@ -163,7 +169,7 @@ export class Drainer {
     signal: AbortSignal,
   ): Promise<string> {
     const { blockersOf, clock, observe } = this.#options;
-    const until = clock.monotonic() + prepareMs;
+    const deadline = clock.monotonic() + prepareMs;
     let blockers: Blockers | undefined;
     try {
       // Members may stop or be elected during the wait, so each iteration chooses a target again.
@@ -171,16 +177,17 @@ export class Drainer {
         const local = await observe(signal);
         const own = local.server === "up" && isPrimary(local.member) && ownRow(local.member);
         if (!own) return "not the primary";
-        const target = await this.#chooseTarget(candidatesOf(local), signal);
+        const target = await this.#chooseTarget(switchoverCandidates(local), signal);
         if (target === undefined) return "every other member is stopping too";
         blockers ??= blockersOf(own);
         const state = await this.#prepare(blockers, target);
-        if (state !== "ready" && clock.monotonic() < until) {
-          await clock.sleep(POLL_MS, signal);
+        if (state !== "ready" && clock.monotonic() < deadline) {
+          await clock.sleep(POLL_INTERVAL_MS, signal);
           continue;
         }
-        // A switchover would wait for the rollback. An election after mysqld has left does not.
-        if (state === "blocked") throw new Error(ROLLING_BACK);
+        // Give up: a switchover would wait for the rollback, but an election after mysqld stops
+        // will not.
+        if (state === "blocked") throw new Error(ROLLBACK_PENDING_MESSAGE);
         if (!isStillHeld()) throw new Error("the Lease was lost");
         return await this.#switchTo(target, blockers, signal);
       }
@@ -189,8 +196,9 @@ export class Drainer {
     }
   }
 
-  // Kills blocking connections. If that fails, the switchover is still attempted, except that a
-  // server at max_connections is retried first.
+  // Kills blocking connections and checks the target's lag. "soon" means that the caller should try
+  // again: the target lags, or a server is at max_connections. Other errors give "ready", so that
+  // the switchover is still attempted.
   async #prepare(blockers: Blockers, target: ViewMember): Promise<"ready" | "blocked" | "soon"> {
     try {
       if ((await blockers.end()).length > 0) return "blocked";
@@ -202,9 +210,9 @@ export class Drainer {
   }
 
   /**
-   * Makes the member at that address, possibly the local one, the primary. The caller holds the
-   * Lease.
-   * @throws SwitchoverPostponed if it would block writes now, or another error if it fails
+   * Makes the member at the address `to` the primary. The caller must hold the Lease.
+   * @throws SwitchoverPostponed if a switchover would block writes now, or another error if it
+   * fails
    */
   async switchOverTo({ force, to }: SwitchoverRequest, signal: AbortSignal): Promise<void> {
     const local = await this.#options.observe(signal);
@@ -228,30 +236,31 @@ export class Drainer {
   // A forced switchover waits only for the rollback of killed statements. @throws on timeout
   async #killBlockers(blockers: Blockers, signal: AbortSignal): Promise<undefined> {
     const { clock } = this.#options;
-    const until = clock.monotonic() + PREPARE_TIMEOUT_MS;
+    const deadline = clock.monotonic() + PREPARE_TIMEOUT_MS;
     while ((await blockers.end()).length > 0) {
-      if (clock.monotonic() >= until) throw new Error(ROLLING_BACK);
-      await clock.sleep(POLL_MS, signal);
+      if (clock.monotonic() >= deadline) throw new Error(ROLLBACK_PENDING_MESSAGE);
+      await clock.sleep(POLL_INTERVAL_MS, signal);
     }
   }
 
   async #switchTo(target: ViewMember, blockers: Blockers, signal: AbortSignal): Promise<string> {
     const { identity, roles, shell } = this.#options;
-    // A label change also triggers a kube-proxy sync, so hold labels until the Service has moved.
+    // Delay role label changes until the primary Service has been updated, because each label
+    // change also makes kube-proxy pause.
     roles.hold();
     void blockers.keepKilling(signal);
     const switching = shell.run(
       {
         type: "set-primary-instance",
         target: { host: target.host, port: target.port },
-        runningTransactionsTimeoutSeconds: TRANSACTIONS_SECONDS,
+        runningTransactionsTimeoutSeconds: TRANSACTION_TIMEOUT_SECONDS,
       },
       ownEndpoint(identity),
       signal,
     );
     try {
-      // The group switches before MySQL Shell finishes its checks. Move the Service as soon as the
-      // new primary is visible, so that writes resume sooner.
+      // The group has its new primary before MySQL Shell exits. Update the primary Service as soon
+      // as the new primary is visible, so that writes resume sooner.
       const viewId = await this.#awaitNewPrimary(target, switching, signal);
       blockers.close();
       if (viewId === undefined) {
@@ -265,7 +274,7 @@ export class Drainer {
       const pod = podOfMember(identity, target);
       if (pod !== undefined) await roles.pointPrimary(pod, viewId, signal);
       // Disconnect clients so that they reconnect to the new primary. If the local server is the
-      // new primary, the old primary's guard does that.
+      // new primary, the old primary's agent disconnects them.
       if (addressOf(target) !== address(ownEndpoint(identity))) await this.#options.endClients();
       return `switched over to ${pod ?? target.host}`;
     } finally {
@@ -298,24 +307,24 @@ export class Drainer {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     const { clock, observe } = this.#options;
-    let until = Infinity;
-    const ended = (): number => until = clock.monotonic() + CONFIRM_TIMEOUT_MS;
+    let deadline = Infinity;
+    const ended = (): number => deadline = clock.monotonic() + NEW_PRIMARY_TIMEOUT_MS;
     switching.then(ended, ended);
-    while (clock.monotonic() < until) {
+    while (clock.monotonic() < deadline) {
       const local = await observe(signal);
       const members = local.server === "up" ? local.member.members : [];
       const row = members.find(({ uuid }) => uuid === target.uuid);
       if (local.server === "up" && row?.role === "PRIMARY" && row.state === "ONLINE") {
         return local.member.viewId;
       }
-      await clock.sleep(CONFIRM_EVERY_MS, signal);
+      await clock.sleep(PRIMARY_POLL_INTERVAL_MS, signal);
     }
     return undefined;
   }
 }
 
 /** ONLINE members other than this one, the most up to date first. */
-export function candidatesOf(local: LocalView): readonly ViewMember[] {
+export function switchoverCandidates(local: LocalState): readonly ViewMember[] {
   if (local.server !== "up") return [];
   const own = ownRow(local.member);
   return local.member.members

@@ -17,7 +17,7 @@ import {
   assertLeaseHeld,
   callShell,
   type PerformOptions,
-  upView,
+  requireServerUp,
 } from "./call.ts";
 import type { Discarded } from "./save-errant.ts";
 
@@ -37,9 +37,10 @@ export async function rebootCluster(
   await callShell({ type: "reboot-cluster", name, seed, force }, address(seed), context);
 }
 
-// Discards the transactions that the seed has received but cannot apply. A server acknowledges a
-// commit only after executing it. So if one of them was acknowledged, another member has it, and
-// the plan lists that member as Absent or Diverges.
+// Discards the transactions that the seed (the member that reboots the group) has received but
+// cannot apply. A server acknowledges a commit only after executing it. So if one of these
+// transactions was acknowledged, another member has it, and the recovery plan lists that member as
+// "Absent" or "Diverges".
 async function discardReceived(planned: string, { options, permit }: ActionContext): Promise<void> {
   await options.local.withSession(async (session) => {
     const { conflict, executed, received } = await readData(session);
@@ -51,20 +52,20 @@ async function discardReceived(planned: string, { options, permit }: ActionConte
           `transactions are now ${unapplied}`,
       );
     }
-    await save(session, { conflict, errant: "" }, options);
+    await saveDiscarded(session, { conflict, errant: "" }, options);
     assertLeaseHeld(permit);
     await discardRelayLog(session);
   });
 }
 
-// Recorded before the reboot. If the agent dies in between, the record describes a reboot that
-// never happened, which is harmless.
+// Adds the reboot to status.recovery.restarts before the reboot starts. If the agent dies in
+// between, the entry describes a reboot that never happened, which is harmless.
 async function recordReboot(
   plan: RecoveryPlan,
   facts: Facts,
   context: ActionContext,
 ): Promise<void> {
-  const { data, member: { uuid: serverUuid } } = upView(facts);
+  const { data, member: { uuid: serverUuid } } = requireServerUp(facts);
   const leftOut = plan.members.filter(({ fate }) => fate === "Absent" || fate === "Diverges")
     .map(({ name }) => name);
   const without = (data?.metadata?.instances ?? [])
@@ -83,7 +84,7 @@ export async function recloneInstance(
   const { identity, local } = context.options;
   await local.withSession(async (session) => {
     await fence(session);
-    await save(session, { conflict, errant }, context.options);
+    await saveDiscarded(session, { conflict, errant }, context.options);
   });
   const target = ownEndpoint(identity);
   const method = "clone";
@@ -93,7 +94,7 @@ export async function recloneInstance(
   await callShell(request, via, context);
 }
 
-async function save(
+async function saveDiscarded(
   session: Session,
   discarded: Discarded,
   { log, saveErrant }: PerformOptions,
@@ -102,7 +103,8 @@ async function save(
   log.info("errant transactions saved", { folder, ...discarded });
 }
 
-// Runs `act` and records the plan's start and completion. A completed plan never runs again.
+// Runs `act`, and records the start and completion of the recovery plan in status.recovery. A
+// completed plan never runs again.
 export async function withRecordedPlan(
   plan: RecoveryPlan | undefined,
   { options, permit }: ActionContext,

@@ -1,5 +1,6 @@
-// Fences and unfences the local server as decide/guards.ts prescribes. The guard has its own loop
-// and session and takes no Lease, so it never waits for peers, the API server or an action.
+// The guard: a loop that fences and unfences the local server, as decided by decide/guards.ts. It
+// is separate from the agent's main loop, has its own SQL session and takes no Lease. So it never
+// waits for peers, the API server or an action.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -26,9 +27,12 @@ import { CatchUp } from "./catch-up.ts";
 import type { ExpulsionObserver } from "../observe/expulsion.ts";
 import type { MemberReading } from "../observe/local.ts";
 
-/** The agent's state that the guard needs in addition to the server's. */
+/** What the fencing decision needs to know about the agent, in addition to the server's state. */
 export type GuardContext = {
-  /** An action is working on the server, or has since the observation, which may be outdated. */
+  /**
+   * True if an action is working on the server, or has done so since the server was observed. The
+   * observation may then be outdated.
+   */
   readonly acting: boolean;
   /** The server is leaving the group or about to stop. */
   readonly leaving: boolean;
@@ -47,24 +51,28 @@ export type GuardOptions = {
 };
 
 /**
- * Poll interval while the group is healthy. It also paces the queries to peers, so it must not
- * exceed their interval (observe/expulsion.ts).
+ * Poll interval while the group is healthy. Each poll also starts the peer queries of
+ * observe/expulsion.ts, so this must not exceed NORMAL_POLL_INTERVAL_MS in that file.
  */
-const STEADY_POLL_MS = 500;
-const BUSY_POLL_MS = 200;
+const HEALTHY_POLL_INTERVAL_MS = 500;
+const UNHEALTHY_POLL_INTERVAL_MS = 200;
 /** Poll interval while an expulsion is suspected. */
-const SUSPICION_POLL_MS = 100;
-/** Reads that start within this time of each other share one statement. */
-const SHARED_READ_MS = 10;
-/** How long MySQL Shell may keep a rejoining server writable. After that it is presumed dead. */
-const SHELL_WRITABLE_MS = 5_000;
+const EXPULSION_POLL_INTERVAL_MS = 100;
+/** Reads of the member state that start within this time of each other share one SQL query. */
+const SHARED_READ_WINDOW_MS = 10;
 /**
- * Grace period after the guard has set super_read_only. Another MySQL Shell may clear it before the
- * next poll, but so does a failed START, which restores the previous value.
+ * How long another member's MySQL Shell may keep this server writable during a rejoin. After that,
+ * the agent assumes that MySQL Shell has died, and sets super_read_only again.
+ */
+const REMOTE_SHELL_TIMEOUT_MS = 5_000;
+/**
+ * Minimum delay before super_read_only is set again after it was cleared. Another member's MySQL
+ * Shell may have cleared it on purpose. The delay is short, because a failed START
+ * GROUP_REPLICATION can also clear it, by restoring its previous value.
  */
 const REFENCE_DELAY_MS = 2_500;
 
-const STATEMENTS: Readonly<Record<Guard, (session: Session) => Promise<unknown>>> = {
+const FENCING_STATEMENTS: Readonly<Record<Guard, (session: Session) => Promise<unknown>>> = {
   enterOfflineMode,
   leaveOfflineMode,
   refuseClients,
@@ -104,8 +112,9 @@ export class ServerGuard {
   }
 
   /**
-   * Shares the guard's read with the main loop, which wakes at the same moment, to save a
-   * statement. Returns undefined without a session, or while a possibly slow SET GLOBAL runs.
+   * Lets the agent's main loop reuse this loop's query of the member state. Both loops wake at the
+   * same moment, so this saves a query. Returns undefined if no session is open, or while a fencing
+   * statement, which may be slow, is running.
    */
   share(): Promise<MemberReading> | undefined {
     const session = this.#session;
@@ -114,7 +123,7 @@ export class ServerGuard {
 
   async #read(session: Session): Promise<MemberReading> {
     const now = this.#options.clock.monotonic();
-    if (this.#reading === undefined || now - this.#reading.at > SHARED_READ_MS) {
+    if (this.#reading === undefined || now - this.#reading.at > SHARED_READ_WINDOW_MS) {
       this.#reading = { at: now, member: readMember(session) };
     }
     const { at, member } = this.#reading;
@@ -132,12 +141,12 @@ export class ServerGuard {
       at = seen.at;
       member = expulsion.check(seen.member);
     } catch {
-      this.#session?.close(); // the main loop reports the cause
+      this.#session?.close(); // the agent's main loop reports why the server does not answer
     }
     const before = this.#before;
     this.#before = member;
     // Retry soon: a frozen server serves clients again the moment it resumes.
-    if (member === undefined || this.#session === undefined) return BUSY_POLL_MS;
+    if (member === undefined || this.#session === undefined) return UNHEALTHY_POLL_INTERVAL_MS;
     this.#isApplying = true;
     try {
       await this.#applyGuards(this.#session, { at, before, member });
@@ -148,9 +157,11 @@ export class ServerGuard {
       this.#lastError = text;
     }
     this.#isApplying = false;
-    if (expulsion.isSuspected) return SUSPICION_POLL_MS;
+    if (expulsion.isSuspected) return EXPULSION_POLL_INTERVAL_MS;
     const allOnline = member.members.every(({ state }) => state === "ONLINE");
-    return allOnline && isOnline(member) && !rejectsClients(member) ? STEADY_POLL_MS : BUSY_POLL_MS;
+    return allOnline && isOnline(member) && !rejectsClients(member)
+      ? HEALTHY_POLL_INTERVAL_MS
+      : UNHEALTHY_POLL_INTERVAL_MS;
   }
 
   async #applyGuards(
@@ -165,15 +176,17 @@ export class ServerGuard {
     const readOnlyMs = at - (this.#fencedPrimarySince ?? at);
     this.#openSince = isUnfencedOutsideGroup(member) ? this.#openSince ?? at : undefined;
     const unfencedMs = at - (this.#openSince ?? at);
-    // In a reboot from complete outage, the seed's MySQL Shell rejoins the other members: it
-    // creates an account on each, turns offline_mode off and starts Group Replication.
+    // Detect whether another member's MySQL Shell may be working on this server. In a reboot from
+    // complete outage, one MySQL Shell rejoins all other members. On each it creates an account,
+    // turns offline_mode off and starts Group Replication.
     const mayBeStarting = member.offlineMode || unfencedMs < GROUP_START_GRACE_MS;
-    const isNewlyWritable = at - this.#readOnlyAt < SHELL_WRITABLE_MS ||
+    const isNewlyWritable = at - this.#readOnlyAt < REMOTE_SHELL_TIMEOUT_MS ||
       at - this.#fencedAt < REFENCE_DELAY_MS;
     const isRemoteShellActive = mayBeStarting && isNewlyWritable;
     const busy = acting || isRemoteShellActive;
     const { awaitsConfirmation } = this.#options.expulsion;
-    // A catch-up check never completes on a leaving member, and would delay shutdown by a minute.
+    // Cancel the backlog check on a member that is leaving. The check would never complete, and
+    // would delay shutdown by a minute.
     if (leaving) this.#catchUp.close();
     const caughtUp = !leaving && this.#catchUp.check(member);
     const guards = decideGuards({
@@ -196,7 +209,7 @@ export class ServerGuard {
         if (this.#fencedForDiskSince === disk.since) continue;
         this.#fencedForDiskSince = disk.since;
       }
-      const result = await STATEMENTS[guard](session);
+      const result = await FENCING_STATEMENTS[guard](session);
       if (guard === "fence") {
         this.#fencedAt = this.#options.clock.monotonic();
         this.#isOwnFence = true;

@@ -1,13 +1,15 @@
 // Works around a MySQL bug that makes a joining member apply a transaction twice.
 //
-// A joiner fetches missing transactions from a donor's binary log, and must stop exactly where the
-// group's live stream begins. Anything that it fetches beyond that point is applied a second time,
-// under a different GTID than on the other members. It stops too late if the last missing
-// transaction has a tagged GTID and is still being applied when the next one arrives:
-// Until_after_gtids in sql/rpl_replica_until_options.cc (8.3 to 9.7) handles only untagged GTIDs.
+// A joining member fetches missing transactions from a donor's binary log, and must stop exactly
+// where the group's live stream begins. Anything that it fetches beyond that point is applied a
+// second time, under a different GTID than on the other members. It stops too late if the last
+// missing transaction has a tagged GTID and is still being applied when the next one arrives. The
+// cause is that Until_after_gtids in MySQL's sql/rpl_replica_until_options.cc (8.3 to 9.7) handles
+// only untagged GTIDs.
+//
 // MySQL Shell writes tagged transactions right before a join. So during a join the agent keeps
-// writing untagged no-op transactions (heartbeats) on the primary, which makes one of those the
-// last.
+// writing untagged no-op transactions (heartbeats) on the primary. The last missing transaction is
+// then a heartbeat.
 
 import { readMember } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
@@ -16,13 +18,16 @@ import { writeEmptyTransaction } from "../../mysql/statements.ts";
 import { isPrimary } from "../decide/facts.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
 
-/** Shorter than the time between MySQL Shell's last statement and the group's new view. */
-const INTERVAL_MS = 200;
-const TIMEOUT_MS = 2_000;
+/**
+ * Interval between heartbeats. It must be shorter than the time from MySQL Shell's last statement
+ * to the view change that adds the member, so that a heartbeat falls in between.
+ */
+const HEARTBEAT_INTERVAL_MS = 200;
+const SQL_TIMEOUT_MS = 2_000;
 
 /**
- * Runs `join` while writing heartbeats on `primary`, as soon as that server is a primary. Rethrows
- * errors from `join`.
+ * Runs `join`, and meanwhile writes heartbeats (no-op transactions) on the server `primary`.
+ * Heartbeats are written only while that server is a primary. Rethrows errors from `join`.
  */
 export async function withJoinHeartbeat<T>(
   options: PeerOptions,
@@ -39,7 +44,7 @@ export async function withJoinHeartbeat<T>(
   }
 }
 
-/** Writes heartbeats during MySQL's auto-rejoin, which no action of the agent drives. */
+/** Writes heartbeats (no-op transactions) during an auto-rejoin, which MySQL starts by itself. */
 export class AutoRejoinHeartbeat {
   readonly #options: PeerOptions;
   #primary: string | undefined;
@@ -49,7 +54,9 @@ export class AutoRejoinHeartbeat {
     this.#options = options;
   }
 
-  /** Starts writing heartbeats on this primary (`host:port`). Undefined stops them. */
+  /**
+   * Starts writing heartbeats on this primary (`host:port`). Pass undefined to stop writing them.
+   */
   setPrimary(primary: string | undefined): void {
     if (primary === this.#primary) return;
     this.#primary = primary;
@@ -60,28 +67,29 @@ export class AutoRejoinHeartbeat {
   }
 }
 
-// Never throws.
+// Writes a no-op transaction on the server at regular intervals, until aborted. Never throws.
 async function writeHeartbeats(
   options: PeerOptions,
   server: Endpoint,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, login, open } = options;
-  const timeouts = { connectTimeoutMs: TIMEOUT_MS, queryTimeoutMs: TIMEOUT_MS };
+  const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
   let session: Session | undefined;
   let writeFailed = false;
   while (!signal.aborted && !writeFailed) {
     try {
       session ??= await open({ server, login: await login(), ...timeouts, clock });
       const primary = isPrimary(await readMember(session));
-      // Stop after a failed write: without quorum it keeps hanging, and more would pile up.
+      // Stop after a failed write. Without quorum each write hangs on the server, so they would
+      // pile up.
       if (primary) await writeEmptyTransaction(session).catch(() => writeFailed = true);
     } catch {
       // The primary is probably restarting. The join then fails too, or goes on without heartbeats.
       session?.close();
       session = undefined;
     }
-    await clock.sleep(INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop
+    await clock.sleep(HEARTBEAT_INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop
   }
   session?.close();
 }

@@ -1,6 +1,6 @@
-// Performs one action. The process may be killed after any step; its successor then decides from a
-// new observation. The caller has observed again under the Lease, so the facts are fresh. Steps
-// that affect other members first check that the Lease is still held.
+// Performs one action. The agent may be killed after any step, and the restarted agent then decides
+// from a new observation. The caller has observed again after acquiring the Lease, so `facts` is
+// current. Steps that affect other members first check that the Lease is still held.
 
 import { assertNever, describeError } from "../../base/errors.ts";
 import { parseGroupView } from "../../mysql/shell/group-view.ts";
@@ -31,7 +31,7 @@ import {
   callShell,
   type PerformOptions,
   type Permit,
-  upView,
+  requireServerUp,
 } from "./call.ts";
 import { rebootCluster, recloneInstance, withRecordedPlan } from "./forced-recovery.ts";
 import { withJoinHeartbeat } from "./join-heartbeat.ts";
@@ -69,10 +69,10 @@ export async function perform(
         context,
       );
     case "remove-instance":
-      return await removeMissing(ownEndpoint(options.identity), action.via, context);
+      return await removeMissingMember(ownEndpoint(options.identity), action.via, context);
     case "remove-member": {
       const removed = parseAddress(action.address);
-      if (!action.online) return await removeMissing(removed, action.via, context);
+      if (!action.online) return await removeMissingMember(removed, action.via, context);
       return await callShell(
         { type: "remove-instance", target: removed, force: false },
         action.via,
@@ -85,7 +85,7 @@ export async function perform(
     case "start-group-replication":
       return await startMember(facts, options, permit);
     case "leave-group":
-      if (mustStopFirst(upView(facts))) return await stopIfInError(facts, context);
+      if (mustStopFirst(requireServerUp(facts))) return await stopIfInError(facts, context);
       return await leaveGroup(options.local);
     case "set-label": {
       const label = options.identity.podName;
@@ -114,7 +114,7 @@ async function createCluster(
   context: ActionContext,
 ): Promise<void> {
   const { cluster, identity, local } = context.options;
-  const server = upView(facts).member;
+  const server = requireServerUp(facts).member;
   await cluster.writeStatus("bootstrap", ({ bootstrap }, now) => {
     if (bootstrap.at !== undefined) {
       throw new ActionError("lost", "the group was created meanwhile");
@@ -149,7 +149,7 @@ async function recordBootstrap(
   facts: Facts,
   context: ActionContext,
 ): Promise<void> {
-  const { uuid } = upView(facts).member;
+  const { uuid } = requireServerUp(facts).member;
   assertLeaseHeld(context.permit);
   await context.options.cluster.writeStatus("bootstrap", ({ bootstrap }, now) => {
     if (bootstrap.at !== undefined) return undefined;
@@ -159,7 +159,11 @@ async function recordBootstrap(
 }
 
 // Force-removes a metadata entry, but only if the AdminAPI itself reports it as (MISSING).
-async function removeMissing(target: Endpoint, via: string, context: ActionContext): Promise<void> {
+async function removeMissingMember(
+  target: Endpoint,
+  via: string,
+  context: ActionContext,
+): Promise<void> {
   const { options, permit } = context;
   const targetAddress = address(target);
   const outcome = await options.shell.run({ type: "status" }, parseAddress(via), permit.signal);
@@ -177,7 +181,7 @@ async function removeMissing(target: Endpoint, via: string, context: ActionConte
 }
 
 async function startMember(facts: Facts, options: PerformOptions, permit: Permit): Promise<void> {
-  const server = upView(facts);
+  const server = requireServerUp(facts);
   const group = evaluateGroup(facts);
   const hasLeft = group.type === "group" &&
     !group.view.some(({ uuid }) => uuid === server.member.uuid);
@@ -189,7 +193,7 @@ async function startMember(facts: Facts, options: PerformOptions, permit: Permit
       if (mustStopFirst(server)) await stopGroupReplication(session);
       assertLeaseHeld(permit);
       await join(session).catch(async (error: unknown) => {
-        // The server's own message only says to read its log.
+        // Add the applier's error, because MySQL's error message only refers to the server log.
         const applier = session.broken ? undefined : await readApplierError(session);
         if (applier === undefined) throw error;
         throw new ActionError("other", `${describeError(error)}; ${applier}`);
@@ -202,10 +206,10 @@ async function startMember(facts: Facts, options: PerformOptions, permit: Permit
 
 const LEAVE_TIMEOUT_MS = 10_000;
 
-// Leaves the group despite a failed disk. STOP GROUP_REPLICATION leaves within a second or two and
-// blocks new writes, but then waits for the hanging commits. It continues after its session is
-// closed, so a timeout is ignored. Clients are fenced first, because reads may be stale once the
-// member has left.
+// Leaves the group although the disk has failed. STOP GROUP_REPLICATION leaves the group within a
+// second or two and blocks new writes, but then waits for the hanging commits. The statement keeps
+// running after its session is closed, so a timeout is ignored. Clients are disconnected first,
+// because reads may be stale once the member has left.
 async function leaveGroup(local: LocalObserver): Promise<void> {
   await local.withSession(async (session) => {
     await enterOfflineMode(session);
@@ -215,10 +219,10 @@ async function leaveGroup(local: LocalObserver): Promise<void> {
   });
 }
 
-// Group Replication counts as running in ERROR, so START fails until it is stopped. MySQL Shell
-// stops it only before a rejoin, not before an add.
+// Stops Group Replication on a member in ERROR, where START GROUP_REPLICATION would otherwise fail.
+// MySQL Shell does this itself before "rejoin-instance", but not before "add-instance".
 async function stopIfInError(facts: Facts, { options, permit }: ActionContext): Promise<void> {
-  const server = upView(facts);
+  const server = requireServerUp(facts);
   if (!mustStopFirst(server)) return;
   assertLeaseHeld(permit);
   await options.local.withSession((session) => stopGroupReplication(session));

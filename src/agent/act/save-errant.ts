@@ -23,6 +23,7 @@ import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { binaryLogEvents, binaryLogs, readData, subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
+/** The local data that a clone or a reboot is about to discard. */
 export type Discarded = {
   /** GTID set of the errant transactions. */
   readonly errant: string;
@@ -39,11 +40,11 @@ export type SaveOptions = Discarded & {
   readonly dataDirectory: string;
 };
 
-const RELAY_LOG = /-group_replication_applier\.\d+$/;
+const RELAY_LOG_PATTERN = /-group_replication_applier\.\d+$/;
 
 /**
- * Saves the transactions and returns the directory. It is named by a hash of its content, because
- * later errant transactions may reuse the same GTIDs after a clone.
+ * Saves the transactions and returns the directory. The directory's name is a hash of its content,
+ * not only of the GTIDs, because later errant transactions may reuse those GTIDs after a clone.
  * @throws if a transaction has been purged from the logs, or if writing fails
  */
 export async function saveErrant(options: SaveOptions): Promise<string> {
@@ -103,7 +104,8 @@ async function findLogs(options: SaveOptions): Promise<Log[]> {
   // Transactions that were received but never applied are only in the relay logs.
   const applied = await subtractGtids(session, errant, executed) === "";
   if (applied && conflict === "") return logs;
-  const relayLogs = (await readdir(dataDirectory)).filter((name) => RELAY_LOG.test(name)).sort();
+  const relayLogs = (await readdir(dataDirectory)).filter((name) => RELAY_LOG_PATTERN.test(name))
+    .sort();
   return [...logs, ...relayLogs.map((name) => ({ name, set: "", closed: false }))];
 }
 
@@ -129,7 +131,8 @@ async function listTransactions({ name, set }: Log, { session }: SaveOptions): P
   return lines;
 }
 
-// The text of transactions.txt is part of the hash that names the directory.
+// Changing this text changes the directory's name, which is a hash that covers the file
+// "transactions.txt".
 const MYSQLBINLOG_HINT = `\
 # mysqlbinlog comes with MySQL's packages for servers; the official images lack it. A log gets to where it is by
 #   kubectl exec POD -c mysql -- cat FOLDER/LOG > LOG
@@ -152,7 +155,8 @@ function header({ conflict, errant }: SaveOptions): string {
   return `${errantNote}${conflictNote}${MYSQLBINLOG_HINT}`;
 }
 
-// Hard-link closed logs, because the volume may not have enough free space for copies.
+// Logs that mysqld no longer writes to are hard-linked, because the volume may not have enough free
+// space for copies.
 async function saveLog({ closed, name }: Log, source: string, folder: string): Promise<void> {
   const from = `${source}/${name}`;
   const to = `${folder}/${name}`;

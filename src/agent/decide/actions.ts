@@ -7,8 +7,8 @@ import type { RecoveryMethod } from "../../mysql/shell/request.ts";
 
 export type AgentAction =
   /**
-   * The member is ONLINE, has quorum and is in the metadata. `postponed`: a maintenance action
-   * (steady.ts) has failed and waits for its retry.
+   * Nothing to do: the member is ONLINE, has quorum and is registered in the metadata. `postponed`
+   * is true while a failed action from MAINTENANCE_ACTIONS (below) waits for its retry.
    */
   | { readonly type: "steady"; readonly postponed?: boolean }
   /** The Cluster is paused or being deleted. The agent only observes and answers probes. */
@@ -36,9 +36,12 @@ export type AgentAction =
     readonly via: string;
     readonly method?: RecoveryMethod | undefined;
   }
-  /** Before a reboot: the seed applies the transactions in its relay log. */
+  /** Apply the relay log on the seed, the member from which the group is about to be rebooted. */
   | { readonly type: "apply-received" }
-  /** Reboot from complete outage. This member has every transaction, or a plan is approved. */
+  /**
+   * Reboot the group from complete outage, starting from this member. Chosen only if this member
+   * has every transaction, or if the user has approved a recovery plan.
+   */
   | { readonly type: "reboot-cluster"; readonly force: boolean; readonly plan?: RecoveryPlan }
   /** Save the errant transactions, then replace the local data with a clone from the group. */
   | {
@@ -47,21 +50,23 @@ export type AgentAction =
     readonly errant: string;
     /** The applier error that shows that some local rows differ from the group's, or "". */
     readonly conflict: string;
-    /** Whether the server is in the metadata. If so it is rejoined, otherwise added. */
+    /** True if the server is in the metadata. It is then rejoined instead of added. */
     readonly registered: boolean;
-    /** The approved plan. Unset if spec.recovery.diverged allows the clone without approval. */
+    /**
+     * The approved recovery plan. Unset if spec.recovery.diverged allows a clone without approval.
+     */
     readonly plan?: RecoveryPlan;
   }
   /** Remove the metadata entry of a server whose volume was replaced. */
   | { readonly type: "remove-instance"; readonly via: string }
-  /** Scale-down: remove a member. If it is not `online`, only its metadata entry is removed. */
+  /** Remove a member in a scale-down. If `online` is false, only its metadata entry is removed. */
   | {
     readonly type: "remove-member";
     readonly address: string;
     readonly via: string;
     readonly online: boolean;
   }
-  /** Switchover. `force` kills the connections that block it instead of waiting for them. */
+  /** Switch the primary. With `force`, connections that block the switchover are killed. */
   | { readonly type: "set-primary"; readonly to: string; readonly force?: boolean }
   /** Set the member's label in the metadata to its Pod's name. */
   | { readonly type: "set-label" }
@@ -95,6 +100,7 @@ export function hasSideEffects(action: AgentAction): boolean {
   return action.type !== "steady" && action.type !== "idle" && action.type !== "wait";
 }
 
+/** The actions that a healthy member takes while it keeps serving clients (see steady.ts). */
 const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
   "remove-member",
   "set-primary",
@@ -103,9 +109,9 @@ const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
 ]);
 
 /**
- * Whether this is a maintenance action of a healthy member (steady.ts). The member counts as
- * healthy while the action runs, waits for the Lease or fails. These actions do not suspend the
- * guard's read-only checks.
+ * Whether the action is one that a healthy member takes: a scale-down, a switchover, relabelling
+ * the member, or disabling password expiry. The member still counts as healthy while such an action
+ * runs, waits for the Lease or fails. act/guard.ts keeps enforcing super_read_only meanwhile.
  */
 export function isMaintenance(action: AgentAction): boolean {
   return MAINTENANCE_ACTIONS.has(action.type);

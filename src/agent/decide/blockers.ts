@@ -1,22 +1,32 @@
-// Pure: which clients would turn a switchover into an outage. From the start of a switchover the
-// primary refuses new transactions, and it waits for the running ones. After its timeout MySQL ends
-// only explicit transactions and statements that have already written to the binary log.
+// Pure: finds the client connections that would block a switchover, and with it all writes. From
+// the start of a switchover, the primary refuses new transactions and waits for the running ones.
+// When that wait times out, MySQL ends only explicit transactions and statements that have already
+// written to the binary log.
 
 import type { Client } from "../../mysql/clients.ts";
 
-/** MySQL counts whole seconds, so a statement with this many has run for 1 to 2 s. */
+/**
+ * A statement counts as long-running once MySQL reports this duration for it. MySQL counts whole
+ * seconds, so a reported 2 s means an actual 1 to 2 s.
+ */
 const LONG_STATEMENT_SECONDS = 2;
-/** Applying or rolling back this many rows takes about a second. */
+/**
+ * A transaction that has modified this many rows blocks a switchover, because applying it or
+ * rolling it back takes about a second.
+ */
 const LARGE_TRANSACTION_ROWS = 100_000;
 /** How long running transactions may continue once the primary refuses new ones. */
-export const TRANSACTIONS_SECONDS = 2;
+export const TRANSACTION_TIMEOUT_SECONDS = 2;
 const MAX_LISTED_BLOCKERS = 3;
 
 export type Blocker = Pick<Client, "id" | "user"> & { readonly kind: string };
 
-/** `refusingMs`: for how long a running switchover has refused new transactions. */
+/**
+ * Returns the connections that block a switchover. If one is already in progress, `refusingMs` is
+ * how long the primary has been refusing new transactions.
+ */
 export function findBlockers(clients: readonly Client[], refusingMs = 0): Blocker[] {
-  const isOverdue = refusingMs >= TRANSACTIONS_SECONDS * 1_000;
+  const isOverdue = refusingMs >= TRANSACTION_TIMEOUT_SECONDS * 1_000;
   return clients.flatMap((client) => {
     const kind = blockingKind(client, isOverdue);
     return kind === undefined ? [] : [{ id: client.id, user: client.user, kind }];
@@ -26,7 +36,8 @@ export function findBlockers(clients: readonly Client[], refusingMs = 0): Blocke
 function blockingKind(client: Client, isOverdue: boolean): string | undefined {
   const { lock, rowsModified = 0, seconds, statement, writes } = client;
   if (lock !== undefined) return lock;
-  // After the timeout, any statement that is still running may be blocking the switchover.
+  // Once the switchover's wait has timed out, a statement blocks if it writes or is long-running.
+  // Before that, it blocks only if both are true.
   const isLong = seconds >= LONG_STATEMENT_SECONDS;
   if (statement !== undefined && (isOverdue ? writes || isLong : writes && isLong)) {
     return statement;

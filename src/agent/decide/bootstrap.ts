@@ -1,10 +1,10 @@
-// Pure: the next action when no group with quorum is reachable. If the group was never created,
-// ordinal 0 creates it. Otherwise recovery/reboot.ts decides.
+// Pure: the next action when no group with quorum is reachable. If the group was never created, the
+// member with ordinal 0 creates it. Otherwise recovery/reboot.ts decides.
 //
-// Once `status.bootstrap.at` is set, the group exists and no agent creates another. Before creating
-// it, ordinal 0 records its intent there. An intent without `at` may be undone and retried, because
-// no client is routed to the group and no member joins it until `at` is set. Undoing it keeps the
-// data of a restored backup.
+// Once `status.bootstrap.at` is set, the group exists and no agent creates another. Before ordinal
+// 0 creates the group, it records that intent in `status.bootstrap`. Until `at` is set, no client
+// is routed to the group and no member joins it, so the creation may be undone and retried. Undoing
+// the creation keeps the data of a restored backup.
 
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
@@ -16,12 +16,12 @@ import {
   hasData,
   isRegistered,
   stateOf,
-  type UpView,
+  type UpState,
 } from "./facts.ts";
 
-type LocalWithData = UpView & { readonly data: DataFacts };
+type LocalWithData = UpState & { readonly data: DataFacts };
 
-/** The next step while no reachable member is ONLINE in a majority. */
+/** The next action while no reachable member is ONLINE with quorum. */
 export function decideWithoutGroup(facts: Facts, local: LocalWithData): AgentAction {
   const { cluster } = facts;
   if (cluster === undefined) {
@@ -37,8 +37,9 @@ export function decideWithoutGroup(facts: Facts, local: LocalWithData): AgentAct
   return decideCreate(facts, local, cluster);
 }
 
-// Finds groups on volumes that were retained from a deleted Cluster of the same name. Once this
-// Cluster has recorded a bootstrap intent, any group is its own.
+// Returns the names of the groups found on volumes that were retained from a deleted Cluster of the
+// same name. Returns none once status.bootstrap names a server, because a group found after that
+// point was created by this Cluster.
 function retainedGroups(facts: Facts, local: LocalWithData, cluster: ClusterFacts): string[] {
   if (cluster.bootstrap.serverUuid !== undefined) return [];
   const servers = [local, ...facts.peers.filter((peer) => peer.reachable)];
@@ -51,8 +52,8 @@ function retainedGroups(facts: Facts, local: LocalWithData, cluster: ClusterFact
   return [...new Set(groups.map(({ groupName }) => groupName))];
 }
 
-// Recording the retained group only prevents the creation of another. The group is then rebooted as
-// after any complete outage.
+// Records the group from the retained volumes in status.bootstrap, so that no agent creates a new
+// group. The agents then reboot the recorded group as after any complete outage.
 function adoptRetainedGroup(
   { self }: Facts,
   [groupName = "", ...others]: readonly string[],
@@ -84,7 +85,7 @@ function waitForBootstrap(local: LocalWithData): AgentAction {
 
 function decideCreate(facts: Facts, local: LocalWithData, cluster: ClusterFacts): AgentAction {
   const hasOwnIntent = cluster.bootstrap.serverUuid === local.member.uuid;
-  // The GTID set equals the backup's, so nothing was written after the restore.
+  // If the server's GTID set equals the backup's, nothing was written after the restore.
   const isRestored = facts.restored !== undefined && facts.restored === local.data.executed;
   if (hasData(local.data) && !hasOwnIntent && !isRestored) {
     return wait(

@@ -1,10 +1,10 @@
-// Pure: chooses exactly one action from the observed facts. `decideByState` is an ordered list of
-// checks. It continues in steady.ts (the member is healthy), join.ts (the server is outside a
-// running group) or bootstrap.ts (no group is running).
+// Pure: chooses exactly one action from the observed state. `decideByState` is an ordered list of
+// checks. The decision continues in steady.ts (the member is healthy), join.ts (the server is
+// outside a running group) or bootstrap.ts (no group is running).
 //
-// Three rules protect the data at every step: if a fact is unknown, the agent waits; it never acts
-// on an observation older than MAX_AGE_MS; and it discards no transaction without the user's
-// consent.
+// Three rules protect the data at every step. The agent waits if something that it needs to know is
+// unknown. It never acts on an observation older than MAX_AGE_MS. It discards no transaction
+// without the user's consent.
 
 import { type AgentAction, hasSideEffects, isMaintenance, wait } from "./actions.ts";
 import { decideWithoutGroup } from "./bootstrap.ts";
@@ -16,11 +16,11 @@ import {
   type Facts,
   hasQuorum,
   isRegistered,
-  type LocalView,
+  type LocalState,
   MAX_AGE_MS,
   ownRow,
   stateOf,
-  type UpView,
+  type UpState,
 } from "./facts.ts";
 import { evaluateGroup } from "./group.ts";
 
@@ -29,7 +29,7 @@ export function decide(facts: Facts): AgentAction {
   return withDiskProblem(withBackoff(decideByState(facts), facts), facts);
 }
 
-/** Replaces the action by a wait while the backoff from the last failure lasts. */
+/** Postpones the action until the backoff delay after the last failed action has passed. */
 function withBackoff(action: AgentAction, facts: Facts): AgentAction {
   const { history, now } = facts;
   const tooEarly = hasSideEffects(action) && now < history.retryAt;
@@ -39,7 +39,7 @@ function withBackoff(action: AgentAction, facts: Facts): AgentAction {
     : wait("ActionFailed", describeFailure(action.type, facts));
 }
 
-/** Ordered checks: the first that returns an action decides. */
+/** Runs the checks in order, and returns the action of the first check that has one. */
 function decideByState(facts: Facts): AgentAction {
   const { local } = facts;
   if (facts.now - local.at > MAX_AGE_MS) return observationIsOld();
@@ -61,10 +61,10 @@ function observationIsOld(): AgentAction {
 
 /** MySQL error with which the old primary rejects every table access during a switchover. */
 const SWITCHOVER_ERRNO = 4094;
-/** max_connections or max_user_connections is reached. */
+/** The MySQL errors for reaching max_connections and max_user_connections. */
 const CONNECTION_LIMIT_ERRNOS = [1040, 1203];
 
-function serverDoesNotAnswer(local: Exclude<LocalView, UpView>): AgentAction {
+function serverDoesNotAnswer(local: Exclude<LocalState, UpState>): AgentAction {
   const { detail, errno = 0, isSlow, server } = local;
   if (isSlow) {
     return wait(
@@ -97,11 +97,12 @@ function clusterIsPausedOrDeleted({ cluster }: Facts): AgentAction | undefined {
   return cluster?.paused === true || cluster?.deleting === true ? { type: "idle" } : undefined;
 }
 
-// MySQL Shell connects by DNS name. Called from a replaced Pod, it would act on the new Pod's
-// server and might clone over it.
+// The agent stops acting once its Pod has been replaced by a new Pod of the same name. MySQL Shell
+// connects by DNS name, so it would act on the new Pod's server and might overwrite it with a
+// clone.
 function podWasReplaced(
   { uuidAtOwnAddress, self }: Facts,
-  { member }: UpView,
+  { member }: UpState,
 ): AgentAction | undefined {
   if (uuidAtOwnAddress === undefined || uuidAtOwnAddress === member.uuid) return undefined;
   return wait(
@@ -111,7 +112,7 @@ function podWasReplaced(
   );
 }
 
-function memberIsRecovering({ member }: UpView): AgentAction | undefined {
+function memberIsRecovering({ member }: UpState): AgentAction | undefined {
   switch (stateOf(member)) {
     case "RECOVERING":
       return wait("Recovering", "the member is catching up with the group");
@@ -122,7 +123,7 @@ function memberIsRecovering({ member }: UpView): AgentAction | undefined {
   }
 }
 
-function memberWasExpelled({ member }: UpView): AgentAction | undefined {
+function memberWasExpelled({ member }: UpState): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || member.expelledIn === undefined) return undefined;
   return wait(
     "WaitingForView",
@@ -131,7 +132,7 @@ function memberWasExpelled({ member }: UpView): AgentAction | undefined {
   );
 }
 
-function majorityIsUnreachable({ member }: UpView): AgentAction | undefined {
+function majorityIsUnreachable({ member }: UpState): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || hasQuorum(member)) return undefined;
   const unreachable = member.members.filter(({ state }) => state === "UNREACHABLE");
   return wait(
@@ -143,12 +144,13 @@ function majorityIsUnreachable({ member }: UpView): AgentAction | undefined {
   );
 }
 
-// Ordinal 0 is ONLINE, but status.bootstrap does not record the group. Its creation was
-// interrupted, so the agent either records it or starts over.
-function creationIsNotRecorded(facts: Facts, local: UpView): AgentAction | undefined {
+// Handles an interrupted creation of the group: ordinal 0 is ONLINE, but status.bootstrap does not
+// record the group. The agent records the group if it is complete, and otherwise starts over.
+function creationIsNotRecorded(facts: Facts, local: UpState): AgentAction | undefined {
   const { cluster, self } = facts;
   const { data, member } = local;
-  // The data is re-read after every view change. Without it, nothing is judged to be missing.
+  // `data` holds the metadata, which is read again after every view change. Skip this check if the
+  // metadata has not been read.
   if (stateOf(member) !== "ONLINE" || data === undefined) return undefined;
   if (self.ordinal !== 0 || cluster === undefined || cluster.bootstrap.at !== undefined) {
     return undefined;
@@ -168,17 +170,17 @@ function creationIsNotRecorded(facts: Facts, local: UpView): AgentAction | undef
   );
 }
 
-function metadataLacksMember(facts: Facts, { data, member }: UpView): AgentAction | undefined {
+function metadataLacksMember(facts: Facts, { data, member }: UpState): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || data === undefined) return undefined;
   return isRegistered(data.metadata, member.uuid) ? undefined : decideUnregistered(facts);
 }
 
-function memberIsHealthy(facts: Facts, local: UpView): AgentAction | undefined {
+function memberIsHealthy(facts: Facts, local: UpState): AgentAction | undefined {
   return stateOf(local.member) === "ONLINE" ? decideSteady(facts, local) : undefined;
 }
 
-// The state is OFFLINE, ERROR, or an unknown one from a newer MySQL version.
-function serverIsOutsideGroup(facts: Facts, local: UpView): AgentAction {
+// Handles a server whose member state is OFFLINE, ERROR, or a state added by a newer MySQL version.
+function serverIsOutsideGroup(facts: Facts, local: UpState): AgentAction {
   const { data } = local;
   if (data === undefined) return wait("ServerStarting", "the server's data has not been read yet");
   if (data.starting === "atBoot") return wait("Recovering", "Group Replication is starting");
@@ -194,8 +196,8 @@ function serverIsOutsideGroup(facts: Facts, local: UpView): AgentAction {
 }
 
 /**
- * Whether the decision needs the peers and the Cluster. A healthy member queries only the local
- * server.
+ * Whether the agent must query the peers and the Cluster before it decides. The agent of a healthy
+ * member queries only the local server.
  */
 export function needsPeers(facts: Pick<Facts, "local">, recorded: boolean): boolean {
   const { local } = facts;

@@ -1,5 +1,6 @@
-// Pure: the inputs of the agent's decisions, and predicates on them. Every observation carries the
-// time at which it was made, in monotonic milliseconds. `undefined` means "unknown", never "none".
+// Pure: the observed state ("facts") from which the agent chooses its next action, and predicates
+// on that state. Every observation carries the time at which it was made, in monotonic
+// milliseconds. `undefined` means "unknown", never "none".
 
 import type { ClusterSpec, RestartRecord } from "../../api/cluster/cluster.ts";
 import type { SwitchoverRequests } from "../../api/agent/switchover.ts";
@@ -7,33 +8,39 @@ import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { DataFacts, MemberFacts, MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 
 /** An observation of the local server. */
-export type LocalView =
+export type LocalState =
   | {
     readonly server: "down" | "starting" | "unusable";
     readonly at: number;
     readonly detail: string;
     /** The MySQL error number, if the server refused the login or the query. */
     readonly errno?: number | undefined;
-    /** mysqld runs, and the login or a statement timed out. */
+    /** True if mysqld is running, but the login or a statement timed out. */
     readonly isSlow?: boolean;
   }
   | {
     readonly server: "up";
     readonly at: number;
     readonly member: MemberFacts;
-    /** Undefined if not read. A member that is ONLINE and in the metadata does not need it. */
+    /**
+     * The server's GTID sets and InnoDB Cluster metadata; undefined if they were not read.
+     * Decisions for an ONLINE member that is registered in the metadata do not need them.
+     */
     readonly data?: DataFacts | undefined;
   };
 
-export type UpView = Extract<LocalView, { server: "up" }>;
+/** An observation of the local server in which the server answered. */
+export type UpState = Extract<LocalState, { server: "up" }>;
 
 /** An observation of a peer (another member's server), made over SQL. */
-export type PeerView =
+export type PeerState =
   | {
     readonly address: string;
     readonly at: number;
     readonly reachable: false;
-    /** True if the server is running but rejects this agent. It may still be in the group. */
+    /**
+     * True if the peer is running but rejects this agent. Such a peer may still be in the group.
+     */
     readonly alive?: boolean;
     readonly detail: string;
   }
@@ -45,7 +52,7 @@ export type PeerView =
     readonly data: DataFacts;
   };
 
-export type ReachablePeer = Extract<PeerView, { reachable: true }>;
+export type ReachablePeer = Extract<PeerState, { reachable: true }>;
 
 /** The parts of the Cluster object that decisions depend on. */
 export type ClusterFacts = {
@@ -62,7 +69,7 @@ export type ClusterFacts = {
   readonly approvedPlan?: string | undefined;
   /** Hash of the last recovery plan that was completed. */
   readonly completedPlan?: string | undefined;
-  /** Past reboots by an approved plan, which may have discarded transactions. */
+  /** Earlier reboots of the group that the user approved. They may have discarded transactions. */
   readonly restarts: readonly RestartRecord[];
   /** Pods whose mysqld the operator has confirmed as stopped. */
   readonly stopped: readonly string[];
@@ -70,11 +77,11 @@ export type ClusterFacts = {
   readonly podsWithDiskProblem: readonly string[];
   /** The Pod that the user has requested as primary with the set-primary annotation. */
   readonly wantedPrimary?: string | undefined;
-  /** The Pod that the operator asks to promote itself before an agent upgrade. */
+  /** The Pod that the operator has asked to become the primary, ahead of an agent upgrade. */
   readonly upgradeCandidate?: string | undefined;
   readonly switchover?: SwitchoverRequests;
   readonly paused: boolean;
-  /** True from a planned stop of all members (ordinal 0 last) until all are running again. */
+  /** True after the operator has stopped all members on purpose, until all are running again. */
   readonly wasStopped: boolean;
   readonly deleting: boolean;
   readonly bootstrap: {
@@ -88,20 +95,23 @@ export type ClusterFacts = {
   readonly startsFromBackup?: boolean;
 };
 
-/** The local GTID sets compared with the group's. Each set is in MySQL's text form. */
-export type DataRelation = {
+/** How the local server's GTID sets differ from the group's. Sets are in MySQL's text form. */
+export type GtidDifference = {
   /**
-   * Errant transactions: those that only the local server has. Includes transactions that a reboot
-   * discarded, even if the group has reused their GTIDs since.
+   * Errant transactions: those that only the local server has. They include transactions that a
+   * reboot from complete outage discarded, even if the group has reused their GTIDs since.
    */
   readonly errant: string;
   /** Transactions that the group has and the local server lacks. */
   readonly missing: string;
-  /** Missing transactions that a donor has purged. Empty if any donor still has all of them. */
+  /**
+   * Transactions that the local server lacks and that a donor has purged from its binary logs.
+   * Empty if at least one donor can still supply everything that the local server lacks.
+   */
   readonly purged: string;
   /**
-   * Whether the recovery accounts can log in. If not, START GROUP_REPLICATION would fail, but only
-   * after a minute.
+   * Whether the accounts for distributed recovery can log in with their stored passwords. If they
+   * cannot, START GROUP_REPLICATION fails, but only after a minute.
    */
   readonly accountsCurrent: boolean;
 };
@@ -109,8 +119,9 @@ export type DataRelation = {
 /** The GTID sets of all servers with data during a complete outage, and their differences. */
 export type OutageFacts = {
   /**
-   * One entry per server, by ordinal. `gtids` is what the server has executed, plus what it has
-   * received unless it is known to be unable to apply that.
+   * One entry per server, sorted by ordinal. `gtids` holds the transactions that the server has
+   * executed. It also holds those that the server has only received, unless the server is known to
+   * be unable to apply them.
    */
   readonly holdings: readonly {
     readonly address: string;
@@ -118,24 +129,25 @@ export type OutageFacts = {
     readonly gtids: string;
   }[];
   /**
-   * `beyond[i][j]` is the set that server i has executed or received and that server j's `gtids`
-   * lacks. So `beyond[i][i]` is what server i has received but cannot apply.
+   * `beyond[i][j]` holds the transactions that server i has executed or received and that are not
+   * in `holdings[j].gtids`. So `beyond[i][i]` holds those that server i has received but cannot
+   * apply.
    */
   readonly beyond: readonly (readonly string[])[];
   /** Transactions that the local server has received but not executed. */
   readonly unapplied: string;
-  /** Addresses of the peers that have not executed everything that the local server has purged. */
+  /** Addresses of the peers that lack transactions that the local server has already purged. */
   readonly lackPurged: readonly string[];
 };
 
-/** Recent failures of actions. Reset when the member is healthy again. */
+/** Recent failures of the agent's actions. Reset when the member is healthy again. */
 export type History = {
   readonly failures: Readonly<Partial<Record<string, number>>>;
   readonly retryAt: number;
   readonly lastFailure: string;
   /** Consecutive failures of any action, including those that `failures` does not count. */
   readonly streak?: number;
-  /** The last check found that a switchover would block writes, or that the schemas differ. */
+  /** True if a switchover would block writes or the members' schemas differ, as last checked. */
   readonly isSwitchoverBlocked?: boolean;
   /** When the server's current auto-rejoin began. */
   readonly autoRejoinSince?: number | undefined;
@@ -148,7 +160,10 @@ export type DiskProblem = {
   readonly detail: string;
 };
 
-/** Whether another member's volume may hold data, judged by its claim and its Pod's report. */
+/**
+ * Whether another member's volume may hold data, judging by its PersistentVolumeClaim and by the
+ * instance report on its Pod.
+ */
 export type Claim = { readonly address: string; readonly mayHoldData: boolean };
 
 export type Facts = {
@@ -163,34 +178,46 @@ export type Facts = {
     readonly namespace: string;
     readonly multiPrimary: boolean;
   };
-  readonly local: LocalView;
+  readonly local: LocalState;
   /**
-   * The server_uuid that answers at this Pod's DNS name. If none answers, the UUID of a replacement
-   * server that was seen there earlier, otherwise undefined.
+   * The server_uuid of the server that answers at this Pod's DNS name. It differs from the local
+   * server's UUID if this Pod has been replaced. While no server answers, this is the UUID of the
+   * replacement that answered last, or undefined if no replacement has been seen.
    */
   readonly uuidAtOwnAddress?: string | undefined;
-  /** Empty unless the decision needs the peers. */
-  readonly peers: readonly PeerView[];
+  /** Observations of the other members' servers. Empty unless the decision needs them. */
+  readonly peers: readonly PeerState[];
   /** Undefined if the Cluster has not been read recently from the API server. */
   readonly cluster?: ClusterFacts | undefined;
-  readonly relation?: DataRelation | undefined;
-  /** Set only if the group was created and no reachable member is in it. */
+  readonly relation?: GtidDifference | undefined;
+  /**
+   * The servers' GTID sets in a complete outage: the group exists, but no reachable member is in
+   * it.
+   */
   readonly outage?: OutageFacts | undefined;
-  /** Read only by ordinal 0, before it creates the group. */
+  /**
+   * Which other members' volumes may hold data. Only ordinal 0 checks, before it creates the group.
+   */
   readonly claims?: readonly Claim[] | undefined;
-  /** GTID set of the backup restored to the local volume, if any. Read only before bootstrap. */
+  /**
+   * GTID set of the backup restored to the local volume, if any. Set only until the group is
+   * created.
+   */
   readonly restored?: string | undefined;
   /** Undefined if no disk problem is known. */
   readonly disk?: DiskProblem | undefined;
   readonly history: History;
 };
 
-/** An older observation is not used for a decision or to pass a probe. */
+/** The maximum age of an observation that is used for a decision or to pass a probe. */
 export const MAX_AGE_MS = 5_000;
 
 export const NO_HISTORY: History = { failures: {}, retryAt: 0, lastFailure: "" };
 
-/** The server's own row in its member table. Its state is OFFLINE outside a group. */
+/**
+ * The server's own row in performance_schema.replication_group_members. The row's state is OFFLINE
+ * while the server is outside a group.
+ */
 export function ownRow(member: MemberFacts): ViewMember | undefined {
   return member.members.find((row) => row.uuid === member.uuid);
 }
@@ -204,8 +231,8 @@ export function addressOf(row: ViewMember): string {
 }
 
 /**
- * Whether the server reaches a majority, counted as the AdminAPI does, and no peer has shown that
- * it was expelled.
+ * Whether the server can reach a majority of the group, counting members as the AdminAPI does.
+ * False if a peer has shown that the server was expelled.
  */
 export function hasQuorum(member: MemberFacts): boolean {
   if (member.expelledIn !== undefined) return false;
@@ -229,9 +256,9 @@ export function isPrimary(member: MemberFacts): boolean {
 }
 
 /**
- * Whether the peer `other` proves that `member` was expelled: the peer has quorum in a newer view
- * of the same group, and that view lacks `member`. After a rejoin the member's own view is newer
- * still, so old evidence no longer matches.
+ * Whether the peer `other` proves that `member` was expelled. It does if the peer has quorum in a
+ * newer view of the same group, and `member` is not in that view. Once `member` has rejoined, its
+ * own view is the newer one, so an old observation of the peer proves nothing.
  */
 export function provesExpulsion(member: MemberFacts, other: MemberFacts): boolean {
   return isOnline(other) && isOlderView(member.viewId, other.viewId) &&
@@ -248,13 +275,16 @@ export function primariesOf(member: MemberFacts): readonly ViewMember[] {
   return member.members.filter((row) => row.role === "PRIMARY" && row.state === "ONLINE");
 }
 
-/** Whether the server is the primary. In multi-primary mode, only the first primary coordinates. */
+/**
+ * Whether this server is the one primary that does work on behalf of the whole group. In
+ * multi-primary mode, that is the ONLINE primary whose host name sorts first.
+ */
 export function isCoordinatingPrimary(member: MemberFacts): boolean {
   return isOnline(member) && primariesOf(member)[0]?.uuid === member.uuid;
 }
 
 /** Whether every member that is registered in the metadata is ONLINE. */
-export function allMembersOnline(local: LocalView): boolean {
+export function allMembersOnline(local: LocalState): boolean {
   if (local.server !== "up") return false;
   const { members } = local.member;
   const known = local.data?.metadata?.instances.length ?? Infinity;
@@ -271,7 +301,10 @@ export function hasData(data: DataFacts): boolean {
   return data.executed !== "" || data.userSchemas > 0 || data.metadata !== undefined;
 }
 
-/** Whether the server has user databases but no GTIDs. A GTID comparison would call it empty. */
+/**
+ * Whether the server has user databases but no GTIDs. Such a server looks empty if only GTID sets
+ * are compared.
+ */
 export function hasDataWithoutGtids(data: DataFacts): boolean {
   return data.executed === "" && data.userSchemas > 0;
 }

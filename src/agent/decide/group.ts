@@ -1,6 +1,6 @@
-// Pure: determines from the peers whether a group is running. A group counts only if a reachable
-// member is ONLINE in it and has quorum. Two such groups with different names, or without a common
-// member, are a split brain.
+// Pure: determines from the peers whether a group is running. A group counts as running only if a
+// reachable member is ONLINE in it and has quorum. Two running groups are a split brain if their
+// names differ or they have no member in common.
 
 import type { MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
@@ -12,13 +12,13 @@ export type Group =
   | {
     readonly type: "group";
     readonly groupName: string;
-    /** The newest view. */
+    /** The group's members, according to the peer with the newest Group Replication view. */
     readonly view: readonly ViewMember[];
-    /** Address of the (first) ONLINE primary. */
+    /** Address of the ONLINE primary. In multi-primary mode, that of the first one in the view. */
     readonly primary: string | undefined;
     /** The reachable peers that are ONLINE in the group. */
     readonly online: readonly ReachablePeer[];
-    /** The primary's copy of the metadata, or else that of another ONLINE member. */
+    /** The InnoDB Cluster metadata as read from the primary, or else from another ONLINE member. */
     readonly metadata: MetadataFacts | undefined;
   };
 
@@ -40,7 +40,8 @@ export function evaluateGroup(facts: Pick<Facts, "peers">): Group {
   const other = online.find((peer) => !sameGroup(newest, peer));
   if (other !== undefined) return { type: "split", message: describeSplit(newest, other) };
   const view = newest.member.members;
-  // A server that was expelled while frozen still reports ONLINE for a few seconds.
+  // Ignore peers that are missing from a newer view. A server that was expelled while it was frozen
+  // still reports ONLINE for a few seconds.
   const members = online.filter(({ member: { uuid, viewId } }) =>
     !isOlderView(viewId, newest.member.viewId) || view.some((row) => row.uuid === uuid)
   );

@@ -1,22 +1,27 @@
-// Pure: the fencing steps that the local server needs immediately, without the Lease. The server
-// may serve clients only while it is ONLINE, with quorum, in a group that status.bootstrap records.
-// It may accept writes only as a primary of that group.
+// Pure: decides which fencing steps ("guards") the local server needs. They are applied
+// immediately, without taking the Lease. The server may serve clients only while it is ONLINE, with
+// quorum, in a group that status.bootstrap records. It may accept writes only as a primary of that
+// group.
 
 import type { MemberFacts } from "../../mysql/queries.ts";
 import { isOnline, isPrimary, ownRow, rejectsClients, stateOf } from "./facts.ts";
 
+/** One step that fences or unfences the local server. */
 export type Guard =
-  /** Set offline_mode = ON, which disconnects and refuses all clients but administrators. */
+  /** Set offline_mode = ON, which disconnects and refuses all clients except administrators. */
   | "enterOfflineMode"
   /** Admit all clients again. */
   | "leaveOfflineMode"
-  /** Refuse new clients but administrators, even with offline_mode off. Open sessions stay. */
+  /**
+   * Refuse new connections except from administrators, even if offline_mode is off. Existing
+   * connections stay open.
+   */
   | "refuseClients"
   /** Set super_read_only = ON. */
   | "fence"
   /** Set super_read_only = OFF, if the agent itself had turned it on. */
   | "liftFence"
-  /** End client connections, so that their pools find the new primary. */
+  /** Kill client connections, so that connection pools reconnect to the new primary. */
   | "endClients";
 
 export type GuardInput = {
@@ -34,10 +39,14 @@ export type GuardInput = {
   /** The server is leaving the group. */
   readonly leaving: boolean;
   /**
-   * How long the agent's own super_read_only has kept a primary read-only with no action running.
+   * How long this primary has stayed read-only because the agent set super_read_only. Zero while an
+   * action is running.
    */
   readonly readOnlyMs: number;
-  /** status.bootstrap records the group. Until then it may be undone, losing any client writes. */
+  /**
+   * True once status.bootstrap records the group. Until then the group's creation may be undone,
+   * which would lose any client writes.
+   */
   readonly recorded: boolean;
   /** spec.paused is set, so the user may want to connect to a server outside the group. */
   readonly paused: boolean;
@@ -45,18 +54,18 @@ export type GuardInput = {
 
 /**
  * How long to wait before setting offline_mode on a server that may be starting Group Replication.
- * offline_mode kills every non-administrator session, including the start-up threads of START
- * GROUP_REPLICATION or an auto-rejoin, which then fails. Those threads start as soon as
- * offline_mode goes off, and are safe after about 50 ms, or longer on a busy node. Meanwhile
- * `refuseClients` keeps new clients out, and `endClients` disconnects any that got in.
+ * offline_mode kills every non-administrator session. That includes the start-up threads of START
+ * GROUP_REPLICATION or an auto-rejoin, so the start would fail. Those threads start as soon as
+ * offline_mode is turned off, and can be killed for about 50 ms, or longer on a busy node. During
+ * the wait, "refuseClients" keeps new clients out, and "endClients" disconnects any that got in.
  */
 export const GROUP_START_GRACE_MS = 3_000;
 
 /**
- * An election clears super_read_only on the new primary once that has applied its backlog. If it is
- * still set after this long, the agent clears it.
+ * How long a new primary may stay read-only before the agent clears a super_read_only that the
+ * agent itself set. Normally the election clears it once the new primary has applied its backlog.
  */
-const ELECTION_MS = 5_000;
+const ELECTION_TIMEOUT_MS = 5_000;
 
 export function decideGuards(input: GuardInput): readonly Guard[] {
   const {
@@ -73,25 +82,27 @@ export function decideGuards(input: GuardInput): readonly Guard[] {
   } = input;
   const guards: Guard[] = [];
   const mayServe = isOnline(member) && caughtUp && !awaitsConfirmation;
-  // Only this step reopens a member that is back in the group.
+  // Admit clients to a member that is back in the group. No other code does this.
   if (mayServe && recorded && !leaving && rejectsClients(member)) guards.push("leaveOfflineMode");
-  // If the user turns offline_mode off in a paused Cluster, lift the second fence as well.
+  // If the user turns offline_mode off in a paused Cluster, also stop refusing clients through
+  // init_connect.
   const openedByUser = paused && isOutsideGroup(member) && !member.offlineMode && member.refusing &&
     !busy;
   if (openedByUser) guards.push("leaveOfflineMode");
   if (paused) return guards;
   const isOpen = isUnfencedOutsideGroup(member);
   const mayEnterOfflineMode = stateOf(member) === "ONLINE" || unfencedMs >= GROUP_START_GRACE_MS;
-  // Clients are fenced before super_read_only is set, because that waits for running commits.
+  // Refuse clients before setting super_read_only, because setting it waits for running commits.
   const mustRefuse = !isOnline(member) && !member.refusing && !(isOpen && mayEnterOfflineMode);
   if (isOpen && mayEnterOfflineMode) guards.push("enterOfflineMode");
-  // This usually takes effect before MySQL Shell turns offline_mode off.
+  // Refuse clients through init_connect too, which is usually in place before MySQL Shell turns
+  // offline_mode off.
   if (mustRefuse) guards.push("refuseClients");
   const demoted = before?.uuid === member.uuid && isPrimary(before) && !isPrimary(member);
   if (demoted || (isOpen && mustRefuse)) guards.push("endClients");
-  // The agent's super_read_only took effect after the server had become a primary, so undo it. A
-  // setting made by the user is left alone.
-  if (!rejectsClients(member) && readOnlyMs >= ELECTION_MS) guards.push("liftFence");
+  // Clear super_read_only if the agent's own statement set it just after the server became a
+  // primary. If the user set super_read_only, it is left on.
+  if (!rejectsClients(member) && readOnlyMs >= ELECTION_TIMEOUT_MS) guards.push("liftFence");
   const writable = !member.superReadOnly && !busy;
   if (writable && (hasLeft(before, member) || isWritableSecondary(before, member))) {
     guards.push("fence");
@@ -109,13 +120,15 @@ function isOutsideGroup(member: MemberFacts): boolean {
   return state === "OFFLINE" || state === "ERROR";
 }
 
-// One observation is not enough: during a view change the server's own row may be missing.
+// Whether the server has left the group. A server that was ONLINE in the previous observation does
+// not count yet, because its row in the member table may be missing during a view change.
 function hasLeft(before: MemberFacts | undefined, member: MemberFacts): boolean {
   return isOutsideGroup(member) && !(before !== undefined && isOnline(before));
 }
 
-// An election may clear super_read_only on a member that this observation still shows as a
-// secondary. Setting it again would block all writes, so two observations must agree.
+// Whether two consecutive observations show a writable secondary. One is not enough: an election
+// may already have cleared super_read_only on a new primary that is still listed as a secondary.
+// Setting super_read_only there again would block all writes.
 function isWritableSecondary(before: MemberFacts | undefined, member: MemberFacts): boolean {
   const secondary = (facts: MemberFacts): boolean =>
     isOnline(facts) && ownRow(facts)?.role === "SECONDARY" && !facts.superReadOnly;

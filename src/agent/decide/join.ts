@@ -1,6 +1,6 @@
-// Pure: the next action for a server outside a group that has quorum: rejoin, join, or wait. The
-// metadata says whether the server is a member, and the GTID sets say whether it may safely join
-// (recovery/diverged.ts).
+// Pure: the next action for a server that is outside the group while the group has quorum: rejoin,
+// join, or wait. The metadata says whether the server is a member. The GTID sets say whether it may
+// safely join (see recovery/diverged.ts).
 
 import { countTransactions, normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
@@ -13,31 +13,37 @@ import {
 } from "./recovery/diverged.ts";
 import {
   addressOf,
-  type DataRelation,
   type Facts,
+  type GtidDifference,
   hasData,
   hasDataWithoutGtids,
   isRegistered,
   ownRow,
   primariesOf,
   stateOf,
-  type UpView,
+  type UpState,
 } from "./facts.ts";
 import type { ExistingGroup } from "./group.ts";
 
-/** A server that lacks more transactions than this is cloned. It applies 200 to 2,000 a second. */
-const INCREMENTAL_LIMIT = 100_000;
 /**
- * The lower limit for an empty server. It would have to replay the entire history, which is at
- * least as large as the data, and it has no data that a clone would copy needlessly.
+ * A joining server that lacks more transactions than this is cloned. Incremental recovery applies
+ * only 200 to 2,000 transactions a second.
  */
-const EMPTY_SERVER_LIMIT = 10_000;
+const CLONE_THRESHOLD = 100_000;
+/**
+ * An empty server is cloned if it lacks more transactions than this. The threshold is lower,
+ * because the server would have to replay the entire history, which is at least as large as the
+ * data.
+ */
+const EMPTY_SERVER_CLONE_THRESHOLD = 10_000;
 /** How long the agent waits for MySQL's auto-rejoin after an expulsion. */
-export const AUTO_REJOIN_MS = 30_000;
+export const AUTO_REJOIN_TIMEOUT_MS = 30_000;
+/** After this many failures of START GROUP_REPLICATION, MySQL Shell rejoins the server instead. */
 const START_TRIES = 1;
+/** After this many failed rejoins with MySQL Shell, the server is cloned. */
 const REJOIN_TRIES = 3;
 
-/** The next step of a server outside an existing group. */
+/** The next action for a server that is outside a running group. */
 export function decideJoin(
   facts: Facts,
   local: LocalWithData,
@@ -96,12 +102,12 @@ function joinOrRejoin(facts: Facts, local: LocalWithData, group: ExistingGroup):
 /** The next action for a server that is registered in the metadata. */
 function rejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
   const { cluster, history, now, relation } = facts;
-  // Unset if the auto-rejoin has only just begun.
+  // The start time is not recorded yet if the auto-rejoin has only just begun.
   const { autoRejoinSince = now } = history;
-  if (local.data.starting === "autoRejoin" && now - autoRejoinSince < AUTO_REJOIN_MS) {
+  if (local.data.starting === "autoRejoin" && now - autoRejoinSince < AUTO_REJOIN_TIMEOUT_MS) {
     return wait("WaitingForView", "the server was expelled and is attempting an auto-rejoin");
   }
-  if (cluster !== undefined && isScaledAway(facts, group)) return waitForRemoval(cluster.members);
+  if (cluster !== undefined && isBeingRemoved(facts, group)) return waitForRemoval(cluster.members);
   const failed = (type: string): number => history.failures[type] ?? 0;
   const sameGroup = local.data.groupName === group.groupName;
   if (cluster === undefined && missedReboot(facts, local, group)) {
@@ -112,7 +118,8 @@ function rejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): Agent
     );
   }
   const canStart = sameGroup && relation?.purged === "" && relation.accountsCurrent;
-  // rejoin-instance needs the API server. Without it, START is retried indefinitely.
+  // The fallback, "rejoin-instance", needs the API server. While the API server is unavailable,
+  // START GROUP_REPLICATION is retried indefinitely.
   const triedStart = failed("start-group-replication") >= START_TRIES && cluster !== undefined;
   if (canStart && !triedStart) {
     return { type: "start-group-replication" };
@@ -136,10 +143,10 @@ function rejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): Agent
 }
 
 /**
- * Whether a scale-down removes this member and all remaining members are ONLINE. If one of them is
- * not, this member is still needed and rejoins.
+ * Whether a scale-down is removing this member and all the members that will remain are ONLINE. If
+ * one of those is not ONLINE, the group still needs this member, so it rejoins.
  */
-function isScaledAway({ cluster, self }: Facts, { online }: ExistingGroup): boolean {
+function isBeingRemoved({ cluster, self }: Facts, { online }: ExistingGroup): boolean {
   const { members = 0 } = cluster ?? {};
   const isOnlineAt = (address: string) => online.some((peer) => peer.address === address);
   return members > 0 && self.ordinal >= members &&
@@ -154,9 +161,9 @@ function waitForRemoval(members: number): AgentAction {
 }
 
 /**
- * Whether the server missed a reboot from complete outage. The group's GTIDs carry the group name
- * or the view change UUID. Any other source is a server's own UUID, under which a seed writes just
- * before it reboots the group.
+ * Whether the server missed a reboot from complete outage. The group's own GTIDs use the group name
+ * or the view change UUID. Just before a reboot, the member that reboots the group writes
+ * transactions under its own server_uuid. So a missing GTID with any other UUID indicates a reboot.
  */
 function missedReboot({ relation }: Facts, local: LocalWithData, group: ExistingGroup): boolean {
   const missing = normaliseGtidSet(relation?.missing ?? "");
@@ -184,13 +191,16 @@ function join(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAc
   };
 }
 
-function chooseRecoveryMethod(relation: DataRelation, data: DataFacts): "clone" | "incremental" {
-  const limit = hasData(data) ? INCREMENTAL_LIMIT : EMPTY_SERVER_LIMIT;
+function chooseRecoveryMethod(relation: GtidDifference, data: DataFacts): "clone" | "incremental" {
+  const limit = hasData(data) ? CLONE_THRESHOLD : EMPTY_SERVER_CLONE_THRESHOLD;
   const isFarBehind = countTransactions(relation.missing) > limit;
   return relation.purged !== "" || isFarBehind ? "clone" : "incremental";
 }
 
-/** The server is ONLINE but not in the metadata, because add-instance was interrupted. */
+/**
+ * The next action for a server that is ONLINE but not in the metadata, which happens when
+ * "add-instance" is interrupted.
+ */
 export function decideUnregistered(facts: Facts): AgentAction {
   const { cluster, local, self } = facts;
   if (local.server !== "up") return { type: "idle" };
@@ -198,11 +208,11 @@ export function decideUnregistered(facts: Facts): AgentAction {
   if (cluster.bootstrap.at === undefined) {
     return wait("WaitingForPrimary", "the group's creation is not recorded yet");
   }
-  // A scale-down removed this member, but it rejoined before it learned of that.
+  // A scale-down removed this member, but the member rejoined before its agent saw the new spec.
   if (cluster.members > 0 && self.ordinal >= cluster.members) return { type: "leave-group" };
   const primary = primariesOf(local.member)[0];
-  // It may have been elected primary before it was registered. MySQL Shell can then add it through
-  // any other ONLINE member.
+  // This server may have been elected primary before it was registered in the metadata. MySQL Shell
+  // can then add it through any other ONLINE member.
   const elected = primary?.uuid === local.member.uuid;
   const contact = facts.peers.find((peer) =>
     peer.reachable && stateOf(peer.member) === "ONLINE" &&
@@ -234,7 +244,7 @@ function waitForPrimary(): AgentAction {
 }
 
 /** Whether STOP GROUP_REPLICATION must run before the member can be started again. */
-export function mustStopFirst(local: UpView): boolean {
+export function mustStopFirst(local: UpState): boolean {
   return stateOf(local.member) === "ERROR" || ownRow(local.member)?.state === "UNREACHABLE" ||
     local.data?.starting === "autoRejoin";
 }

@@ -1,10 +1,11 @@
-// Pure: the message of an `ActionFailed` wait. The agent retries without end, so once an action
-// keeps failing, the message also tells the user what to do about it.
+// Pure: builds the messages about failed actions, such as the one for the wait reason
+// "ActionFailed". The agent retries indefinitely, so after repeated failures the message also tells
+// the user what to do.
 
 import type { ActionType } from "./actions.ts";
 import type { Facts } from "./facts.ts";
 
-const REMEDY_AFTER_FAILURES = 3;
+const FAILURES_BEFORE_REMEDY = 3;
 
 const JOIN_REMEDY =
   "If this member cannot be repaired, delete its volume claim and its Pod while the " +
@@ -27,16 +28,19 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
     "agents' password expires",
 };
 
-/** The last failure, plus a remedy after repeated failures. `next` is the action to retry. */
+/**
+ * Describes the last failure, and adds a remedy after repeated failures. `next` is the action that
+ * will be retried.
+ */
 export function describeFailure(next: ActionType, { history, self }: Facts): string {
-  if ((history.streak ?? 0) < REMEDY_AFTER_FAILURES) return history.lastFailure;
+  if ((history.streak ?? 0) < FAILURES_BEFORE_REMEDY) return history.lastFailure;
   const retry = "This keeps failing; the agent retries about once a minute until the cause is " +
     `fixed. For details: kubectl logs -n ${self.namespace} ${self.pod} --all-containers`;
   const cause = history.lastFailure.replace(/\.$/, "");
   return [cause, retry, REMEDIES[next] ?? []].flat().join(". ");
 }
 
-/** The remedy in the finding `ActionFailing`, which a member reports while it stays ONLINE. */
+/** The advice in the "ActionFailing" warning, which a member reports while it stays ONLINE. */
 export function remedyOf(action: ActionType): string {
   const retry = "The agent retries until the cause is fixed; its log has the details";
   return [retry, REMEDIES[action] ?? []].flat().join(". ");

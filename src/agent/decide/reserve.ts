@@ -1,25 +1,30 @@
-// Pure: when the connection reserve (mysql/config/connection-limits.ts) is opened and closed.
+// Pure: decides when to raise max_connections temporarily, so that the agents and MySQL Shell can
+// connect to a server that has reached its limit. The extra connections are called the reserve (see
+// mysql/config/connection-limits.ts).
 
 import { RESERVE_PER_ACCOUNT } from "../../mysql/config/connection-limits.ts";
 
 export type ReserveInput = {
   readonly isOpen: boolean;
-  /** max_connections without the reserve. */
+  /** The normal value of max_connections, without the extra connections of the reserve. */
   readonly limit: number;
   readonly connected: number;
-  /** Time since the server was last seen full, or last refused a connection. */
+  /** Time since the server was last seen at max_connections, or last refused a connection. */
   readonly sinceFullMs: number;
 };
 
-/** Long enough for an action that was refused a connection to be retried. */
-const KEEP_OPEN_MS = 10_000;
+/**
+ * How long max_connections stays raised after the server was last at its limit. This gives an
+ * action that was refused a connection time to retry.
+ */
+const RESERVE_DURATION_MS = 10_000;
 
 /**
- * While open, the reserve limits each account's new connections, which would throttle an
- * application whose load has dropped. So it is closed as soon as the server has as many free
- * connections without it.
+ * Whether max_connections should be raised now. Raising it also limits each account's new
+ * connections, which would throttle an application whose load has dropped. So the normal limit is
+ * restored as soon as RESERVE_PER_ACCOUNT connections are free below that limit.
  */
 export function needsReserve({ connected, isOpen, limit, sinceFullMs }: ReserveInput): boolean {
   if (connected <= limit - RESERVE_PER_ACCOUNT) return false;
-  return isOpen ? sinceFullMs < KEEP_OPEN_MS : sinceFullMs === 0;
+  return isOpen ? sinceFullMs < RESERVE_DURATION_MS : sinceFullMs === 0;
 }

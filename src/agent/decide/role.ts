@@ -1,6 +1,6 @@
 // Pure: derives the Pods' role labels and the target of the primary Service from one observation.
-// Only a member with quorum assigns roles. Without quorum it removes its own label and changes
-// nothing else.
+// Only a member with quorum assigns roles. A member without quorum removes its own Pod's role label
+// and changes nothing else.
 
 import { podName } from "../../api/names.ts";
 import type { Role } from "../../api/labels.ts";
@@ -12,7 +12,7 @@ import {
   isOnline,
   isPrimary,
   isRegistered,
-  type LocalView,
+  type LocalState,
   MAX_AGE_MS,
   primariesOf,
 } from "./facts.ts";
@@ -21,9 +21,12 @@ import { type Identity, podOfMember } from "../settings.ts";
 export type RolePlan = {
   /** Role label by Pod name; null removes the label. Pods that are not listed stay unchanged. */
   readonly labels: ReadonlyMap<string, Role | null>;
-  /** By Pod name, the server_uuid that the role belongs to. */
+  /** For each Pod name, the server_uuid of the group member whose role the label shows. */
   readonly servers?: ReadonlyMap<string, string>;
-  /** The Pod that the primary Service must select, unless it was already set from a newer view. */
+  /**
+   * The Pod that the primary Service must select, and the Group Replication view in which it is the
+   * primary. A selector that was set from a newer view is left unchanged.
+   */
   readonly primary?: { readonly pod: string; readonly viewId: string };
   /** True if no primary is ONLINE, so this server may be elected next. */
   readonly mayBeElected?: boolean;
@@ -31,7 +34,7 @@ export type RolePlan = {
 
 export type RoleInput = {
   readonly now: number;
-  readonly local: LocalView;
+  readonly local: LocalState;
   readonly identity: Identity;
   /** Whether status.bootstrap records the group. No Pod gets a role before that. */
   readonly recorded: boolean;
@@ -50,15 +53,15 @@ export function decideRoles(input: RoleInput): RolePlan {
   if (!isPrimary(member)) {
     return { ...labelOwnPod("secondary"), mayBeElected: primariesOf(member).length === 0 };
   }
-  // In multi-primary mode, only the coordinating primary labels the other Pods.
+  // In multi-primary mode, only the primary whose host name sorts first labels the other Pods.
   if (!isCoordinatingPrimary(member)) return labelOwnPod("primary");
   return {
-    ...rolesOfView(member, input),
+    ...rolesOfMembers(member, input),
     primary: { pod: identity.podName, viewId: member.viewId },
   };
 }
 
-function rolesOfView(
+function rolesOfMembers(
   member: MemberFacts,
   input: RoleInput,
 ): Pick<RolePlan, "labels" | "servers"> {
@@ -78,12 +81,15 @@ function rolesOfView(
   return { labels, servers };
 }
 
-/** Wait reasons of a primary that is missing from the metadata, with and without peers. */
+/**
+ * The wait reasons of a primary that is not registered in the metadata: "ForeignData" if it can
+ * reach an ONLINE peer, and "WaitingForPrimary" if it cannot.
+ */
 const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
 
 /**
- * The member's role for the archive. A primary keeps taking writes, and so keeps archiving, while
- * its metadata is damaged or the Cluster is paused.
+ * The member's role for binary log archiving. A primary still accepts writes while its metadata is
+ * damaged or the Cluster is paused, so it keeps the role "primary" in those cases.
  */
 export function decideArchiveRole(
   { cluster, local }: Pick<Facts, "cluster" | "local">,

@@ -1,5 +1,6 @@
-// Pure: maintenance actions of a healthy member, one that is ONLINE, has quorum and is in the
-// metadata. The first matching check wins, so only one action runs at a time.
+// Pure: the next action for a healthy member, one that is ONLINE, has quorum and is registered in
+// the metadata. Its possible actions (scale-down, switchover and small repairs) are called
+// maintenance actions. The first matching check wins, so only one action runs at a time.
 //
 // To add an action: write a check here, add its type to MAINTENANCE_ACTIONS in actions.ts, and
 // implement it in act/perform.ts.
@@ -12,12 +13,12 @@ import {
   isPrimary,
   ownRow,
   rejectsClients,
-  type UpView,
+  type UpState,
 } from "./facts.ts";
 import { nameOf } from "./recovery/outage.ts";
 
-/** The next thing to do for a healthy member. */
-export function decideSteady(facts: Facts, local: UpView): AgentAction {
+/** The next action for a healthy member. */
+export function decideSteady(facts: Facts, local: UpState): AgentAction {
   return waitForBacklog(local) ??
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??
@@ -26,8 +27,11 @@ export function decideSteady(facts: Facts, local: UpView): AgentAction {
     { type: "steady" };
 }
 
-/** Address of the switchover's target, if one is wanted, even while the switchover is blocked. */
-export function wantedSwitchover(facts: Facts, local: UpView): string | undefined {
+/**
+ * The address of the member that a pending switchover would promote, even if that switchover is
+ * blocked. Undefined if no switchover is pending.
+ */
+export function switchoverTarget(facts: Facts, local: UpState): string | undefined {
   const wanted = [scaleDown(facts, local), requestedSwitchover(facts, local)]
     .flatMap((action) => action?.type === "set-primary" ? action.to : []);
   return wanted.find((to) => isForced(facts, to)) ?? wanted[0];
@@ -39,8 +43,8 @@ export function isForced(facts: Facts, to: string): boolean {
   return wantedPrimary === nameOf(facts, to) && switchover?.forcedTo === wantedPrimary;
 }
 
-// Drops a blocked switchover unless it is forced. tasks/switchover-check.ts reports the cause as
-// the finding SwitchoverBlocked.
+// Returns the action, unless it is a switchover that is blocked and not forced.
+// tasks/switchover-check.ts reports the cause to the user, with the reason "SwitchoverBlocked".
 function unlessBlocked(action: AgentAction | undefined, facts: Facts): AgentAction | undefined {
   if (action?.type !== "set-primary") return action;
   if (isForced(facts, action.to)) return { ...action, force: true };
@@ -48,8 +52,9 @@ function unlessBlocked(action: AgentAction | undefined, facts: Facts): AgentActi
   return isBlocked ? undefined : action;
 }
 
-// The member has just come ONLINE. act/guard.ts admits clients once its backlog is applied.
-function waitForBacklog({ member }: UpView): AgentAction | undefined {
+// Waits while a member that has just come ONLINE applies its queued transactions. act/guard.ts
+// admits clients once they are applied.
+function waitForBacklog({ member }: UpState): AgentAction | undefined {
   const { queued = 0 } = ownRow(member) ?? {};
   if (!rejectsClients(member) || queued === 0) return undefined;
   return wait(
@@ -59,10 +64,11 @@ function waitForBacklog({ member }: UpView): AgentAction | undefined {
   );
 }
 
-// The coordinating primary removes one member at a time, highest ordinal first. An ONLINE member is
-// removed only while all remaining members are ONLINE. A single primary that must be removed itself
+// The primary removes one member at a time, highest ordinal first. In multi-primary mode, only the
+// primary whose host name sorts first does this. An ONLINE member is removed only while all
+// remaining members are ONLINE. In single-primary mode, a primary that must itself be removed
 // switches over first.
-function scaleDown({ cluster, self }: Facts, local: UpView): AgentAction | undefined {
+function scaleDown({ cluster, self }: Facts, local: UpState): AgentAction | undefined {
   const { data, member } = local;
   if (cluster?.bootstrap.at === undefined || cluster.members === 0) return undefined;
   if (!isCoordinatingPrimary(member)) return undefined;
@@ -80,7 +86,7 @@ function scaleDown({ cluster, self }: Facts, local: UpView): AgentAction | undef
   return { type: "remove-member", address, via: isSelf ? to : self.address, online };
 }
 
-function requestedSwitchover(facts: Facts, local: UpView): AgentAction | undefined {
+function requestedSwitchover(facts: Facts, local: UpState): AgentAction | undefined {
   const { cluster, self } = facts;
   const { upgradeCandidate, wantedPrimary } = cluster ?? {};
   if (self.multiPrimary) return undefined;
@@ -93,15 +99,16 @@ function requestedSwitchover(facts: Facts, local: UpView): AgentAction | undefin
   return { type: "set-primary", to };
 }
 
-function isOnlineAt({ member }: UpView, address: string): boolean {
+function isOnlineAt({ member }: UpState, address: string): boolean {
   return member.members.some((row) => row.state === "ONLINE" && addressOf(row) === address);
 }
 
-// create-cluster labels the first member with its address, whereas add-instance uses the Pod name.
-// Relabelling waits until all members have joined. Any other label was set by the user and is kept.
+// Changes the first member's label in the metadata from its address, which "create-cluster" sets,
+// to its Pod name, which the other members use. This waits until all members have joined. A label
+// other than the address is kept, because the user may have set it.
 function relabelMember(
   { cluster }: Facts,
-  { data, member }: UpView,
+  { data, member }: UpState,
 ): AgentAction | undefined {
   const entry = data?.metadata?.instances.find(({ uuid }) => uuid === member.uuid);
   if (cluster?.bootstrap.at === undefined || entry === undefined) return undefined;
@@ -110,6 +117,6 @@ function relabelMember(
   return entry.label === entry.address ? { type: "set-label" } : undefined;
 }
 
-function disablePasswordExpiry({ data, member }: UpView): AgentAction | undefined {
+function disablePasswordExpiry({ data, member }: UpState): AgentAction | undefined {
   return data?.expires && isPrimary(member) ? { type: "keep-account" } : undefined;
 }

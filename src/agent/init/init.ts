@@ -43,22 +43,29 @@ export type InitOptions = {
   readonly tlsDirectory: string;
   /** UID of the Restore that provides the group's initial data, or "". */
   readonly restoreUid?: string;
-  /** Name of the group that this Restore replaces, or "". */
+  /**
+   * The group_replication_group_name that the Cluster had before the Restore, or "". Data that
+   * belongs to that group is moved aside.
+   */
   readonly endedGroup?: string;
   readonly previousData?: PreviousData;
   readonly log: Logger;
 };
 
-/** The file that records the built-in settings of the version that wrote my.cnf. */
+/**
+ * The file that stores the operator's built-in mysqld settings as they were when my.cnf was
+ * written.
+ */
 export const BUILT_IN_SETTINGS_FILE = "own.cnf";
 
-const INIT_SQL = "init.sql";
-const TAKE_OVER_SQL = "take-over.sql";
+const INIT_SQL_FILE = "init.sql";
+const TAKE_OVER_SQL_FILE = "take-over.sql";
 
 /** Writes all files. @throws when a mounted file is missing or a password cannot be used */
 export async function initialise(options: InitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
-  // Also created on the shared volume, for an older agent after a rollback of the operator.
+  // Create MySQL Shell's directory in the agent's directory and also in `runDirectory`. An older
+  // agent expects it in `runDirectory` after a rollback of the operator.
   for (const directory of [runDirectory, agentDirectoryOf(options)]) {
     await mkdir(`${directory}/shell`, { recursive: true });
   }
@@ -70,7 +77,7 @@ export async function initialise(options: InitOptions): Promise<void> {
   for (const { line, message } of myCnf.ignored) {
     log.warn("server setting ignored", { ...(line !== undefined && { line }), reason: message });
   }
-  const mark = {
+  const owner = {
     cluster: `${identity.namespace}/${identity.clusterName}`,
     clusterUid: settings.clusterUid,
     pod: identity.podName,
@@ -89,10 +96,10 @@ export async function initialise(options: InitOptions): Promise<void> {
     ["my.cnf", myCnf.text, 0o644],
     [BUILT_IN_SETTINGS_FILE, renderOperatorSettings(), 0o644],
     ["initialize.cnf", (await renderServerFile(options, true)).text, 0o644],
-    ["initialize.sh", renderInitializeScript(options, mark), 0o755],
+    ["initialize.sh", renderInitializeScript(options, owner), 0o755],
     ["mysqld.sh", renderServerScript(options), 0o755],
-    [INIT_SQL, renderInitSql(accounts), 0o600],
-    [TAKE_OVER_SQL, renderRestoredAccountsSql(accounts), 0o600],
+    [INIT_SQL_FILE, renderInitSql(accounts), 0o600],
+    [TAKE_OVER_SQL_FILE, renderRestoredAccountsSql(accounts), 0o600],
     [STARTUP_SQL_FILE, renderAgentSql(accounts), 0o600],
   ];
   for (const [name, text, mode] of files) await replaceFile(`${runDirectory}/${name}`, text, mode);
@@ -107,17 +114,17 @@ export async function initialise(options: InitOptions): Promise<void> {
 }
 
 /**
- * Call after the agent has logged in with this password. Later starts of mysqld then restore the
- * agent's account with it. Also removes the init container's SQL files, which contain passwords in
- * Pods of earlier versions.
+ * Writes the SQL file with which every later start of mysqld repairs the agent's account. Call this
+ * only after the agent has logged in with `agentPassword`. Also removes the init container's SQL
+ * files, which still contain passwords in Pods created by earlier operator versions.
  */
-export async function prepareLaterStarts(
+export async function writeStartupSql(
   { runDirectory, settings: { clusterUid } }: ClientFileOptions,
   agentPassword: string,
 ): Promise<void> {
   const sql = renderAgentSql({ agentUser: AGENT_USER, agentPassword, clusterUid }, "later");
   await replaceFile(`${runDirectory}/${STARTUP_SQL_FILE}`, sql, 0o600);
-  for (const name of [INIT_SQL, TAKE_OVER_SQL]) {
+  for (const name of [INIT_SQL_FILE, TAKE_OVER_SQL_FILE]) {
     await rm(`${runDirectory}/${name}`, { force: true });
   }
 }
@@ -125,7 +132,10 @@ export async function prepareLaterStarts(
 type Directories = Pick<InitOptions, "runDirectory" | "agentDirectory">;
 type ClientFileOptions = Directories & Pick<InitOptions, "settings">;
 
-/** Where the agent keeps its own files. A Pod of an earlier version has only the shared volume. */
+/**
+ * The directory for the agent's own files. A Pod created by an earlier operator version has no such
+ * directory, so the agent uses `runDirectory`, which it shares with mysqld.
+ */
 export function agentDirectoryOf({ agentDirectory, runDirectory }: Directories): string {
   return agentDirectory !== undefined && existsSync(agentDirectory) ? agentDirectory : runDirectory;
 }
@@ -161,10 +171,10 @@ export async function renderServerFile(
 ): Promise<MyCnf> {
   const userText = (await Promise.all(options.userConfigFiles.map(readOptional))).join("\n");
   const { mysqld } = options.settings;
-  return renderMyCnf({ place: placeOf(options), userText, mysqld, initialize });
+  return renderMyCnf({ place: instanceConfigOf(options), userText, mysqld, initialize });
 }
 
-function placeOf(options: ServerFileOptions): InstanceConfig {
+function instanceConfigOf(options: ServerFileOptions): InstanceConfig {
   const { identity, settings } = options;
   const version = parseVersion(settings.serverVersion);
   return {
@@ -182,7 +192,8 @@ function placeOf(options: ServerFileOptions): InstanceConfig {
 
 /** Reads a mounted password, without the trailing newline that an editor may have added. */
 export async function readPassword(file: string): Promise<string> {
-  // Synchronous on purpose: a Secret volume is in memory, so the thread pool would cost more.
+  // Read synchronously. A Secret volume is in memory, so an asynchronous read would only add
+  // overhead.
   const text = passwordFromSecret(readFileSync(file, "utf8"));
   if (text === "") throw new Error(`Cannot use the password in ${file}: it is empty`);
   return text;
@@ -206,6 +217,6 @@ export async function replaceFile(
 ): Promise<void> {
   const temporary = `${file}.new`;
   await writeFile(temporary, text, { mode });
-  await chmod(temporary, mode); // writeFile keeps the mode of a leftover file
+  await chmod(temporary, mode); // writeFile does not change the mode of an existing file
   await rename(temporary, file);
 }

@@ -44,23 +44,23 @@ export type VolumeOwner = {
   readonly previousData?: PreviousData;
 };
 
-/** SQL that mysqld runs at start-up to set up the agent's account (see `prepareLaterStarts`). */
+/** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
 export const STARTUP_SQL_FILE = "first-start.sql";
 
-/** In the file `restarts`: the cause of a restart after the kernel's OOM killer. */
+/** The cause that mysqld.sh writes to the file "restarts" when the OOM killer has killed mysqld. */
 export const OUT_OF_MEMORY = "out-of-memory";
 
 export function dataDirectory(places: ScriptPaths): string {
   return dataDirectoryOn(places.volumeDirectory);
 }
 
-// mysqld.sh restarts a crashed mysqld at most this often within the window.
-const WINDOW_SECONDS = 600;
-const RESTARTS_IN_WINDOW = 5;
+// mysqld.sh restarts a crashed mysqld at most MAX_RESTARTS_IN_WINDOW times within this window.
+const RESTART_WINDOW_SECONDS = 600;
+const MAX_RESTARTS_IN_WINDOW = 5;
 
 /**
- * Renders the file that names the volume's owner. It is stored outside the data directory, so a
- * clone does not overwrite it.
+ * Renders the file that records which Cluster and Pod the volume belongs to. The file is stored
+ * outside the data directory, so a clone does not overwrite it.
  */
 export function renderOwnerFile(mark: VolumeOwner): string {
   const { cluster, clusterUid, pod, restoreUid = "" } = mark;
@@ -69,12 +69,13 @@ export function renderOwnerFile(mark: VolumeOwner): string {
 }
 
 /**
- * Moves the previous data aside after a Restore, so that the previous group cannot start again on
- * any volume. That data is recognised by the group name that MySQL Shell persisted in it. Data of
- * any other group is left for the agent to assess, unless the previous group's name is unknown or
- * the backup was restored to this volume.
+ * Renders the shell commands that move the previous data directory aside after a Restore, so that
+ * the previous group cannot start again on any volume. The commands recognise the previous data by
+ * the group name in its mysqld-auto.cnf. Data of a different group is left in place for the agent
+ * to assess. It is moved too if a group name is unknown, or if the backup was restored to this
+ * volume.
  */
-function renderSetAside({ volumeDirectory }: ScriptPaths, mark: VolumeOwner): string {
+function renderMovePreviousData({ volumeDirectory }: ScriptPaths, mark: VolumeOwner): string {
   const { endedGroup = "", restoreUid = "" } = mark;
   if (restoreUid === "") return "";
   const before = previousDirectory(volumeDirectory, restoreUid);
@@ -89,16 +90,17 @@ if [ -d "$data" ] && ! grep -qx 'restore=${restoreUid}' "$mark"; then
     sync
   fi
 fi
-${isFirst ? "" : renderDeletePrevious({ volumeDirectory }, mark)}
+${isFirst ? "" : renderDeletePreviousData({ volumeDirectory }, mark)}
 `;
 }
 
 /**
- * Deletes the previous data. The first member does so after its server has run on the restored
- * data. The others do so at once, to free space for their clone; the operator starts them only
+ * Renders the shell command that deletes the data from before a Restore, if the Restore asks for
+ * that. The first member runs it after its server has run on the restored data. The other members
+ * run it at once, to free space for their clone. That is safe because the operator starts them only
  * after the first server is up.
  */
-function renderDeletePrevious(
+function renderDeletePreviousData(
   { volumeDirectory }: Pick<ScriptPaths, "volumeDirectory">,
   { previousData, restoreUid = "" }: VolumeOwner,
 ): string {
@@ -107,7 +109,7 @@ function renderDeletePrevious(
   return `rm -rf ${before} || refuse "cannot remove ${before}"`;
 }
 
-const HEADER = `#!/bin/sh
+const SCRIPT_HEADER = `#!/bin/sh
 # Written by the agent for this instance; see src/agent/init/scripts.ts.
 set -u
 PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec"
@@ -116,7 +118,7 @@ export PATH
 
 export function renderInitializeScript(places: ScriptPaths, mark: VolumeOwner): string {
   const data = dataDirectory(places);
-  return `${HEADER}
+  return `${SCRIPT_HEADER}
 refuse() {
   echo "initialize: $*" >&2
   exit 1
@@ -168,11 +170,11 @@ if [ -d "$data" ]; then
   grep -qx 'instance=${mark.pod}' "$mark" || refuse "$data belongs to another instance:" \\
     "$(grep '^instance=' "$mark"); this one is ${mark.pod}. It is left alone."
 fi
-${renderSetAside(places, mark)}
+${renderMovePreviousData(places, mark)}
 if [ -d "$restored" ] && [ ! -d "$data" ]; then
   check_version "$restored"
   take_over "$restored" "a backup"
-  ${renderDeletePrevious(places, mark)}
+  ${renderDeletePreviousData(places, mark)}
   mv "$restored" "$data" || refuse "cannot rename $restored to $data"
   sync
   exit 0
@@ -218,7 +220,7 @@ sync
 
 export function renderServerScript(places: ScriptPaths): string {
   const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
-  return `${HEADER}
+  return `${SCRIPT_HEADER}
 restarts=${run}/restarts
 running=${run}/mysqld.running
 stopping=
@@ -238,7 +240,7 @@ MYSQLD_PARENT_PID=$$
 export MYSQLD_PARENT_PID
 
 crashes_lately() {
-  since=$(($(date +%s) - ${WINDOW_SECONDS}))
+  since=$(($(date +%s) - ${RESTART_WINDOW_SECONDS}))
   count=0
   if [ -f "$restarts" ]; then
     while read -r at cause; do
@@ -281,7 +283,7 @@ while [ -z "$stopping" ]; do
   if [ "$code" -eq 16 ]; then
     echo "mysqld.sh: restarting mysqld as it asked" >&2
     echo "$(date +%s) exit-16" >> "$restarts"
-  elif [ "$code" -gt 128 ] && [ "$(crashes_lately)" -lt ${RESTARTS_IN_WINDOW} ]; then
+  elif [ "$code" -gt 128 ] && [ "$(crashes_lately)" -lt ${MAX_RESTARTS_IN_WINDOW} ]; then
     echo "mysqld.sh: mysqld was killed by signal $((code - 128)), starting it again" >&2
     echo "$(date +%s) $ended" >> "$restarts"
   else

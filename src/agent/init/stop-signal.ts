@@ -1,25 +1,31 @@
-// Pure: how mysqld.sh proves to the agent that its container is stopping. They communicate through
-// files on the Pod's memory volume, because the MySQL image has no HTTP client. The agent's side is
-// in act/drain-gate.ts.
+// Pure: how the wrapper script mysqld.sh tells the agent that the MySQL container has received
+// SIGTERM. The script and the agent communicate through files on the Pod's memory volume, because
+// the MySQL image has no HTTP client. The agent's side is in act/drain-gate.ts.
 
 /** The agent creates this file after refusing a preStop request, and then watches for SIGTERM. */
-export const DRAIN_OFFERED = "drain.offered";
-/** On SIGTERM, mysqld.sh renames the first file to this. The agent removes it after the drain. */
-export const DRAIN_REQUESTED = "drain.requested";
-
-/** The agent's limit for a switchover, plus some time to fence clients. */
-const WAIT_SECONDS = 50;
+export const DRAIN_OFFERED_FILE = "drain.offered";
+/**
+ * On SIGTERM, mysqld.sh renames the file "drain.offered" to this name, to request a drain. The
+ * agent removes the file after the drain.
+ */
+export const DRAIN_REQUESTED_FILE = "drain.requested";
 
 /**
- * The shell function `await_drain`, called before SIGTERM is forwarded to mysqld. It returns at
- * once if the agent has not created its file: the Pod is already drained, or the agent is down or
- * of an older version.
+ * How long mysqld.sh waits for the drain: the agent's drain timeout, plus time to disconnect
+ * clients.
+ */
+const DRAIN_WAIT_TIMEOUT_SECONDS = 50;
+
+/**
+ * Renders the shell function `await_drain`, which mysqld.sh calls before it forwards SIGTERM to
+ * mysqld. The function returns at once if the file "drain.offered" does not exist. In that case the
+ * Pod is already drained, or the agent is down or of an older version.
  */
 export function renderAwaitDrain(runDirectory: string): string {
-  const request = `${runDirectory}/${DRAIN_REQUESTED}`;
+  const request = `${runDirectory}/${DRAIN_REQUESTED_FILE}`;
   return `await_drain() {
-  mv ${runDirectory}/${DRAIN_OFFERED} ${request} 2>/dev/null || return 0
-  deadline=$(($(date +%s) + ${WAIT_SECONDS}))
+  mv ${runDirectory}/${DRAIN_OFFERED_FILE} ${request} 2>/dev/null || return 0
+  deadline=$(($(date +%s) + ${DRAIN_WAIT_TIMEOUT_SECONDS}))
   while [ -e ${request} ] && [ "$(date +%s)" -lt "$deadline" ]; do sleep 0.1; done
   rm -f ${request}
 }`;

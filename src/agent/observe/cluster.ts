@@ -1,6 +1,7 @@
-// The agent's access to its Cluster object. Reads the Cluster and, before bootstrap, the other
-// members' Pods and volume claims. Writes `status.bootstrap` and `status.recovery`. Refreshes run
-// in the background and never delay a tick. If they keep failing, the Cluster becomes unknown.
+// The agent's access to its Cluster object. Reads the Cluster and, before the group is created, the
+// other members' Pods and volume claims. Writes `status.bootstrap` and `status.recovery`. The
+// cached Cluster is refreshed in the background, so the agent's main loop never waits for it. If
+// the refreshes keep failing, the cached Cluster expires.
 
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError, isAbort } from "../../base/errors.ts";
@@ -24,10 +25,12 @@ import { addressOfOrdinal } from "../settings.ts";
 
 type ClusterOptions = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
-/** How long a cached read is valid. An action under the Lease always reads the Cluster again. */
+/**
+ * How long the cached Cluster is valid. Before an action, the agent always reads the Cluster again.
+ */
 const CACHE_TTL_MS = 60_000;
-const REFRESH_AFTER_CHANGE_MS = 1_000;
-const WRITE_TRIES = 5;
+const MIN_REFRESH_INTERVAL_MS = 1_000;
+const MAX_WRITE_ATTEMPTS = 5;
 
 /** Reads and caches the Cluster, and writes the agent's parts of its status. */
 export class ClusterReader {
@@ -49,29 +52,31 @@ export class ClusterReader {
   }
 
   /**
-   * Brings the next read forward after a watch event. The watch is only a hint, because a silent
-   * watch does not prove that the cache is current.
+   * Call on a watch event for the Cluster, to make the next refresh happen sooner. Periodic
+   * refreshes continue regardless, because a watch can stop delivering events without an error.
    */
   noteChange(): void {
     this.#hasChanged = true;
   }
 
   /**
-   * Starts a background read if the last attempt is older than `everyMs`, or than a second if the
-   * Cluster has changed.
+   * Reads the Cluster in the background if `everyMs` has passed since the last attempt. After a
+   * watch event, the interval is at most one second.
    */
   refresh(everyMs: number, signal: AbortSignal): void {
-    const dueMs = this.#hasChanged ? Math.min(everyMs, REFRESH_AFTER_CHANGE_MS) : everyMs;
+    const dueMs = this.#hasChanged ? Math.min(everyMs, MIN_REFRESH_INTERVAL_MS) : everyMs;
     if (this.#reading || this.#options.clock.monotonic() - this.#triedAt < dueMs) return;
     this.read(signal).catch((error: unknown) => {
       if (!this.#failing && !isAbort(error)) {
         this.#options.log.warn("cannot read the Cluster", { err: describeError(error) });
       }
-      this.#failing = true; // log only once; waits report ApiUnavailable
+      this.#failing = true; // log only the first of consecutive failures
     });
   }
 
-  /** Reads now. @throws when the API server does not answer or the Cluster is gone */
+  /**
+   * Reads the Cluster, bypassing the cache. @throws if it is gone or the API server is unavailable
+   */
   async read(signal: AbortSignal): Promise<ClusterFacts> {
     this.#reading = true;
     this.#hasChanged = false;
@@ -149,13 +154,13 @@ export class ClusterReader {
         return;
       } catch (error) {
         // The operator often writes the same object. After a conflict, read it again and retry.
-        if (!isConflict(error) || attempt === WRITE_TRIES) throw error;
+        if (!isConflict(error) || attempt === MAX_WRITE_ATTEMPTS) throw error;
       }
     }
   }
 }
 
-// Most reads return the cached resourceVersion, which need not be parsed again.
+// Whether the Cluster is unchanged since the last read, so that it need not be parsed again.
 function isSameVersion(
   known: ClusterFacts | undefined,
   { metadata }: Cluster,
@@ -164,7 +169,9 @@ function isSameVersion(
     known.uid === metadata.uid && known.resourceVersion === metadata.resourceVersion;
 }
 
-/** Extracts the facts that decisions need. `at` is the monotonic time of the read. */
+/**
+ * Extracts the fields of the Cluster that decisions need. `at` is the monotonic time of the read.
+ */
 export function clusterFacts(cluster: Cluster, at: number): ClusterFacts {
   const parsed = parseClusterSpec(cluster.spec);
   const { metadata, status } = cluster;

@@ -23,23 +23,23 @@ export function confineSessions(open: OpenSession, identity: Identity): OpenSess
       own?.host === host && own.port === port
     );
     if (isLocal || podOfMember(identity, options.server) !== undefined) return await open(options);
-    // The server's state is unknown, so it must not be treated as down.
+    // `alive: true` keeps callers from treating this server as down, since its state is unknown.
     throw new SqlError(`${host}:${port} is not a member of this Cluster`, { alive: true });
   };
 }
 
-type ConfinedOptions = ShellOptions & PeerOptions & Uses<"identity"> & {
+type ConfinedShellOptions = ShellOptions & PeerOptions & Uses<"identity"> & {
   readonly local: Pick<LocalObserver, "session">;
 };
 
 /**
- * Checks the metadata and the member table before each call, because MySQL Shell connects to every
- * address in them.
+ * Runs MySQL Shell only if every address in the metadata and in the member table belongs to this
+ * Cluster. MySQL Shell connects to all of those addresses.
  */
 export class ConfinedShell extends Shell {
-  readonly #options: ConfinedOptions;
+  readonly #options: ConfinedShellOptions;
 
-  constructor(options: ConfinedOptions) {
+  constructor(options: ConfinedShellOptions) {
     super(options);
     this.#options = options;
   }
@@ -49,7 +49,7 @@ export class ConfinedShell extends Shell {
     session: Endpoint,
     signal: AbortSignal,
   ): Promise<ShellOutcome> {
-    const failure = await this.#refusal(call, session).then(
+    const failure = await this.#findRefusalReason(call, session).then(
       (message) => message === undefined ? undefined : { kind: "incompatible" as const, message },
       (error: unknown) => ({ kind: "unreachable" as const, message: describeError(error) }),
     );
@@ -58,13 +58,13 @@ export class ConfinedShell extends Shell {
     return { ok: false, failure: { ...failure, message }, output: parseShellOutput("") };
   }
 
-  async #refusal(call: ShellCall, session: Endpoint): Promise<string | undefined> {
+  async #findRefusalReason(call: ShellCall, session: Endpoint): Promise<string | undefined> {
     const endpoints = "target" in call ? [session, call.target] : [session];
     const outside = endpoints.find((one) => podOfMember(this.#options.identity, one) === undefined);
     if (outside !== undefined) {
       return `${outside.host}:${outside.port} is not a member of this Cluster`;
     }
-    // create-cluster replaces any metadata that came with a restored backup.
+    // "create-cluster" needs no metadata check: it replaces any metadata from a restored backup.
     if (call.type === "create-cluster") return undefined;
     const { primary = address(session), refusal } = await this.#inspect(address(session));
     if (refusal !== undefined || primary === address(session)) return refusal;

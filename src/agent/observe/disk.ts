@@ -12,19 +12,25 @@ export type DiskIo = {
   readonly freeBytes: () => Promise<number>;
   /** Resolves when a write is on the disk. */
   readonly write: () => Promise<void>;
-  /** Absent on a disk without files, as in the simulation. */
+  /** Lists the volume's files. Undefined in the test simulation, whose disk has no files. */
   readonly volume?: Volume;
 };
 
-const INTERVAL_MS = 5_000;
-/** With less free space the volume counts as full, since mysqld extends its files by more. */
-export const FULL_BYTES = 1 << 20;
-/** A write that takes this long counts as stalled. A merely slow disk is no reason to fail over. */
-export const STALL_MS = 15_000;
+const CHECK_INTERVAL_MS = 5_000;
+/**
+ * The volume counts as full below this much free space, because mysqld extends its files in larger
+ * steps than this.
+ */
+export const MIN_FREE_BYTES = 1 << 20;
+/**
+ * The disk counts as stalled if a test write takes this long. The timeout is generous, so that a
+ * disk that is only slow does not cause a failover.
+ */
+export const WRITE_TIMEOUT_MS = 15_000;
 
 /** Detects a full or stalled data volume. */
 export class DiskObserver {
-  readonly #ports: DiskIo;
+  readonly #io: DiskIo;
   readonly #clock: Clock;
   /** When the running check began, or undefined if none is running. */
   #pendingSince: number | undefined;
@@ -32,8 +38,8 @@ export class DiskObserver {
   #full: DiskProblem | undefined;
   #failing: DiskProblem | undefined;
 
-  constructor(ports: DiskIo, clock: Clock) {
-    this.#ports = ports;
+  constructor(io: DiskIo, clock: Clock) {
+    this.#io = io;
     this.#clock = clock;
   }
 
@@ -43,12 +49,14 @@ export class DiskObserver {
     const since = this.#pendingSince;
     if (since !== undefined) {
       const detail = "a test write does not return";
-      return now - since < STALL_MS ? this.#lastProblem() : { type: "stalled", since, detail };
+      return now - since < WRITE_TIMEOUT_MS
+        ? this.#lastProblem()
+        : { type: "stalled", since, detail };
     }
     if (now >= this.#dueAt) {
       this.#pendingSince = now;
       this.#probe(now).finally(() => {
-        this.#dueAt = this.#clock.monotonic() + INTERVAL_MS;
+        this.#dueAt = this.#clock.monotonic() + CHECK_INTERVAL_MS;
         this.#pendingSince = undefined;
       });
     }
@@ -60,8 +68,8 @@ export class DiskObserver {
   }
 
   async #describeFull(since: number): Promise<DiskProblem> {
-    // The disk is full even if a folder cannot be read.
-    const contents = await this.#ports.volume?.contents().catch(() => undefined);
+    // Report the full disk even if the volume's contents cannot be listed.
+    const contents = await this.#io.volume?.contents().catch(() => undefined);
     return {
       type: "full",
       since,
@@ -71,9 +79,9 @@ export class DiskObserver {
 
   async #probe(now: number): Promise<void> {
     try {
-      const full = await this.#ports.freeBytes() < FULL_BYTES;
+      const full = await this.#io.freeBytes() < MIN_FREE_BYTES;
       this.#full = full ? this.#full ?? await this.#describeFull(now) : undefined;
-      await this.#ports.write();
+      await this.#io.write();
       this.#failing = undefined;
     } catch (error) {
       const since = this.#failing?.since ?? now;
@@ -82,7 +90,7 @@ export class DiskObserver {
   }
 }
 
-/** Disk access for the mounted volume. Only the agent uses the probe file. */
+/** Creates the disk checks for the mounted volume. Test writes go to the file "agent-probe". */
 export function createDiskIo(directory: string): DiskIo {
   const volume = new Volume(directory);
   return {

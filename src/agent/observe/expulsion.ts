@@ -1,7 +1,7 @@
-// Detects that the group has expelled the local server before the server itself notices. A member
-// that is cut off from one peer, or was frozen, is expelled, but for another 3 to 5 s it still
-// reports ONLINE with quorum. It would serve stale reads while a new primary accepts writes. So the
-// agent queries the peers in the background, and more often when it suspects an expulsion.
+// Detects that the group has expelled the local server before the server itself notices. The group
+// expels a member that is cut off from one peer or was frozen. For another 3 to 5 s that member
+// still reports ONLINE with quorum, and would serve stale reads while a new primary accepts writes.
+// So the agent queries the peers in the background, and more often when it suspects an expulsion.
 
 import { type MemberFacts, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
@@ -9,22 +9,29 @@ import { addressOf, isInView, isOnline, provesExpulsion, stateOf } from "../deci
 import { openPeer, type PeerOptions } from "./peers.ts";
 
 /** Interval between queries to each peer while an expulsion is suspected. */
-const SUSPICION_POLL_MS = 100;
+const FAST_POLL_INTERVAL_MS = 100;
 /**
- * Without a suspicion, one peer is queried per interval, in rotation. About one expelled server in
- * twenty has seen no peer as UNREACHABLE beforehand, and serves stale reads until this query.
+ * Interval between queries while no expulsion is suspected. Each query goes to the next peer in
+ * turn. These queries are needed because about one expelled server in twenty never sees a peer as
+ * UNREACHABLE, so nothing else would stop its stale reads.
  */
-const ROUTINE_POLL_MS = 500;
+const NORMAL_POLL_INTERVAL_MS = 500;
 /**
- * The group suspects a server after 5 s of silence. A gap this long between two observations means
- * that the local server may have been frozen for that long.
+ * A longer gap between two observations makes the agent suspect an expulsion. The local server may
+ * have been frozen during the gap, and the group suspects a server after 5 s of silence.
  */
 const MAX_OBSERVATION_GAP_MS = 3_000;
-/** Minimum duration of a suspicion. It must be longer than opening a connection takes. */
+/**
+ * The minimum time for which the agent keeps suspecting an expulsion. It must be longer than it
+ * takes to connect to a peer.
+ */
 const MIN_SUSPICION_MS = 3_000;
-/** How long a peer's confirmation of membership is valid. */
+/** How long the agent trusts a peer's confirmation that the local server is still in the group. */
 const CONFIRMATION_TTL_MS = 1_000;
-/** How long to wait for a confirmation. It may never come: a name may resolve to a non-member. */
+/**
+ * How long to wait for a peer to confirm that the local server is in the group. No peer may ever do
+ * so, for example if a peer's DNS name resolves to a server outside the group.
+ */
 const CONFIRMATION_TIMEOUT_MS = 2_500;
 
 type Peer = { session?: Session | undefined; isQuerying: boolean; answeredAt: number };
@@ -50,8 +57,8 @@ export class ExpulsionObserver {
   }
 
   /**
-   * True while this member must stay fenced: no peer has recently confirmed its membership, and the
-   * timeout has not passed.
+   * True while this member must keep refusing clients because it may have been expelled. That ends
+   * when a peer confirms its membership, or after CONFIRMATION_TIMEOUT_MS.
    */
   get awaitsConfirmation(): boolean {
     const now = this.#options.clock.monotonic();
@@ -61,8 +68,9 @@ export class ExpulsionObserver {
   }
 
   /**
-   * Takes a fresh observation of the local server and adds `expelledIn` if a peer has shown an
-   * expulsion. Starts the queries that are due, without waiting for them.
+   * Returns the given observation of the local server, with `expelledIn` set if a peer has shown
+   * that the server was expelled. Also starts any peer queries that are due, without waiting for
+   * them.
    */
   check(member: MemberFacts): MemberFacts {
     const now = this.#options.clock.monotonic();
@@ -96,8 +104,8 @@ export class ExpulsionObserver {
       peer.session?.close();
       this.#peers.delete(address);
     }
-    const turn = Math.round(now / ROUTINE_POLL_MS) % addresses.length;
-    const everyMs = all ? SUSPICION_POLL_MS : ROUTINE_POLL_MS - SUSPICION_POLL_MS;
+    const turn = Math.round(now / NORMAL_POLL_INTERVAL_MS) % addresses.length;
+    const everyMs = all ? FAST_POLL_INTERVAL_MS : NORMAL_POLL_INTERVAL_MS - FAST_POLL_INTERVAL_MS;
     for (const address of all ? addresses : addresses.slice(turn, turn + 1)) {
       const peer = this.#peers.get(address) ?? { isQuerying: false, answeredAt: -Infinity };
       this.#peers.set(address, peer);
@@ -107,8 +115,9 @@ export class ExpulsionObserver {
     }
   }
 
-  // Never throws. A peer that does not answer raises a suspicion: the network may be partitioned,
-  // and the local server may be expelled before it sees that peer as UNREACHABLE.
+  // Queries one peer, and never throws. If the peer does not answer, the agent suspects an
+  // expulsion. The network may be partitioned, and the local server may be expelled before it sees
+  // that peer as UNREACHABLE.
   async #queryPeer(address: string, peer: Peer, member: MemberFacts): Promise<void> {
     const { clock } = this.#options;
     peer.isQuerying = true;
@@ -124,7 +133,7 @@ export class ExpulsionObserver {
       const isUnreachable = !(error instanceof SqlError && error.alive);
       if (isUnreachable && this.#peers.get(address) === peer) this.#suspectedAt = clock.monotonic();
     }
-    if (this.#peers.get(address) !== peer) peer.session?.close(); // removed during the query
+    if (this.#peers.get(address) !== peer) peer.session?.close(); // the peer was dropped meanwhile
     peer.isQuerying = false;
     peer.answeredAt = clock.monotonic();
   }

@@ -1,9 +1,10 @@
-// Turns the repeated failure of a periodic task into a finding.
+// Counts the consecutive failures of a periodic task. From the third failure on, it produces a
+// warning (a `Finding`) for the agent's instance report.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { describeError } from "../../base/errors.ts";
 
-/** One or two failures are normal during a restart or an election. */
+/** Consecutive failures before a warning. One or two are normal during a restart or an election. */
 const FAILURE_THRESHOLD = 3;
 
 export class RepeatedFailure {
@@ -12,7 +13,10 @@ export class RepeatedFailure {
   #count = 0;
   #cause = "";
 
-  /** `activity` starts the message, as in "reloading the TLS certificates". `remedy` ends it. */
+  /**
+   * The warning reads "<activity> keeps failing: <cause>. <remedy>". An example of `activity` is
+   * "reloading the TLS certificates".
+   */
   constructor(activity: string, remedy: string) {
     this.#activity = activity;
     this.#remedy = remedy;
@@ -27,8 +31,8 @@ export class RepeatedFailure {
   failed(error: unknown): void {
     const cause = describeError(error);
     this.#count++;
-    // Errors that differ only in a port, duration or connection ID count as the same cause, so that
-    // they do not rewrite the report.
+    // Errors that differ only in a port, duration or connection ID count as the same cause.
+    // Otherwise each one would cause an update of the instance report on the Pod.
     if (withoutNumbers(cause) !== withoutNumbers(this.#cause)) this.#cause = cause;
   }
 
@@ -44,7 +48,7 @@ export class RepeatedFailure {
     }
   }
 
-  /** Clears the failure. Also call this when the work is no longer needed. */
+  /** Resets the failure count. Also call this when the failing task no longer needs to run. */
   succeeded(): void {
     this.#count = 0;
     this.#cause = "";

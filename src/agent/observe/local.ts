@@ -7,16 +7,16 @@ import type { Ping } from "../../mysql/admin.ts";
 import { type DataFacts, type MemberFacts, readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
-import { type LocalView, ownRow, type UpView } from "../decide/facts.ts";
+import { type LocalState, ownRow, type UpState } from "../decide/facts.ts";
 import type { Uses } from "../context.ts";
 
 type LocalOptions = Uses<"login" | "open" | "clock"> & {
   readonly server: Endpoint;
   /** Runs mysqladmin ping. Used only when a session fails without a MySQL error number. */
   readonly ping: (signal: AbortSignal) => Promise<Ping>;
-  /** Whether mysqld.sh has a mysqld process running. */
+  /** Whether the wrapper script mysqld.sh currently has a mysqld process running. */
   readonly isRunning: () => Promise<boolean>;
-  /** Adds the peers' evidence of an expulsion (expulsion.ts). */
+  /** Sets `expelledIn` if a peer has shown that this member was expelled (see expulsion.ts). */
   readonly checkExpulsion: (member: MemberFacts) => MemberFacts;
 };
 
@@ -24,11 +24,14 @@ type LocalOptions = Uses<"login" | "open" | "clock"> & {
 export type MemberReading = { readonly at: number; readonly member: MemberFacts };
 
 const CONNECT_TIMEOUT_MS = 2_000;
-/** Connect timeout after a login to a running server has timed out, until a login is fast again. */
+/**
+ * A longer connect timeout for an overloaded server. It applies after a login has timed out
+ * although mysqld is running, until a login is fast again.
+ */
 const SLOW_CONNECT_TIMEOUT_MS = 6_000;
 const QUERY_TIMEOUT_MS = 3_000;
-const DATA_TTL_MS = 30_000;
-const PING_EVERY_MS = 5_000;
+const DATA_CACHE_TTL_MS = 30_000;
+const PING_INTERVAL_MS = 5_000;
 // MySQL errors that mean the server is shutting down.
 const SHUTDOWN_ERRNOS = [1053, 1077, 1079];
 
@@ -40,7 +43,9 @@ export class LocalObserver {
   #ping: { at: number; result: Ping } | undefined;
   #everUp = false;
   #connectMs = CONNECT_TIMEOUT_MS;
-  /** Every open session of the agent's own account, MySQL Shell's included. */
+  /**
+   * All sessions that this class has opened with the agent's account. Some may have closed since.
+   */
   #opened: Session[] = [];
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -53,7 +58,10 @@ export class LocalObserver {
     return this.#session?.broken === false ? this.#session : undefined;
   }
 
-  /** Any open session of the agent. A server at max_connections admits only one administrator. */
+  /**
+   * Any open session of the agent, for use when no new one can be opened. A server at
+   * max_connections admits only one extra administrator connection.
+   */
   get anySession(): Session | undefined {
     return this.session ?? this.#opened.find(({ broken }) => !broken);
   }
@@ -64,13 +72,14 @@ export class LocalObserver {
   }
 
   /**
-   * Makes one observation and never throws. Concurrent calls are serialised. `share` may supply a
-   * result that the guard is reading at the same moment, which saves a statement.
+   * Observes the local server once, and never throws. Concurrent calls are serialised. `share` may
+   * return a membership query that the fencing loop (act/guard.ts) is running at the same moment.
+   * Its result is then reused instead of running the query twice.
    */
   observe(
     signal: AbortSignal,
     share?: () => Promise<MemberReading> | undefined,
-  ): Promise<LocalView> {
+  ): Promise<LocalState> {
     const view = this.#queue.then(() => this.#observe(signal, share));
     this.#queue = view;
     return view;
@@ -113,13 +122,13 @@ export class LocalObserver {
   async #observe(
     signal: AbortSignal,
     share?: () => Promise<MemberReading> | undefined,
-  ): Promise<LocalView> {
+  ): Promise<LocalState> {
     const now = this.#options.clock.monotonic();
     try {
       if (this.#session === undefined || this.#session.broken) this.#session = await this.open();
       const shared = await share?.()?.catch((error: unknown) => {
-        // A slow failure means that the server hangs, so a retry would hang too. A quick failure
-        // means that only the guard's session was closed.
+        // If the shared query failed slowly, the server hangs and a retry would hang too. If it
+        // failed quickly, only the fencing loop's session was closed, so query again below.
         if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
       const { at, member: seen } = shared ?? { at: now, member: await readMember(this.#session) };
@@ -134,13 +143,14 @@ export class LocalObserver {
     }
   }
 
-  // While the member is ONLINE, the data is cached until the view changes, for at most 30 s.
+  // Reads the GTID sets and the metadata. While the member is ONLINE, they are cached until the
+  // group's view changes, for at most 30 s.
   async #dataOf(session: Session, member: MemberFacts): Promise<DataFacts> {
     const now = this.#options.clock.monotonic();
     const state = ownRow(member)?.state ?? "OFFLINE";
     const key = `${member.uuid} ${state} ${member.viewId}`;
     const cached = this.#data;
-    const fresh = state === "ONLINE" && cached?.key === key && now - cached.at < DATA_TTL_MS;
+    const fresh = state === "ONLINE" && cached?.key === key && now - cached.at < DATA_CACHE_TTL_MS;
     if (fresh) return cached.facts;
     const facts = await readData(session);
     this.#data = { key, at: now, facts };
@@ -150,7 +160,7 @@ export class LocalObserver {
   async #diagnose(
     error: unknown,
     signal: AbortSignal,
-  ): Promise<Omit<Exclude<LocalView, UpView>, "at">> {
+  ): Promise<Omit<Exclude<LocalState, UpState>, "at">> {
     const detail = describeError(error);
     if (!(error instanceof SqlError)) return { server: "unusable", detail };
     if (error.refused) {
@@ -165,13 +175,13 @@ export class LocalObserver {
     const server = ping.state === "down" ? "down" : "unusable";
     if (!error.timedOut) return { server, detail };
     if (ping.state === "alive") this.#connectMs = SLOW_CONNECT_TIMEOUT_MS;
-    // On a starved server the ping times out too.
+    // On an overloaded server the ping times out too, so also check whether mysqld is running.
     return { server, detail, isSlow: server !== "down" || await this.#options.isRunning() };
   }
 
   async #lastPing(signal: AbortSignal): Promise<Ping> {
     const now = this.#options.clock.monotonic();
-    if (this.#ping === undefined || now - this.#ping.at >= PING_EVERY_MS) {
+    if (this.#ping === undefined || now - this.#ping.at >= PING_INTERVAL_MS) {
       this.#ping = { at: now, result: await this.#options.ping(signal) };
     }
     return this.#ping.result;

@@ -17,9 +17,9 @@ export type MetadataOptions = Uses<"identity" | "clock" | "log"> & {
   readonly local: Pick<LocalObserver, "session" | "invalidateData">;
 };
 
-type MetadataView = Pick<Facts, "cluster" | "local">;
+type MetadataCheckInput = Pick<Facts, "cluster" | "local">;
 
-const RECHECK_MS = 2_000;
+const RECHECK_INTERVAL_MS = 2_000;
 
 export class MetadataObserver {
   readonly name = "metadata-check";
@@ -31,24 +31,27 @@ export class MetadataObserver {
     this.#options = options;
   }
 
-  /** The loop's cached data may be 30 s old, so two fresh reads must confirm any damage. */
-  poll(view: MetadataView, rounds: Pick<Rounds, "startIfDue">): void {
-    const { local } = view;
+  /**
+   * Starts a background check if the metadata looks damaged. The metadata cached by the agent's
+   * main loop may be 30 s old, so damage is reported only after two new reads have confirmed it.
+   */
+  poll(input: MetadataCheckInput, rounds: Pick<Rounds, "startIfDue">): void {
+    const { local } = input;
     if (local.server !== "up" || local.data === undefined) return;
     if (
       this.#suspected ||
-      describeMetadataDamage(view, local.data, this.#options.identity) !== undefined
+      describeMetadataDamage(input, local.data, this.#options.identity) !== undefined
     ) {
-      rounds.startIfDue(() => this.#confirm(view));
+      rounds.startIfDue(() => this.#confirm(input));
     }
   }
 
-  async #confirm(view: MetadataView): Promise<number> {
+  async #confirm(input: MetadataCheckInput): Promise<number> {
     const { identity, local, log } = this.#options;
     const { session } = local;
-    if (session === undefined) return RECHECK_MS;
+    if (session === undefined) return RECHECK_INTERVAL_MS;
     try {
-      const damage = describeMetadataDamage(view, await readData(session), identity);
+      const damage = describeMetadataDamage(input, await readData(session), identity);
       // A clone begins by dropping every database, including the metadata.
       const isCloning = damage !== undefined &&
         (await readJoinProgress(session))?.startsWith("clone");
@@ -60,19 +63,19 @@ export class MetadataObserver {
     } catch (error) {
       log.debug("cannot read the metadata", { err: describeError(error) });
     }
-    return RECHECK_MS;
+    return RECHECK_INTERVAL_MS;
   }
 }
 
-/** Describes the damage. Undefined if the metadata is intact, or is not expected yet. */
+/** Describes how the metadata is damaged. Undefined if it is intact or need not exist yet. */
 export function describeMetadataDamage(
-  { cluster, local }: MetadataView,
+  { cluster, local }: MetadataCheckInput,
   { groupName, metadata, userSchemas }: DataFacts,
   identity: Identity,
 ): string | undefined {
   if (local.server !== "up" || cluster?.bootstrap.at === undefined) return undefined;
-  // A server of another group is reported as ForeignData. A joining server may not have received
-  // the metadata yet.
+  // Two cases are not damage. A server of another group is reported as "ForeignData" instead, and a
+  // joining server may not have received the metadata yet.
   const state = stateOf(local.member);
   if (groupName !== cluster.bootstrap.groupName || state === "RECOVERING") return undefined;
   const isMissing = metadata === undefined || metadata.clusters.length === 0;
@@ -95,8 +98,8 @@ export function isMemberAddress(identity: Identity, address: string): boolean {
 }
 
 /**
- * Describes what in the metadata belongs to another Cluster, or returns undefined. An empty
- * `groupName` is not compared.
+ * Describes the part of the metadata that belongs to another Cluster, or returns undefined if there
+ * is none. If `groupName` is "", only the member addresses are checked.
  */
 export function describeForeignMetadata(
   { clusters, instances }: MetadataFacts,

@@ -1,5 +1,6 @@
-// Combines the observations into the facts for one decision. The local server is read before the
-// peers, so a transaction that has reached both can never be mistaken for an errant one.
+// Combines the observations of the local server, the peers and the Cluster into the input of one
+// decision (`Facts`). The local server is read before the peers. In the other order, a transaction
+// committed between the two reads would look errant.
 
 import type { RestartRecord } from "../../api/cluster/cluster.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
@@ -16,13 +17,13 @@ import type { Endpoint } from "../../mysql/shell/request.ts";
 import {
   addressOf,
   type ClusterFacts,
-  type DataRelation,
   type Facts,
+  type GtidDifference,
   hasData,
   type History,
-  type LocalView,
+  type LocalState,
   type OutageFacts,
-  type PeerView,
+  type PeerState,
 } from "../decide/facts.ts";
 import { evaluateGroup, type ExistingGroup } from "../decide/group.ts";
 import { findDiscardedGtids } from "./restarts.ts";
@@ -42,14 +43,14 @@ type ObserverOptions = Uses<"identity" | "multiPrimary" | "open" | "clock" | "lo
   readonly readRestored: () => Promise<string | undefined>;
 };
 
-/** Facts that only ordinal 0 needs, and only until the group exists. */
+/** What ordinal 0 must know about the volumes before it creates the group. */
 type BootstrapFacts = Pick<Facts, "claims" | "restored">;
 
-const CLAIMS_TTL_MS = 1_000;
+const VOLUME_CHECK_TTL_MS = 1_000;
 const ACCOUNT_CHECK_TTL_MS = 2_000;
 const LOGIN_TIMEOUT_MS = 2_000;
 
-/** Collects the facts for decide(). */
+/** Collects the observed state that decide() takes as its input. */
 export class Observer {
   readonly #options: ObserverOptions;
   readonly #self: Facts["self"];
@@ -72,8 +73,11 @@ export class Observer {
     };
   }
 
-  /** The facts that need no network request: the local server's state and the cached Cluster. */
-  localFacts(local: LocalView, history: History): Facts {
+  /**
+   * The part of the observed state that needs no network request: the local server's last
+   * observation and the cached Cluster.
+   */
+  localFacts(local: LocalState, history: History): Facts {
     const { clock, cluster, disk } = this.#options;
     return {
       disk: disk.poll(),
@@ -87,11 +91,12 @@ export class Observer {
   }
 
   /**
-   * All facts that a decision may need. `fresh` reconnects to every peer.
-   * @throws only with `fresh` or `readCluster`
+   * Observes everything that a decision may need, including the peers. `fresh` reconnects to every
+   * peer.
+   * @throws only if `fresh` or `readCluster` is set
    */
   async allFacts(
-    local: LocalView,
+    local: LocalState,
     history: History,
     request: { fresh: boolean; readCluster?: boolean; signal: AbortSignal },
   ): Promise<Facts> {
@@ -117,17 +122,18 @@ export class Observer {
     };
   }
 
-  // Once seen, a replacement server is remembered even while it is unreachable.
-  #resolveOwnAddress(local: LocalView, own: PeerView | undefined): string | undefined {
+  // Returns the server_uuid of the server at this Pod's DNS name. If that server belongs to a Pod
+  // that has replaced this one, its UUID is remembered and returned even while it is unreachable.
+  #resolveOwnAddress(local: LocalState, own: PeerState | undefined): string | undefined {
     if (own?.reachable !== true) return this.#replacementUuid;
     const { uuid } = own.member;
     this.#replacementUuid = local.server === "up" && uuid !== local.member.uuid ? uuid : undefined;
     return uuid;
   }
 
-  // The members according to the spec, the group's view and the metadata. The last two may name
-  // servers of another Cluster, which are never contacted.
-  #peerAddresses(local: LocalView, cluster: ClusterFacts | undefined): string[] {
+  // The addresses of all other members in the spec, the group's view or the metadata. Addresses
+  // outside this Cluster are dropped, so that the agent never contacts them.
+  #peerAddresses(local: LocalState, cluster: ClusterFacts | undefined): string[] {
     const addresses = new Set(this.#self.addresses.slice(0, cluster?.members ?? 0));
     if (local.server === "up") {
       for (const row of local.member.members) if (row.host !== "") addresses.add(addressOf(row));
@@ -138,10 +144,10 @@ export class Observer {
   }
 
   async #compareWithGroup(
-    local: LocalView,
-    peers: readonly PeerView[],
+    local: LocalState,
+    peers: readonly PeerState[],
     restarts: readonly RestartRecord[],
-  ): Promise<DataRelation | undefined> {
+  ): Promise<GtidDifference | undefined> {
     const session = this.#options.local.session;
     const group = evaluateGroup({ peers });
     if (local.server !== "up" || local.data === undefined || session === undefined) {
@@ -175,8 +181,8 @@ export class Observer {
   }
 
   async #compareMembers(
-    local: LocalView,
-    peers: readonly PeerView[],
+    local: LocalState,
+    peers: readonly PeerState[],
     restarts: readonly RestartRecord[],
   ): Promise<OutageFacts | undefined> {
     const { identity, local: { session }, log } = this.#options;
@@ -187,9 +193,9 @@ export class Observer {
     const holding = (address: string, uuid: string, data: DataFacts) => {
       if (!hasData(data)) return [];
       const all = unionGtidSets(data.executed, data.received);
-      // A server cannot contribute the transaction that its applier failed on, or any later one. A
-      // server whose GTID set was reset for a clone still lists what it once received, but no
-      // longer has those transactions.
+      // Count received transactions only if the server can still apply them. It cannot if its
+      // applier has failed. It also cannot if its GTID set was reset for a clone: the server then
+      // still lists the transactions that it once received, but no longer has them.
       const canApply = data.conflict === "" && data.executed !== "";
       const gtids = canApply ? all : unionGtidSets(data.executed);
       return [{ address, uuid, all, gtids }];
@@ -199,7 +205,7 @@ export class Observer {
       ...peers.flatMap((peer) =>
         peer.reachable ? holding(peer.address, peer.member.uuid, peer.data) : []
       ),
-    ].toSorted((a, b) => a.address < b.address ? -1 : 1); // ordinals have only one digit
+    ].toSorted((a, b) => a.address < b.address ? -1 : 1); // one-digit ordinals sort as text
     try {
       const sets = holdings.map(({ all }) => all);
       const theirs = unionGtidSets(...sets);
@@ -218,8 +224,8 @@ export class Observer {
     }
   }
 
-  // Tests the recovery accounts as the servers will use them: the local account on the primary, and
-  // the peers' accounts on the local server.
+  // Whether the accounts for distributed recovery can log in where they will be used: the local
+  // server's account on the primary, and the peers' accounts on the local server.
   async #accountsCurrent(group: ExistingGroup): Promise<boolean> {
     const { clock, identity, local, peers } = this.#options;
     const cached = this.#cachedAccountCheck;
@@ -250,11 +256,11 @@ export class Observer {
       session.close();
       return false;
     } catch (error) {
-      return sqlErrno(error) === ACCESS_DENIED; // other errors do not implicate the password
+      return sqlErrno(error) === ACCESS_DENIED; // only this error means a wrong password
     }
   }
 
-  /** Returns undefined if any part cannot be read. */
+  /** Checks the volumes for existing or restored data. Undefined if any part cannot be read. */
   async #bootstrapFacts(
     cluster: ClusterFacts | undefined,
     request: { fresh: boolean; signal: AbortSignal },
@@ -264,7 +270,7 @@ export class Observer {
     if (identity.ordinal !== 0) return undefined;
     const now = this.#options.clock.monotonic();
     const cached = this.#cachedBootstrapFacts;
-    if (!request.fresh && cached !== undefined && now - cached.at < CLAIMS_TTL_MS) {
+    if (!request.fresh && cached !== undefined && now - cached.at < VOLUME_CHECK_TTL_MS) {
       return cached.facts;
     }
     try {
@@ -279,11 +285,14 @@ export class Observer {
   }
 }
 
-/** Computes the checks that MySQL Shell makes, on executed GTIDs only, before a reboot. */
+/**
+ * Makes the GTID comparisons that MySQL Shell makes before a reboot from complete outage. They
+ * count only executed transactions as present on a server.
+ */
 async function compareExecuted(
   session: Session,
   local: DataFacts,
-  peers: readonly PeerView[],
+  peers: readonly PeerState[],
 ): Promise<Pick<OutageFacts, "unapplied" | "lackPurged">> {
   const reachable = peers.filter((peer) => peer.reachable);
   const executed = [local.executed, ...reachable.map(({ data }) => data.executed)];

@@ -16,31 +16,38 @@ type ObstacleOptions = {
   readonly log: Logger;
 };
 
+/** What would block a reboot from complete outage (`restart`) or a MySQL upgrade (`upgrade`). */
 export type Obstacles = {
   readonly restart: readonly string[];
   readonly upgrade: readonly string[];
 };
 
-const NONE: Obstacles = { restart: [], upgrade: [] };
-const INTERVAL_MS = 60_000;
-/** The pause is at least this many times the check's duration, which caps its load at 1 %. */
-const PAUSE_FACTOR = 100;
+const NO_OBSTACLES: Obstacles = { restart: [], upgrade: [] };
+const MIN_CHECK_INTERVAL_MS = 60_000;
+/**
+ * The delay between checks is at least this many times the duration of the last check, so checks
+ * run at most 1 % of the time.
+ */
+const CHECK_DELAY_FACTOR = 100;
 
 export class ObstacleObserver {
   readonly #options: ObstacleOptions;
   readonly #rounds: Rounds;
-  #lastResult: Obstacles = NONE;
+  #lastResult: Obstacles = NO_OBSTACLES;
 
   constructor(options: ObstacleOptions) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
   }
 
-  /** Returns the last result and starts a check if one is due. Empty except on the primary. */
+  /**
+   * Returns the obstacles that the last check found, and starts a new check if one is due. Only the
+   * primary checks; other members return empty lists.
+   */
   poll(isPrimary: boolean): Obstacles {
     if (isPrimary) this.#rounds.startIfDue(() => this.#read());
     else {
-      this.#lastResult = NONE;
+      this.#lastResult = NO_OBSTACLES;
       this.#rounds.hurry();
     }
     return this.#lastResult;
@@ -59,6 +66,6 @@ export class ObstacleObserver {
         err: describeError(error),
       });
     }
-    return Math.max(INTERVAL_MS, PAUSE_FACTOR * (clock.monotonic() - startedAt));
+    return Math.max(MIN_CHECK_INTERVAL_MS, CHECK_DELAY_FACTOR * (clock.monotonic() - startedAt));
   }
 }

@@ -1,23 +1,27 @@
-// Queries the peers over SQL, in parallel and with short timeouts, only while a decision needs
-// them. After a timeout, a peer is skipped for a while so that it does not delay every tick.
+// Queries the other members' servers (the peers) over SQL, in parallel and with short timeouts,
+// only while a decision needs them. After a timeout, a peer is skipped for a while, so that it does
+// not delay every iteration of the agent's main loop.
 
 import { describeError } from "../../base/errors.ts";
 import { readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import type { Uses } from "../context.ts";
-import type { PeerView } from "../decide/facts.ts";
+import type { PeerState } from "../decide/facts.ts";
 
 export type PeerOptions = Uses<"login" | "open" | "clock">;
 
 const CONNECT_TIMEOUT_MS = 1_500;
 const QUERY_TIMEOUT_MS = 2_000;
 /** Minimum interval between two queries to the same peer. */
-const POLL_MS = 250;
-/** Pause after a timeout. A peer that refuses the connection is retried at the normal interval. */
+const MIN_QUERY_INTERVAL_MS = 250;
+/**
+ * How long a peer is skipped after a timeout. A peer that refuses the connection is retried at the
+ * normal interval.
+ */
 const TIMEOUT_BACKOFF_MS = 2_000;
 
-type Peer = { session?: Session | undefined; view?: PeerView; notBefore: number };
+type Peer = { session?: Session | undefined; view?: PeerState; notBefore: number };
 
 /** Keeps a session to each peer and caches its last observation. */
 export class PeerObserver {
@@ -29,11 +33,13 @@ export class PeerObserver {
   }
 
   /**
-   * Returns one observation per address, in the same order. `fresh` bypasses the cache and
-   * reconnects, which resolves the names again: an open session may still lead to a replaced Pod,
-   * whereas MySQL Shell will connect by name.
+   * Returns one observation per address, in the same order.
+   *
+   * With `fresh`, cached observations are ignored and every session is reopened. Reopening resolves
+   * the DNS names again, so the agent sees the same servers that MySQL Shell will connect to. An
+   * old session may still be connected to a Pod that has since been replaced.
    */
-  async observe(addresses: readonly string[], fresh = false): Promise<PeerView[]> {
+  async observe(addresses: readonly string[], fresh = false): Promise<PeerState[]> {
     return await Promise.all(addresses.map((address) => this.#observePeer(address, fresh)));
   }
 
@@ -49,7 +55,7 @@ export class PeerObserver {
     this.#peers.clear();
   }
 
-  async #observePeer(address: string, fresh: boolean): Promise<PeerView> {
+  async #observePeer(address: string, fresh: boolean): Promise<PeerState> {
     const { clock } = this.#options;
     const peer = this.#peers.get(address) ?? { notBefore: -Infinity };
     this.#peers.set(address, peer);
@@ -63,12 +69,12 @@ export class PeerObserver {
       const member = await readMember(peer.session);
       const data = await readData(peer.session);
       peer.view = { address, at, reachable: true, member, data };
-      peer.notBefore = at + POLL_MS;
+      peer.notBefore = at + MIN_QUERY_INTERVAL_MS;
     } catch (error) {
       peer.session?.close();
       peer.session = undefined;
       const slow = clock.monotonic() - at > CONNECT_TIMEOUT_MS / 2;
-      peer.notBefore = clock.monotonic() + (slow ? TIMEOUT_BACKOFF_MS : POLL_MS);
+      peer.notBefore = clock.monotonic() + (slow ? TIMEOUT_BACKOFF_MS : MIN_QUERY_INTERVAL_MS);
       const alive = error instanceof SqlError && error.alive;
       peer.view = { address, at, reachable: false, alive, detail: describeError(error) };
     }

@@ -14,10 +14,12 @@ export type ServerFile = {
   /** The content of the option file. */
   readonly text: string;
   /**
-   * The operator's built-in settings in that version. Pods of early versions do not record them.
+   * The operator's built-in mysqld settings at the time that `text` was rendered. Undefined in Pods
+   * created by early operator versions, which did not record them.
    */
   readonly own?: string | undefined;
 };
+/** Reads my.cnf as written at Pod start (`written`) and as it would be rendered now (`wanted`). */
 export type ServerFiles = () => Promise<{
   readonly written: ServerFile;
   readonly wanted: ServerFile;
@@ -27,7 +29,7 @@ export type ServerFiles = () => Promise<{
   readonly user?: UserSettings;
 }>;
 
-const INTERVAL_MS = 15_000;
+const CHECK_INTERVAL_MS = 15_000;
 
 export class PendingSettings {
   readonly #files: ServerFiles;
@@ -44,13 +46,16 @@ export class PendingSettings {
     this.#rounds = new Rounds(clock);
   }
 
-  /** Returns the last result and starts a check if one is due. Only names: values may be secret. */
+  /**
+   * Returns the names of the settings that need a restart, as last checked, and starts a new check
+   * if one is due. Values are left out because they may be secret.
+   */
   poll(): readonly string[] {
     this.#rounds.startIfDue(() => this.#read());
     return this.#names;
   }
 
-  /** Hash of the inputs that the last result is based on. */
+  /** Hash of the configuration inputs that the last completed check used. */
   get inputHash(): string {
     return this.#inputHash;
   }
@@ -64,7 +69,7 @@ export class PendingSettings {
       // A mounted file may be in the middle of an update. Keep the last result.
       this.#log.debug("cannot compare the mysqld settings", { err: describeError(error) });
     }
-    return INTERVAL_MS;
+    return CHECK_INTERVAL_MS;
   }
 }
 
@@ -91,7 +96,7 @@ function settingsOf(text: string): Map<string, string> {
   const settings = new Map<string, string>();
   for (const { name, value = "" } of parseOptionFile(text, "").options) {
     const bare = name.replace(/^loose_/, "");
-    // The agent's fencing prefix in init_connect is not a user setting.
+    // Ignore the statement that the agent prepends to init_connect in order to refuse clients.
     const userValue = bare === "init_connect" ? withoutFenceMarker(value) : value;
     if (bare === "init_connect" && userValue === "") continue;
     settings.set(bare, `${settings.get(bare) ?? ""}${userValue}\n`);

@@ -15,14 +15,16 @@ import {
 import { subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
-/** `mine` is the GTID set of the server with this UUID, `theirs` that of the other members. */
+/** `mine` is the GTID set of the server with this UUID. `theirs` is the other members' GTID set. */
 export type GtidComparison = {
   readonly uuid: string;
   readonly mine: string;
   readonly theirs: string;
 };
 
-/** The part of `mine` that a reboot discarded, or "". @throws SqlError */
+/**
+ * Returns the server's transactions that a reboot of the group discarded, or "". @throws SqlError
+ */
 export async function findDiscardedGtids(
   session: Session,
   { mine, theirs, uuid }: GtidComparison,
@@ -30,8 +32,9 @@ export async function findDiscardedGtids(
 ): Promise<string> {
   const parts: string[] = [];
   for (const { gtids, serverUuid, without } of restarts) {
-    // Check only members that were left out. A server that joins later receives new transactions
-    // before it has the markers, and would be mistaken for one with the old history.
+    // Check only members that were left out of this reboot. A server that joins later receives new
+    // transactions before it receives the marker transactions, so it would be mistaken for a server
+    // with the old history.
     if (!without.includes(uuid)) continue;
     const markers = filterGtidsBySource(await subtractGtids(session, theirs, gtids), serverUuid);
     const missingMarkers = await subtractGtids(session, markers, mine);

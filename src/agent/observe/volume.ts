@@ -22,7 +22,7 @@ export type Contents = {
   readonly other: number;
 };
 
-const APPLIER_INDEX = "relay-bin-group_replication_applier.index";
+const RELAY_LOG_INDEX_FILE = "relay-bin-group_replication_applier.index";
 
 export class Volume {
   readonly #directory: string;
@@ -51,7 +51,10 @@ export class Volume {
     return [...this.#listed.closed, ...await Promise.all(names.slice(-1).map(describe))];
   }
 
-  /** Deletes a binary log that is about to be purged. Until the purge it is listed with 0 bytes. */
+  /**
+   * Deletes the file of a binary log that is about to be purged. Until PURGE BINARY LOGS runs,
+   * `binaryLogs` still lists that log, with a size of 0.
+   */
   async removeBinaryLog(number: number): Promise<void> {
     await rm(this.#pathOf(fileOf(number)), { force: true });
     this.#listed = undefined;
@@ -59,14 +62,14 @@ export class Volume {
 
   /** The size of the relay log to which the group's transactions are written. */
   async relayLogBytes(): Promise<number> {
-    const name = (await this.#namesIn(APPLIER_INDEX)).at(-1);
+    const name = (await this.#namesIn(RELAY_LOG_INDEX_FILE)).at(-1);
     return name === undefined ? 0 : await this.#sizeOf(name);
   }
 
-  /** Sums up the space used. This is slow, as it visits every file. */
+  /** Adds up the space used by each kind of file. This is slow, because it visits every file. */
   async contents(): Promise<Contents> {
     const sums = { data: 0, binaryLogs: 0, relayLogs: 0, kept: 0, other: 0 };
-    // A saved binary log is a hard link, so count each inode once.
+    // Count each inode once, because the saved copies of binary logs are hard links.
     const counted = new Set<number>();
     for (const path of (await readdir(this.#directory, { recursive: true })).sort()) {
       const file = await stat(join(this.#directory, path)).catch(ignoreNotFound);
@@ -100,28 +103,32 @@ function kindOf(path: string): keyof Contents {
   return path.startsWith("data/") ? "data" : "other";
 }
 
-const KINDS: Readonly<Record<keyof Contents, { readonly name: string; readonly remedy: string }>> =
-  {
-    data: { name: "data", remedy: "DROP TABLE frees space afterwards, DELETE does not" },
-    binaryLogs: {
-      name: "binary logs",
-      remedy:
-        `Or delete the oldest binlog file in ${dataDirectoryOn(POD_PATHS.volume)}, and then run ` +
-        "PURGE BINARY LOGS BEFORE NOW() on this member",
-    },
-    relayLogs: { name: "relay logs", remedy: "Relay logs are deleted once they have been applied" },
-    kept: {
-      name: "kept copies",
-      remedy:
-        `Or delete the folders errant and data.before-* in ${POD_PATHS.volume}, if you do not need them`,
-    },
-    other: { name: "other files", remedy: "Or delete the files that are not mysqld's" },
-  };
+const FILE_KINDS: Readonly<
+  Record<keyof Contents, { readonly name: string; readonly remedy: string }>
+> = {
+  data: { name: "data", remedy: "DROP TABLE frees space afterwards, DELETE does not" },
+  binaryLogs: {
+    name: "binary logs",
+    remedy:
+      `Or delete the oldest binlog file in ${dataDirectoryOn(POD_PATHS.volume)}, and then run ` +
+      "PURGE BINARY LOGS BEFORE NOW() on this member",
+  },
+  relayLogs: { name: "relay logs", remedy: "Relay logs are deleted once they have been applied" },
+  kept: {
+    name: "kept copies",
+    remedy:
+      `Or delete the folders errant and data.before-* in ${POD_PATHS.volume}, if you do not need them`,
+  },
+  other: { name: "other files", remedy: "Or delete the files that are not mysqld's" },
+};
 
-/** Pure: lists what fills the volume, largest part first, with the remedy for the largest. */
+/**
+ * Pure: describes what fills the volume, largest kind of file first, and how to free space from the
+ * largest kind.
+ */
 export function describeContents(contents: Contents): string {
-  const parts = (Object.keys(KINDS) as (keyof Contents)[])
-    .map((kind) => ({ ...KINDS[kind], mebibytes: Math.round(contents[kind] / 2 ** 20) }))
+  const parts = (Object.keys(FILE_KINDS) as (keyof Contents)[])
+    .map((kind) => ({ ...FILE_KINDS[kind], mebibytes: Math.round(contents[kind] / 2 ** 20) }))
     .filter(({ mebibytes }) => mebibytes > 0)
     .toSorted((a, b) => b.mebibytes - a.mebibytes);
   const sizes = parts.map(({ mebibytes, name }) => `${mebibytes} MiB of ${name}`);

@@ -6,7 +6,7 @@ import { MetricRegistry, SECONDS_BUCKETS } from "../../base/metrics.ts";
 import type { Counter, Gauge, Histogram } from "../../base/metrics.ts";
 import { countTransactions } from "../../mysql/replication/gtid.ts";
 import type { ActionType } from "../decide/actions.ts";
-import { hasQuorum, type LocalView, ownRow } from "../decide/facts.ts";
+import { hasQuorum, type LocalState, ownRow } from "../decide/facts.ts";
 import { instanceState } from "./report.ts";
 import type { Identity } from "../settings.ts";
 
@@ -23,7 +23,7 @@ const ACTION_COUNTERS: Readonly<
   ],
 };
 
-const HELP: Readonly<Record<string, string>> = {
+const COUNTER_HELP_TEXTS: Readonly<Record<string, string>> = {
   mysql_innodb_cluster_created: "Times a group was created.",
   mysql_innodb_cluster_create_error: "Times the creation of a group failed.",
   mysql_innodb_instance_added: "Times this instance was added to its group.",
@@ -49,14 +49,16 @@ export class AgentMetrics {
   readonly #lastValues = new Map<Gauge, number>();
   #executed: string | undefined;
   #lastState = "";
-  /** When mysqld last answered or, if it never has, when it was first polled. */
+  /** When mysqld last answered the agent. Until its first answer, the time of the first poll. */
   #answeredAt: number | undefined;
 
   constructor(identity: Identity) {
     const names = ["podName", "clusterName"];
     this.#labels = { podName: identity.podName, clusterName: identity.clusterName };
     const { registry } = this;
-    for (const name of Object.keys(HELP)) this.#actionCounter(name).inc(this.#labels, 0);
+    for (const name of Object.keys(COUNTER_HELP_TEXTS)) {
+      this.#actionCounter(name).inc(this.#labels, 0);
+    }
     this.#states = registry.counter(
       "mysql_innodb_instance_status",
       "Times this instance entered each state.",
@@ -105,7 +107,7 @@ export class AgentMetrics {
     }
   }
 
-  observed(local: LocalView, restarts: number): void {
+  observed(local: LocalState, restarts: number): void {
     const state = instanceState(local);
     if (state !== this.#lastState) {
       this.#states.inc({ ...this.#labels, instanceStatus: state.toUpperCase() });
@@ -128,7 +130,7 @@ export class AgentMetrics {
     this.#set(this.#gauges.executed, countTransactions(executed));
   }
 
-  /** `until` is in milliseconds since 1970. */
+  /** Sets the gauge of the time up to which binary logs are archived, given as Unix time in ms. */
   setArchivedUntil(until: number): void {
     this.#set(this.#gauges.archived, Math.floor(until / 1000));
   }
@@ -147,6 +149,6 @@ export class AgentMetrics {
   }
 
   #actionCounter(name: string): Counter {
-    return this.registry.counter(name, HELP[name] ?? "", ["podName", "clusterName"]);
+    return this.registry.counter(name, COUNTER_HELP_TEXTS[name] ?? "", ["podName", "clusterName"]);
   }
 }

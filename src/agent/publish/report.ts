@@ -1,5 +1,6 @@
-// Builds the InstanceReport from one observation. Pure. Every change of the report is a write to
-// the API server, so its messages contain no counters or durations.
+// Builds the instance report, the status that the agent publishes on its Pod, from one observation.
+// It does no I/O. Messages in the report contain no counters or durations, because every change of
+// the report causes a write to the API server.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { InstanceReport, InstanceState } from "../../api/agent/instance-report.ts";
@@ -14,18 +15,18 @@ import {
   hasQuorum,
   isCoordinatingPrimary,
   isPrimary,
-  type LocalView,
+  type LocalState,
   ownRow,
   stateOf,
 } from "../decide/facts.ts";
 
-const SETTLING_MS = 2_000;
+const NEW_PRIMARY_GRACE_PERIOD_MS = 2_000;
 
-/** The inputs of the report that background tasks provide. */
+/** The parts of the instance report that the agent's background tasks provide. */
 export type TaskReport = {
   /** The names of changed settings that take effect only after a restart. */
   readonly pending?: readonly string[];
-  /** The hash of the configuration files from which `pending` was computed. */
+  /** The hash of the configuration files for which the `pending` settings were computed. */
   readonly pendingBy?: string;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: Obstacles;
@@ -33,7 +34,7 @@ export type TaskReport = {
   readonly switchover?: InstanceReport["switchover"];
   /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
   readonly archive?: string;
-  /** True if no backup exists on top of which the archived binary logs can be replayed. */
+  /** True if there is no base backup on which the archived binary logs can be replayed. */
   readonly lacksBackup?: boolean;
   readonly archived?: InstanceReport["archived"];
 };
@@ -59,14 +60,14 @@ export type ReportInput = TaskReport & {
 export function renderReport(input: ReportInput): InstanceReport {
   const { facts, obstacles, running, time } = input;
   const { local } = facts;
-  const waiting = waitingOf(input);
+  const waiting = describeWait(input);
   return {
     observedAt: time,
     state: instanceState(local),
-    ...identityOf(local, input.before),
-    ...groupOf(local, mayReportReadOnly(input)),
-    ...clusterNameOf(facts),
-    ...registeredOf(facts),
+    ...serverIdentityFields(local, input.before),
+    ...groupFields(local, mayReportReadOnly(input)),
+    ...clusterNameField(facts),
+    ...registeredMembersField(facts),
     hasData: input.everHadData || (local.server === "up" && !!local.data && hasData(local.data)),
     mysqldRestarts: input.mysqldRestarts,
     ...(running === undefined ? {} : { action: running }),
@@ -82,12 +83,12 @@ export function renderReport(input: ReportInput): InstanceReport {
     ...(input.lacksBackup ? { lacksBackup: true } : {}),
     ...(input.archived && { archived: input.archived }),
     ...(waiting === undefined ? {} : { waiting: withStartTime(waiting, input) }),
-    ...planOf(input),
+    ...recoveryPlanField(input),
   };
 }
 
 /** Returns the value of the report's `state` field. */
-export function instanceState(local: LocalView): InstanceState {
+export function instanceState(local: LocalState): InstanceState {
   switch (local.server) {
     case "down":
       return "Down";
@@ -114,7 +115,10 @@ export function instanceState(local: LocalView): InstanceState {
   }
 }
 
-function identityOf(local: LocalView, before: InstanceReport | undefined): Partial<InstanceReport> {
+function serverIdentityFields(
+  local: LocalState,
+  before: InstanceReport | undefined,
+): Partial<InstanceReport> {
   if (local.server === "up") {
     return { serverUuid: local.member.uuid, serverVersion: local.member.version };
   }
@@ -124,21 +128,23 @@ function identityOf(local: LocalView, before: InstanceReport | undefined): Parti
   };
 }
 
-type GroupPart = Pick<
+type GroupFields = Pick<
   InstanceReport,
   "quorum" | "members" | "role" | "readOnly" | "viewId" | "groupName"
 >;
 
 /**
- * A new primary stays read-only for a moment, which is normal. So `readOnly` is reported only if
- * the member has been the primary for SETTLING_MS, or was already reported as read-only.
+ * Whether the report may say that the primary is read-only. A new primary is normally read-only for
+ * a moment. So the member must have been the primary for NEW_PRIMARY_GRACE_PERIOD_MS, or must
+ * already have been reported as read-only.
  */
 function mayReportReadOnly({ before, time }: ReportInput): boolean {
   const age = (parseTime(time) ?? 0) - (parseTime(before?.observedAt) ?? 0);
-  return before?.readOnly === true || before?.role === "primary" && age >= SETTLING_MS;
+  return before?.readOnly === true ||
+    before?.role === "primary" && age >= NEW_PRIMARY_GRACE_PERIOD_MS;
 }
 
-function groupOf(local: LocalView, reportsReadOnly: boolean): GroupPart {
+function groupFields(local: LocalState, reportsReadOnly: boolean): GroupFields {
   if (local.server !== "up" || stateOf(local.member) === "OFFLINE") {
     return { quorum: false, members: [] };
   }
@@ -161,16 +167,16 @@ function groupOf(local: LocalView, reportsReadOnly: boolean): GroupPart {
   };
 }
 
-function clusterNameOf({ local }: Facts): { clusterName?: string } {
+function clusterNameField({ local }: Facts): { clusterName?: string } {
   const name = local.server === "up" ? local.data?.metadata?.clusters[0]?.name : undefined;
   return name === undefined ? {} : { clusterName: name };
 }
 
 /**
- * The members in MySQL Shell's metadata, which only the primary reports. A member that is neither
- * listed here nor in the group's view has been removed.
+ * Lists the members in MySQL Shell's metadata. Only the primary reports this list. A member that is
+ * neither in this list nor in the Group Replication view has been removed.
  */
-function registeredOf(facts: Facts): Pick<InstanceReport, "registered"> {
+function registeredMembersField(facts: Facts): Pick<InstanceReport, "registered"> {
   const { local } = facts;
   const entries = local.server === "up" && isCoordinatingPrimary(local.member)
     ? local.data?.metadata?.instances
@@ -179,9 +185,9 @@ function registeredOf(facts: Facts): Pick<InstanceReport, "registered"> {
   return { registered: entries.map(({ address }) => nameOf(facts, address)).sort() };
 }
 
-type Waiting = NonNullable<InstanceReport["waiting"]>;
+type WaitingStatus = NonNullable<InstanceReport["waiting"]>;
 
-function waitingOf(input: ReportInput): Omit<Waiting, "since"> | undefined {
+function describeWait(input: ReportInput): Omit<WaitingStatus, "since"> | undefined {
   const { decision, facts: { disk }, leaseHolder, running } = input;
   const leaving = (running ?? decision).type === "leave-group";
   if (leaving && disk !== undefined) {
@@ -197,12 +203,12 @@ function waitingOf(input: ReportInput): Omit<Waiting, "since"> | undefined {
   return undefined;
 }
 
-function planOf({ decision, running }: ReportInput): Pick<InstanceReport, "plan"> {
+function recoveryPlanField({ decision, running }: ReportInput): Pick<InstanceReport, "plan"> {
   if (running !== undefined || decision.type !== "wait" || decision.plan === undefined) return {};
   return { plan: decision.plan };
 }
 
-function withStartTime(waiting: Omit<Waiting, "since">, input: ReportInput): Waiting {
+function withStartTime(waiting: Omit<WaitingStatus, "since">, input: ReportInput): WaitingStatus {
   const before = input.before?.waiting;
   const same = before?.reason === waiting.reason;
   return { ...waiting, since: same ? before.since : input.time };

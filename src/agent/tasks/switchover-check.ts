@@ -1,48 +1,49 @@
 // Postpones a non-urgent switchover while it would block writes, for example behind a long
 // transaction, and reports why. The check runs only while a switchover is wanted, so long
-// statements cause no queries and no findings at other times.
+// statements cause no queries and no warnings at other times.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
-import { addressOf, type Facts, isPrimary, primariesOf, type UpView } from "../decide/facts.ts";
-import { isForced, wantedSwitchover } from "../decide/steady.ts";
+import { addressOf, type Facts, isPrimary, primariesOf, type UpState } from "../decide/facts.ts";
+import { isForced, switchoverTarget } from "../decide/steady.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { Observer } from "../observe/observer.ts";
 import type { TaskReport } from "../publish/report.ts";
 import type { Actor } from "../act/actor.ts";
 import { type BlockerOptions, Blockers } from "../act/blockers.ts";
-import { candidatesOf, type Drainer } from "../act/drain.ts";
-import type { Task, TaskRounds, TaskView } from "./task.ts";
+import { type Drainer, switchoverCandidates } from "../act/drain.ts";
+import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
-export type CheckOptions = BlockerOptions & {
+export type SwitchoverCheckOptions = BlockerOptions & {
   readonly observer: Pick<Observer, "localFacts">;
   readonly actor: Pick<Actor, "history" | "running" | "setSwitchoverBlocked">;
   readonly drainer: Pick<Drainer, "draining">;
 };
 
-const INTERVAL_MS = 500;
-const SCHEMAS_DIFFER = "the switchover waits because the members' schemas differ, so another " +
+const CHECK_INTERVAL_MS = 500;
+const SCHEMAS_DIFFER_MESSAGE =
+  "the switchover waits because the members' schemas differ, so another " +
   "primary might lack tables. Repair them, or choose the member that has the data with the " +
   `annotations ${SET_PRIMARY_ANNOTATION} and ${FORCE_SWITCHOVER_ANNOTATION}`;
 
 export class SwitchoverCheck implements Task {
   readonly name = "switchover-check";
-  readonly #options: CheckOptions;
+  readonly #options: SwitchoverCheckOptions;
   readonly #failure = new RepeatedFailure(
     "checking what would block the switchover",
     "Check that the agents can log in to every member",
   );
   /**
-   * The switchover being checked, keyed by the primary's UUID. Results for an earlier one are
-   * dropped.
+   * The check of the pending switchover. `key` is the current primary's UUID. A result that arrives
+   * after this field has changed is discarded.
    */
   #wanted: { readonly key: string; readonly blockers: Blockers } | undefined;
   #blockingReason: string | undefined;
   #isClear = false;
   #isRestartNext = false;
 
-  constructor(options: CheckOptions) {
+  constructor(options: SwitchoverCheckOptions) {
     this.#options = options;
   }
 
@@ -53,7 +54,10 @@ export class SwitchoverCheck implements Task {
       : [{ reason: "SwitchoverBlocked", message }];
   }
 
-  /** Tells the operator's rolling restart whether this primary can switch over without blocking. */
+  /**
+   * "clear" if this primary is the next Pod in a rolling restart and can switch over without
+   * blocking writes. The operator reads this value from the instance report.
+   */
   get switchover(): "clear" | "unchecked" {
     return this.#isRestartNext && this.#isClear ? "clear" : "unchecked";
   }
@@ -62,7 +66,7 @@ export class SwitchoverCheck implements Task {
     return { switchover: this.switchover };
   }
 
-  poll({ findings, local }: TaskView, rounds: TaskRounds): void {
+  poll({ findings, local }: TaskInput, rounds: TaskRounds): void {
     const { actor, drainer, observer } = this.#options;
     // A switchover that has already started runs its own checks.
     if (drainer.draining || actor.running?.type === "set-primary") return;
@@ -74,15 +78,17 @@ export class SwitchoverCheck implements Task {
     const [primary] = local.server === "up" ? primariesOf(local.member) : [];
     const target = local.server === "up" && !paused ? this.#targetOf(facts, local) : undefined;
     if (primary === undefined || target === undefined) this.#reset(undefined);
-    else if (schemasDiffer) this.#reset(SCHEMAS_DIFFER);
+    else if (schemasDiffer) this.#reset(SCHEMAS_DIFFER_MESSAGE);
     else this.#check(primary, target, rounds);
     actor.setSwitchoverBlocked(schemasDiffer || this.#blockingReason !== undefined);
   }
 
-  #targetOf(facts: Facts, local: UpView): ViewMember | undefined {
-    const to = wantedSwitchover(facts, local);
+  #targetOf(facts: Facts, local: UpState): ViewMember | undefined {
+    const to = switchoverTarget(facts, local);
     if (to === undefined) {
-      return this.#isRestartNext && isPrimary(local.member) ? candidatesOf(local)[0] : undefined;
+      return this.#isRestartNext && isPrimary(local.member)
+        ? switchoverCandidates(local)[0]
+        : undefined;
     }
     if (isForced(facts, to)) return undefined;
     return local.member.members.find((row) => addressOf(row) === to);
@@ -110,7 +116,7 @@ export class SwitchoverCheck implements Task {
       this.#isClear = "hold" in result && result.hold === undefined;
       if ("hold" in result) this.#failure.succeeded();
       else this.#failure.failed(result.error);
-      return INTERVAL_MS;
+      return CHECK_INTERVAL_MS;
     });
   }
 }

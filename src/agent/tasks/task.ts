@@ -1,54 +1,60 @@
-// The interface of the agent's background tasks: periodic work, such as reloading certificates or
-// archiving binary logs, that the loop does not wait for. task-list.ts lists all tasks, and
-// task-runner.ts schedules them.
+// The interface of the agent's background tasks. A task is periodic work, such as reloading
+// certificates or archiving binary logs, that the agent's main loop does not wait for. task-list.ts
+// lists all tasks, and task-runner.ts schedules them.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Role } from "../../api/labels.ts";
-import type { ClusterFacts, DiskProblem, LocalView } from "../decide/facts.ts";
+import type { ClusterFacts, DiskProblem, LocalState } from "../decide/facts.ts";
 import type { TaskReport } from "../publish/report.ts";
 
-/** The facts that the loop has before it contacts any peer. */
-export type LocalTaskView = {
-  readonly local: LocalView;
+/** The input of an early task: what the agent's main loop knows before it contacts any peer. */
+export type EarlyTaskInput = {
+  readonly local: LocalState;
   /** Undefined until the Cluster has been read. */
   readonly cluster: ClusterFacts | undefined;
   /** Undefined while the data volume accepts writes. */
   readonly disk: DiskProblem | undefined;
 };
 
-/** The facts that the loop has once it has made its decision. */
-export type TaskView = Omit<LocalTaskView, "disk"> & {
+/** The input of a regular task: what the agent's main loop knows after choosing its next action. */
+export type TaskInput = Omit<EarlyTaskInput, "disk"> & {
   /** True if the agent has no action to run and is not blocked. */
   readonly isSteady: boolean;
-  /** True on a steady primary. In a multi-primary group, true only on the coordinating member. */
+  /**
+   * True if this agent should do the work that only one member may do. That is the primary's agent,
+   * while `isSteady` is true. In a multi-primary group it is the first primary by host name.
+   */
   readonly actsForGroup: boolean;
   /** "primary" if this member must archive its binary logs; see decideArchiveRole. */
   readonly archiveRole: Role | undefined;
-  /** The findings of all tasks, before they are polled with this view. */
+  /** The warnings that all tasks had at the start of this iteration of the agent's main loop. */
   readonly findings: readonly Finding[];
 };
 
 /** The schedule of one task. A round is one run of the task's work. */
 export type TaskRounds = {
   /**
-   * Starts `round` if one is due and none is running. It resolves to the delay before the next
-   * round, in milliseconds. If it rejects, the runner logs the error and waits the task's
-   * `retryMs`.
+   * Starts the function `round` if a run is due and none is in progress. `round` resolves to the
+   * delay before the next run, in milliseconds. If it rejects, the error is logged and the delay is
+   * the task's `retryMs`.
    */
   startIfDue(round: () => Promise<number>): void;
-  /** Makes the next round due now or, if a round is running, as soon as that one has ended. */
+  /** Makes the task's next run due now or, if a run is in progress, as soon as that run ends. */
   hurry(): void;
 };
 
-export type Task<View = TaskView> = {
+export type Task<Input = TaskInput> = {
   /** Identifies the task in the log. */
   readonly name: string;
-  /** The delay after a round that has rejected. The default is five seconds. */
+  /** The delay before the task runs again after an error. The default is five seconds. */
   readonly retryMs?: number;
-  /** Problems to publish in the instance report. */
+  /** Warnings to publish in the instance report. */
   readonly findings?: readonly Finding[];
   /** Other fields of the instance report that this task provides. */
   readonly report?: TaskReport;
-  /** Called on every tick. Starts a round if the view calls for one. Must not wait or throw. */
-  poll(view: View, rounds: TaskRounds): void;
+  /**
+   * Called in every iteration of the agent's main loop. Starts the task's work through `rounds` if
+   * there is work to do. Must not block or throw.
+   */
+  poll(input: Input, rounds: TaskRounds): void;
 };

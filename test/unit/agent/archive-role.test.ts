@@ -1,6 +1,6 @@
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
-import type { LocalView } from "../../../src/agent/decide/facts.ts";
+import type { LocalState } from "../../../src/agent/decide/facts.ts";
 import { decideArchiveRole } from "../../../src/agent/decide/role.ts";
 import { cluster, data, member, outside, up } from "./builders.ts";
 
@@ -10,7 +10,7 @@ const alone: AgentAction = { type: "wait", reason: "WaitingForPrimary", message:
 const replaced: AgentAction = { type: "wait", reason: "Replaced", message: "" };
 
 t.test("the primary of a paused Cluster archives", async (t) => {
-  const roleOf = (local: LocalView) =>
+  const roleOf = (local: LocalState) =>
     decideArchiveRole({ cluster: cluster({ paused: true }), local }, { type: "idle" });
   t.equal(roleOf(up(member(0))), "primary");
   t.equal(roleOf(up(member(0), data({ groupName: "other" }))), undefined);

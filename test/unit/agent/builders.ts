@@ -1,7 +1,12 @@
 // Builders of facts for the decision tables: a healthy group of three by default, each row says only what
 // is different. They refuse nothing and decide nothing.
 
-import type { ClusterFacts, Facts, LocalView, PeerView } from "../../../src/agent/decide/facts.ts";
+import type {
+  ClusterFacts,
+  Facts,
+  LocalState,
+  PeerState,
+} from "../../../src/agent/decide/facts.ts";
 import { NO_HISTORY } from "../../../src/agent/decide/facts.ts";
 import type { Identity } from "../../../src/agent/settings.ts";
 import type { DataFacts, MemberFacts, ViewMember } from "../../../src/mysql/queries.ts";
@@ -96,14 +101,14 @@ export function metadata(...ordinals: number[]): NonNullable<DataFacts["metadata
   };
 }
 
-export function up(member: MemberFacts, facts: DataFacts | undefined = data()): LocalView {
+export function up(member: MemberFacts, facts: DataFacts | undefined = data()): LocalState {
   return { server: "up", at: NOW, member, data: facts };
 }
 
 export function peer(
   ordinal: number,
   changes: { member?: MemberFacts; data?: DataFacts } = {},
-): PeerView {
+): PeerState {
   return {
     address: addressOfOrdinal(ordinal),
     at: NOW,
@@ -114,7 +119,7 @@ export function peer(
 }
 
 /** `alive`: a server runs there and lets the agent not in. */
-export function silent(ordinal: number, alive = false): PeerView {
+export function silent(ordinal: number, alive = false): PeerState {
   const address = addressOfOrdinal(ordinal);
   return { address, at: NOW, reachable: false, alive, detail: "refused" };
 }

@@ -1,6 +1,6 @@
 import t from "tap";
 import { decideRoles } from "../../../src/agent/decide/role.ts";
-import { type LocalView, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
+import { type LocalState, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
 
 const both = (primaries: number[]) =>
@@ -18,7 +18,7 @@ const S = "secondary";
 type Row = {
   name: string;
   ordinal: number;
-  local: LocalView;
+  local: LocalState;
   recorded?: boolean;
   age?: number;
   labels: Record<string, string | null>;

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { initialise, type InitOptions, prepareLaterStarts } from "../../../src/agent/init/init.ts";
+import { initialise, type InitOptions, writeStartupSql } from "../../../src/agent/init/init.ts";
 import { identityOf, parseAgentSettings, podOfMember } from "../../../src/agent/settings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { matchesHash, SHA2_PLUGIN } from "../../../src/mysql/accounts/password-hash.ts";
@@ -85,7 +85,7 @@ t.test("with a volume of the agent's own, mysqld can read no password", async (t
   for (const name of shared()) {
     t.notMatch(readFileSync(join(root, "run", name), "utf8"), /root-pw|agent-pw/, name);
   }
-  await prepareLaterStarts(given, "agent-pw");
+  await writeStartupSql(given, "agent-pw");
   t.same(shared().filter((name) => name.endsWith(".sql")), ["first-start.sql"]);
   t.notMatch(readFileSync(join(root, "run/first-start.sql"), "utf8"), /root|agent-pw/);
 });

@@ -9,8 +9,8 @@ import {
   createDiskIo,
   type DiskIo,
   DiskObserver,
-  FULL_BYTES,
-  STALL_MS,
+  MIN_FREE_BYTES,
+  WRITE_TIMEOUT_MS,
 } from "../../../src/agent/observe/disk.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
@@ -18,7 +18,7 @@ import { FakeClock } from "../base/fake-clock.ts";
 function observed() {
   const clock = new FakeClock();
   const disk: { free: number; write: () => Promise<void> } = {
-    free: FULL_BYTES,
+    free: MIN_FREE_BYTES,
     write: () => Promise.resolve(),
   };
   const ports: DiskIo = {
@@ -44,11 +44,11 @@ t.test("a disk with room that takes writes is no trouble", async (t) => {
 t.test("less room than the least is full, since it was first seen, until there is room", async (t) => {
   const { disk, later } = observed();
   await later(0);
-  disk.free = FULL_BYTES - 1;
+  disk.free = MIN_FREE_BYTES - 1;
   const full = await later(5_000);
   t.match(full, { type: "full" });
   t.same(await later(5_000), full, "the same trouble");
-  disk.free = FULL_BYTES;
+  disk.free = MIN_FREE_BYTES;
   t.equal(await later(5_000), undefined);
 });
 
@@ -57,7 +57,7 @@ t.test("a write that does not return is a stalled disk after its limit, until it
   let thaw = () => {};
   disk.write = () => new Promise((resolve) => thaw = resolve);
   t.equal(await later(0), undefined);
-  t.equal(await later(STALL_MS - 1), undefined, "not yet");
+  t.equal(await later(WRITE_TIMEOUT_MS - 1), undefined, "not yet");
   const stalled = await later(1);
   t.match(stalled, { type: "stalled" });
   t.equal((await later(1000))?.since, stalled?.since, "since it began");
@@ -80,7 +80,7 @@ t.test("a real volume", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "volume-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const ports = createDiskIo(folder);
-  t.ok(await ports.freeBytes() > FULL_BYTES);
+  t.ok(await ports.freeBytes() > MIN_FREE_BYTES);
   await ports.write();
   await ports.write();
   t.same(readdirSync(folder), ["agent-probe"]);

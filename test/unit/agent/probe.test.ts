@@ -1,6 +1,6 @@
 import t from "tap";
-import { type LocalView, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
-import { LIVE_LIMIT_MS, probe, type ProbeState } from "../../../src/agent/publish/probe.ts";
+import { type LocalState, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
+import { LIVENESS_TIMEOUT_MS, probe, type ProbeState } from "../../../src/agent/publish/probe.ts";
 import * as a from "./builders.ts";
 
 const minority = [a.row(0), ...[1, 2].map((n) => a.row(n, { state: "UNREACHABLE" }))];
@@ -11,7 +11,7 @@ const state = (changes: Partial<ProbeState> = {}): ProbeState => ({
   answered: true,
   ...changes,
 });
-const DOWN: LocalView = { server: "down", at: a.NOW, detail: "" };
+const DOWN: LocalState = { server: "down", at: a.NOW, detail: "" };
 
 const TABLE: readonly [
   name: string,
@@ -35,7 +35,7 @@ const TABLE: readonly [
     503,
   ],
   ["the observation is too old", state({ now: a.NOW + MAX_AGE_MS + 1 }), 200, 200, 503],
-  ["the loop stands still", state({ now: a.NOW + LIVE_LIMIT_MS + 1 }), 503, 503, 503],
+  ["the loop stands still", state({ now: a.NOW + LIVENESS_TIMEOUT_MS + 1 }), 503, 503, 503],
 ];
 
 for (const [name, state, live, startup, ready] of TABLE) {

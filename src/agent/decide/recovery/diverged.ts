@@ -1,15 +1,15 @@
-// Pure: the next action for a diverged server, one that has errant transactions, or different rows
-// under the same GTIDs. It stays outside the group and read-only until the user allows its data to
-// be replaced.
+// Pure: the next action for a diverged server. A server has diverged if it has errant transactions,
+// or if its rows differ from the group's under the same GTIDs. It stays outside the group and
+// read-only until the user allows its data to be replaced.
 
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts, MetadataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
-import { addressOf, type Facts, isRegistered, type UpView } from "../facts.ts";
+import { addressOf, type Facts, isRegistered, type UpState } from "../facts.ts";
 import type { ExistingGroup } from "../group.ts";
 import { approvalCommand, isApproved, planReclone } from "./recovery-plan.ts";
 
-export type LocalWithData = UpView & { readonly data: DataFacts };
+export type LocalWithData = UpState & { readonly data: DataFacts };
 
 /** The action for a diverged server, or undefined if no divergence is known. */
 export function decideDiverged(
@@ -22,8 +22,8 @@ export function decideDiverged(
   const errant = relation?.errant ?? "";
   if (errant === "" && conflict === "") return undefined;
   const registered = isRegistered(group.metadata, local.member.uuid);
-  // Only the primary is certain to have all of the group's transactions. Without its GTID set, a
-  // transaction cannot be called errant.
+  // Wait for the primary before treating transactions as errant. Only the primary is certain to
+  // have all of the group's transactions.
   const primary = group.online.find(({ address }) => address === group.primary);
   if (primary === undefined) {
     return wait(
@@ -35,8 +35,8 @@ export function decideDiverged(
   const message = describeDivergence(errant, conflict);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
   const plan = planReclone(facts, local, errant);
-  // spec.recovery.diverged only covers errant transactions. Differing rows always need approval,
-  // because this member's may be the correct ones.
+  // spec.recovery.diverged only covers errant transactions. Replacing rows that differ always needs
+  // the user's approval, because this member's rows may be the correct ones.
   const needsApproval = cluster.recovery.diverged === "Report" || conflict !== "";
   if (needsApproval && !isApproved(plan, cluster)) {
     const saved = conflict === "" ? "those transactions" : "its logs";
@@ -70,9 +70,12 @@ export function hasEntryAt(metadata: MetadataFacts | undefined, ownAddress: stri
   return metadata?.instances.some(({ address }) => address === ownAddress) === true;
 }
 
-/** Waits while the group's view still lists this server or its address from before it left. */
+/**
+ * Returns a wait action while the group's view still has an old entry for this server or its
+ * address. The server can rejoin only after that entry has been expelled.
+ */
 export function waitUntilExpelled(
-  { member: { uuid } }: UpView,
+  { member: { uuid } }: UpState,
   { view }: ExistingGroup,
   ownAddress: string,
 ): AgentAction | undefined {

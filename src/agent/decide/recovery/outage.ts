@@ -1,10 +1,10 @@
-// Pure: assesses a complete outage: which server has which transactions, which can be the seed of
-// the reboot, and which members are missing. MySQL has already compared the GTID sets
-// (facts.outage).
+// Pure: assesses a complete outage. It determines which server has which transactions, which
+// members are missing, and which server is the seed, the one from whose data the group is rebooted.
+// The GTID sets have already been compared by MySQL (see `Facts.outage`).
 //
 // A majority of the members is not enough for a safe reboot. Members acknowledge a transaction once
-// it is in their memory, so after a power failure it may be on only one disk, and that may be the
-// missing member's.
+// it is in their memory. After a power failure the transaction may therefore be on only one disk,
+// and that disk may belong to the missing member.
 
 import { podName } from "../../../api/names.ts";
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
@@ -27,7 +27,10 @@ export type Outage = {
   readonly beyond: OutageFacts["beyond"];
   readonly unapplied: OutageFacts["unapplied"];
   readonly lackPurged: OutageFacts["lackPurged"];
-  /** Index of the seed in `holdings`. Undefined if no reachable server belongs to the group. */
+  /**
+   * Index in `holdings` of the seed, the server from which the group would be rebooted. Undefined
+   * if no reachable server belongs to the group.
+   */
   readonly seed: number | undefined;
   /** Whether the seed has every transaction that any reachable server has. */
   readonly complete: boolean;
@@ -41,7 +44,9 @@ export type Outage = {
   readonly leaving: readonly string[];
 };
 
-/** Why a server without an applier error cannot apply what it received. */
+/**
+ * The cause to report when a server cannot apply received transactions but has no applier error.
+ */
 const GTID_RESET_CAUSE = "its GTID set was reset";
 
 /** Assesses the outage. Returns undefined until the servers' GTID sets have been compared. */
@@ -125,7 +130,8 @@ function isOutsideGroup(member: MemberFacts, data: DataFacts): boolean {
   return (state === "OFFLINE" || state === "ERROR") && data.starting !== "atBoot";
 }
 
-// The metadata must name the Cluster, the recorded group, and the server itself.
+// Whether the server's metadata lists this Cluster, the group in status.bootstrap, and the server
+// itself.
 function belongsToGroup({ data, member }: Server, { self }: Facts, cluster: ClusterFacts): boolean {
   const { clusters = [] } = data.metadata ?? {};
   const recorded = cluster.bootstrap.groupName;
@@ -135,12 +141,16 @@ function belongsToGroup({ data, member }: Server, { self }: Facts, cluster: Clus
     );
 }
 
-/** How many transactions a reboot from this seed would lose, counted once per server. */
+/**
+ * How many transactions a reboot from this seed would lose. A transaction is counted once for each
+ * server that has it.
+ */
 function countLost({ beyond }: OutageFacts, seed: number): number {
   return beyond.reduce((sum, row) => sum + countTransactions(row[seed] ?? ""), 0);
 }
 
-// Members are identified by server_uuid, because an address may now belong to a new, empty server.
+// Lists the members whose data cannot be inspected. Members are identified by server_uuid, because
+// an address may now belong to a new, empty server.
 function absentMembers(
   facts: Facts,
   cluster: ClusterFacts,

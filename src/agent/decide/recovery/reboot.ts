@@ -1,8 +1,8 @@
 // Pure: the next action in a complete outage, when the group was created but no reachable member
-// has quorum. The agents reboot the group automatically only if no transaction can be lost: every
-// member is up and outside any group, and one of them, the seed, has everything that any member has
-// executed or received. Otherwise the user must approve the recovery plan that the seed's agent
-// publishes.
+// has quorum. The agents reboot the group automatically only if no transaction can be lost. For
+// that, every member must be up and outside any group, and one member (the seed) must have every
+// transaction that any member has executed or received. Otherwise the user must approve the
+// recovery plan that the seed's agent publishes.
 
 import { describeGtidSet, unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../../mysql/queries.ts";
@@ -13,13 +13,13 @@ import {
   hasData,
   hasDataWithoutGtids,
   stateOf,
-  type UpView,
+  type UpState,
 } from "../facts.ts";
 import { assessOutage, nameOf, type Outage, planReboot } from "./outage.ts";
 import { approvalCommand, describePlan, isApproved } from "./recovery-plan.ts";
-import { rebootStep } from "./seed.ts";
+import { decideSeed } from "./seed.ts";
 
-type LocalWithData = UpView & { readonly data: DataFacts };
+type LocalWithData = UpState & { readonly data: DataFacts };
 
 /** The next action for a server in a complete outage. */
 export function decideOutage(
@@ -31,8 +31,8 @@ export function decideOutage(
     decideReboot(facts, local, cluster);
 }
 
-// A peer that rejects the password, or whose certificate is untrusted, may be in a running group
-// that this agent cannot see.
+// Waits while the agent cannot log in to a running peer, for example because the peer rejects the
+// password or has an untrusted certificate. That peer may be in a running group.
 function waitForAccess(facts: Facts): AgentAction | undefined {
   const rejecting = facts.peers.flatMap((peer) => peer.reachable || !peer.alive ? [] : [peer]);
   const [first] = rejecting;
@@ -103,7 +103,7 @@ function decideReboot(facts: Facts, local: LocalWithData, cluster: ClusterFacts)
   if (reason !== undefined) {
     return rebootWithApproval(facts, { local, outage, cluster, reason, isSeed });
   }
-  if (isSeed) return rebootWhenReady(facts, outage, rebootStep(facts, { local, outage }));
+  if (isSeed) return rebootWhenReady(facts, outage, decideSeed(facts, { local, outage }));
   return leaveIfInError(facts) ?? wait(
     "CompleteOutage",
     `every member is up and none is in the group; ${nameOf(facts, seed.address)} has ` +
@@ -136,10 +136,11 @@ function rebootWhenReady(facts: Facts, { leaving }: Outage, reboot: AgentAction)
 }
 
 /**
- * A member in ERROR must stop Group Replication before a reboot. After losing quorum, a server
- * reports ERROR at once but takes half a minute to leave. Until then its unacknowledged
- * transactions are still in flight, and can surface in the rebooted group, where the new primary
- * cannot apply them (seen with MySQL 9.7.4). STOP GROUP_REPLICATION returns once it has left.
+ * Stops Group Replication on a member in ERROR, which must happen before a reboot. After losing
+ * quorum, a server reports ERROR at once but takes half a minute to leave the group. Until then its
+ * unacknowledged transactions are still in flight. They can reach the rebooted group, where the new
+ * primary cannot apply them (seen with MySQL 9.7.4). STOP GROUP_REPLICATION returns only once the
+ * server has left.
  */
 function leaveIfInError({ local }: Facts): AgentAction | undefined {
   const isLeaving = local.server === "up" && stateOf(local.member) === "ERROR";
@@ -162,7 +163,7 @@ function approvalReason(facts: Facts, outage: Outage, cluster: ClusterFacts): st
     const cause = why.join("; ") || "their GTID sets have diverged";
     return `no member has every transaction: ${cause}`;
   }
-  // Starting after a planned stop needs no approval.
+  // Even with "Manual", a reboot needs no approval if the operator stopped the members on purpose.
   if (cluster.recovery.completeOutage === "Manual" && !cluster.wasStopped) {
     return "no member is in the group, and spec.recovery.completeOutage is Manual";
   }
@@ -198,7 +199,7 @@ function rebootWithApproval(
       `(${describePlan(plan)})`;
     return { ...wait("CompleteOutage", message), plan };
   }
-  return rebootWhenReady(facts, outage, rebootStep(facts, { local, outage, plan }));
+  return rebootWhenReady(facts, outage, decideSeed(facts, { local, outage, plan }));
 }
 
 function describeLocalGtids(local: LocalWithData): string {

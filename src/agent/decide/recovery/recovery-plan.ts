@@ -8,9 +8,9 @@ import type { DataFacts } from "../../../mysql/queries.ts";
 import type { ClusterFacts, Facts } from "../facts.ts";
 
 /**
- * Adds the hash. It covers the entire plan, so an approval never matches a different plan. Keys,
- * their order and values must stay the same across versions, or an approval would be lost in an
- * upgrade.
+ * Adds the hash by which the user approves the plan. The hash covers the entire plan, so an
+ * approval never matches a different plan. The plan's keys, their order and their values must stay
+ * the same across versions, or an upgrade would invalidate an approval.
  */
 export function withPlanHash(plan: Omit<RecoveryPlan, "hash">): RecoveryPlan {
   return { hash: shortHash(JSON.stringify(plan)), ...plan };

@@ -1,6 +1,7 @@
 // Purges the local server's binary logs when they exceed their share of the volume (see
-// mysql/binlog/retention.ts). It reports logs that it cannot purge, and logs that it had to purge
-// although they were still needed. While the logs fit, a round only reads file sizes.
+// mysql/binlog/retention.ts). It warns about logs that it cannot purge, and about logs that it had
+// to purge although a reader still needed them. A reader is another member or the binary log
+// archive. While the logs fit within their share, this task mostly just reads file sizes.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -25,21 +26,21 @@ import {
   type ClusterFacts,
   isOnline,
   stateOf,
-  type UpView,
+  type UpState,
 } from "../../decide/facts.ts";
 import type { GrantedResourcesObserver } from "./granted-resources.ts";
-import { FULL_BYTES } from "../../observe/disk.ts";
+import { MIN_FREE_BYTES } from "../../observe/disk.ts";
 import type { LocalObserver } from "../../observe/local.ts";
-import type { LogReaders, Positions } from "./log-readers.ts";
+import type { GtidSetsByReader, LogReaders } from "./log-readers.ts";
 import type { Volume } from "../../observe/volume.ts";
 import {
   neededLogsPurgedFinding,
   purgeBlockedFinding,
   retainedBySettingFinding,
-  retainedFor,
+  retainedForReaderFinding,
 } from "./log-findings.ts";
 import type { LogArchive } from "../archive/archive.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 type PurgerOptions = Uses<"clock" | "log"> & {
   readonly local: Pick<LocalObserver, "open" | "withSession">;
@@ -50,30 +51,32 @@ type PurgerOptions = Uses<"clock" | "log"> & {
   readonly rootLogin: () => Promise<Login>;
 };
 
-const IDLE_MS = 5_000;
-const BUSY_MS = 1_000;
-/** If the logs grew by more than this since the last round, they are checked every BUSY_MS. */
-const BUSY_BYTES = 2 ** 20;
+const IDLE_CHECK_INTERVAL_MS = 5_000;
+const BUSY_CHECK_INTERVAL_MS = 1_000;
+/** If the binary logs grew by more than this since the last check, the next check comes sooner. */
+const BUSY_GROWTH_THRESHOLD_BYTES = 2 ** 20;
 /**
- * Retained logs are reported only after this long, because under load the archive always lags a
- * little.
+ * The delay before the agent warns that binary logs exceed their share of the volume and cannot be
+ * purged. Brief excesses are normal, because under load the archive always lags a little.
  */
-export const RETAINED_AFTER_MS = 30_000;
-export const PURGE_REPORTED_MS = 3_600_000;
-/**
- * How long root's login is not retried after a refusal. Repeated failed logins can lock an account.
- */
-const ROOT_REFUSED_MS = 600_000;
-const MISSING_PRIVILEGE = 1227;
+export const RETENTION_WARNING_DELAY_MS = 30_000;
+/** How long the warning stays after binary logs that were still needed have been purged. */
+export const PURGE_WARNING_DURATION_MS = 3_600_000;
+/** The delay before a refused root login is retried, as failed logins can lock an account. */
+const ROOT_LOGIN_RETRY_DELAY_MS = 600_000;
+const MISSING_PRIVILEGE_ERRNO = 1227;
 
 export class LogPurger implements Task {
   readonly name = "binary-log-purge";
   readonly #options: PurgerOptions;
   #newest: LogFile | undefined;
-  /** The newest log's number and the group's view ID when the readers' positions were last read. */
+  /**
+   * The newest binary log's number and the Group Replication view ID at the time when the GTID sets
+   * of the peers and the archive were last read.
+   */
   #positionsReadFor = "";
   #retained: { readonly since: number; readonly findings: readonly Finding[] } | undefined;
-  /** For each reader, when a log that it still needed was last purged. */
+  /** For each peer and for the archive, when a binary log that it still needed was last purged. */
   readonly #neededLogPurgedAt = new Map<string, number>();
   #rootRefusedAt = -Infinity;
 
@@ -84,18 +87,20 @@ export class LogPurger implements Task {
   get findings(): readonly Finding[] {
     const now = this.#options.clock.monotonic();
     const { findings = [], since = now } = this.#retained ?? {};
-    const givenUp = [...this.#neededLogPurgedAt].filter(([, at]) => now - at < PURGE_REPORTED_MS);
+    const givenUp = [...this.#neededLogPurgedAt].filter(([, at]) =>
+      now - at < PURGE_WARNING_DURATION_MS
+    );
     return [
       ...givenUp.map(([name]) => neededLogsPurgedFinding(name)),
-      ...now - since >= RETAINED_AFTER_MS ? findings : [],
+      ...now - since >= RETENTION_WARNING_DELAY_MS ? findings : [],
     ];
   }
 
-  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
     if (local.server === "up") rounds.startIfDue(() => this.#round(local, cluster));
   }
 
-  async #round(local: UpView, cluster: ClusterFacts | undefined): Promise<number> {
+  async #round(local: UpState, cluster: ClusterFacts | undefined): Promise<number> {
     const { clock, log } = this.#options;
     const before = this.#newest;
     const findings = await this.#enforceRetention(local, cluster).catch((error: unknown) => {
@@ -109,18 +114,22 @@ export class LogPurger implements Task {
       log.warn("cannot rotate the relay log", { err: describeError(error) });
     });
     const { bytes = 0, number } = this.#newest ?? {};
-    const isBusy = number !== before?.number || bytes - (before?.bytes ?? 0) > BUSY_BYTES;
-    return isBusy ? BUSY_MS : IDLE_MS;
+    const isBusy = number !== before?.number ||
+      bytes - (before?.bytes ?? 0) > BUSY_GROWTH_THRESHOLD_BYTES;
+    return isBusy ? BUSY_CHECK_INTERVAL_MS : IDLE_CHECK_INTERVAL_MS;
   }
 
-  /** Purges logs above their share. Returns findings that explain why some had to stay. */
-  async #enforceRetention(view: UpView, cluster: ClusterFacts | undefined): Promise<Finding[]> {
+  /**
+   * Purges binary logs that exceed their share of the volume. Returns warnings that explain why
+   * some logs had to stay.
+   */
+  async #enforceRetention(view: UpState, cluster: ClusterFacts | undefined): Promise<Finding[]> {
     const { archive, local, readers } = this.#options;
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
     const isDue = decideRetention(facts).keepFrom !== undefined;
-    // Read the readers' positions at each new log, because a reader that fails later cannot be
-    // queried.
+    // Read the GTID sets of the peers and the archive whenever a new binary log starts, even if no
+    // purge is due. A peer may be unreachable by the time that a purge needs its GTID set.
     const state = `${this.#newest?.number} ${allMembersOnline(view) && view.member.viewId}`;
     if (!isDue && (state === this.#positionsReadFor || !facts.isInGroup)) return [];
     this.#positionsReadFor = state;
@@ -136,7 +145,7 @@ export class LogPurger implements Task {
     });
   }
 
-  async #observe({ member }: UpView): Promise<RetentionFacts> {
+  async #observe({ member }: UpState): Promise<RetentionFacts> {
     const { resources, volume } = this.#options;
     const [logs, { free, total }] = await Promise.all([volume.binaryLogs(), volume.space()]);
     return {
@@ -148,16 +157,16 @@ export class LogPurger implements Task {
     };
   }
 
-  async #purge(session: Session, view: UpView, positions: Positions): Promise<Finding[]> {
+  async #purge(session: Session, view: UpState, positions: GtidSetsByReader): Promise<Finding[]> {
     const { clock, log, volume } = this.#options;
     const facts = await this.#observe(view);
-    const readers = await locateReaders(session, facts, positions);
+    const readers = await findOldestNeededLogs(session, facts, positions);
     const { givenUp, keepFrom, ...retention } = decideRetention({ ...facts, readers });
     if (keepFrom !== undefined) {
-      // PURGE first writes a list of its files, and would block on a full disk. So free some space
-      // by deleting the oldest log directly.
+      // PURGE BINARY LOGS first writes a list of the files to delete, and would block on a full
+      // disk. So free some space by deleting the oldest log file directly.
       const [first] = facts.logs;
-      if (first !== undefined && facts.free < FULL_BYTES) {
+      if (first !== undefined && facts.free < MIN_FREE_BYTES) {
         await volume.removeBinaryLog(first.number);
       }
       await this.#purgeBefore(session, keepFrom);
@@ -170,20 +179,20 @@ export class LogPurger implements Task {
       if (oldest < keepFrom) return [purgeBlockedFinding(undefined)];
       log.debug("binary logs purged", { oldest });
     }
-    return retention.retainedFor.map(retainedFor);
+    return retention.retainedFor.map(retainedForReaderFinding);
   }
 
   /**
-   * Falls back to root: in data from earlier releases the agent lacks BINLOG_ADMIN, and a GRANT
-   * cannot commit on a full disk.
+   * Purges the binary logs before log `number`, as root if the agent lacks BINLOG_ADMIN. Accounts
+   * from earlier releases lack that privilege, and it cannot be granted while the disk is full.
    */
   async #purgeBefore(session: Session, number: number): Promise<void> {
     const { clock, local, rootLogin } = this.#options;
     try {
       return await purgeLogsBefore(session, number);
     } catch (error) {
-      const mayTryRoot = clock.monotonic() - this.#rootRefusedAt >= ROOT_REFUSED_MS;
-      if (sqlErrno(error) !== MISSING_PRIVILEGE || !mayTryRoot) throw error;
+      const mayTryRoot = clock.monotonic() - this.#rootRefusedAt >= ROOT_LOGIN_RETRY_DELAY_MS;
+      if (sqlErrno(error) !== MISSING_PRIVILEGE_ERRNO || !mayTryRoot) throw error;
     }
     const root = await local.open(rootLogin).catch((error: unknown) => {
       if (sqlErrno(error) === ACCESS_DENIED) this.#rootRefusedAt = clock.monotonic();
@@ -196,7 +205,7 @@ export class LogPurger implements Task {
    * Rotates a relay log that has grown too large. This is needed if the server started without
    * max_relay_log_size, because the group's applier channel ignores a later SET.
    */
-  async #rotateRelayLog({ member }: UpView): Promise<void> {
+  async #rotateRelayLog({ member }: UpState): Promise<void> {
     const { local, volume } = this.#options;
     if (!isOnline(member) || await volume.relayLogBytes() <= RELAY_LOG_BYTES) return;
     await local.withSession(async (session) => {
@@ -208,33 +217,34 @@ export class LogPurger implements Task {
 }
 
 /**
- * Finds the oldest log that each reader needs. A reader that lacks already purged transactions is
- * left out, because it needs a clone or a backup instead.
+ * Finds the oldest binary log that each peer, and the archive, still needs. One that is missing
+ * transactions whose logs are already purged is left out, because it needs a clone or a new backup.
  */
-async function locateReaders(
+async function findOldestNeededLogs(
   session: Session,
   { isInGroup, logs }: RetentionFacts,
-  positions: Positions,
+  positions: GtidSetsByReader,
 ): Promise<LogReader[]> {
   const numbers = logs.filter(({ bytes }) => bytes > 0).map(({ number }) => number);
   const readers: LogReader[] = [];
   for (const [name, has] of positions) {
     const first = has === undefined ? 0 : await findOldestNeededLog(session, numbers, has);
-    // Outside the group, what the reader lacks may be errant transactions of this member.
+    // If this member is outside the group, keep all logs for such a reader. The purged transactions
+    // that the reader lacks may be errant ones that it will never need.
     const needsFrom = first ?? (isInGroup ? undefined : 0);
     if (needsFrom !== undefined) readers.push({ name, needsFrom });
   }
   return readers;
 }
 
-const AUTO_PURGE = "binlog_expire_logs_auto_purge";
+const AUTO_PURGE_VARIABLE = "binlog_expire_logs_auto_purge";
 
 /** Returns the variable with which the user has configured log retention, if there is one. */
 async function readUserRetentionSetting(session: Session): Promise<string | undefined> {
-  const names = ["binlog_expire_logs_seconds", "expire_logs_days", AUTO_PURGE];
+  const names = ["binlog_expire_logs_seconds", "expire_logs_days", AUTO_PURGE_VARIABLE];
   const variables = await readVariables(session, names);
   return names.find((name) => {
     const variable = variables.get(name);
-    return name === AUTO_PURGE ? variable?.value === "OFF" : variable?.isUsers;
+    return name === AUTO_PURGE_VARIABLE ? variable?.value === "OFF" : variable?.isUsers;
   });
 }

@@ -10,47 +10,54 @@ import { describeError } from "../../../base/errors.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { readData } from "../../../mysql/queries.ts";
 import type { Uses } from "../../context.ts";
-import type { UpView } from "../../decide/facts.ts";
+import type { UpState } from "../../decide/facts.ts";
 import { podOfMember } from "../../settings.ts";
 import { openPeer, parseAddress } from "../../observe/peers.ts";
 
-export type ReadersOptions = Uses<"identity" | "login" | "open" | "clock" | "log">;
+export type LogReadersOptions = Uses<"identity" | "login" | "open" | "clock" | "log">;
 
-/** Each reader's GTID set, by Pod name or ARCHIVE; undefined if the reader has never answered. */
-export type Positions = ReadonlyMap<string, GtidSet | undefined>;
+/**
+ * The GTID set of each reader of the binary logs, that is, of each peer (by Pod name) and of the
+ * archive. The set is undefined if the reader has never answered.
+ */
+export type GtidSetsByReader = ReadonlyMap<string, GtidSet | undefined>;
 
 type ReadGtids = () => Promise<string | undefined>;
 
-export const ARCHIVE = "the archive";
+export const ARCHIVE_READER_NAME = "the archive";
 /**
- * How long to wait for the readers while the volume fills. A late answer is used in the next round.
+ * How long to wait for the GTID sets of the peers and the archive. The wait is short because the
+ * volume keeps filling. An answer that arrives later is used in the next check.
  */
-const WAIT_MS = 2_000;
+const READ_TIMEOUT_MS = 2_000;
 
 export class LogReaders {
-  readonly #options: ReadersOptions;
+  readonly #options: LogReadersOptions;
   readonly #known = new Map<string, GtidSet>();
   readonly #pendingReads = new Map<string, Promise<void>>();
 
-  constructor(options: ReadersOptions) {
+  constructor(options: LogReadersOptions) {
     this.#options = options;
   }
 
-  /** `archived` is undefined if the Cluster has no archive. */
-  async read(local: UpView, archived: ReadGtids | undefined): Promise<Positions> {
+  /**
+   * Returns the GTID sets of the peers and the archive. `archived` reads the archive's set, and is
+   * undefined if the Cluster has no archive.
+   */
+  async read(local: UpState, archived: ReadGtids | undefined): Promise<GtidSetsByReader> {
     const readers = this.#peersOf(local);
-    if (archived !== undefined) readers.set(ARCHIVE, archived);
+    if (archived !== undefined) readers.set(ARCHIVE_READER_NAME, archived);
     const answers = Promise.all(
       [...readers].map(([name, readGtids]) => this.#refresh(name, readGtids)),
     );
-    const deadline = startDeadline(this.#options.clock, WAIT_MS);
+    const deadline = startDeadline(this.#options.clock, READ_TIMEOUT_MS);
     await Promise.race([answers, untilAborted(deadline.signal)]);
     deadline.clear();
     return new Map([...readers.keys()].map((name) => [name, this.#known.get(name)]));
   }
 
   /** The peers that are in MySQL Shell's metadata or are joining the group. */
-  #peersOf({ data, member }: UpView): Map<string, ReadGtids> {
+  #peersOf({ data, member }: UpState): Map<string, ReadGtids> {
     const { identity } = this.#options;
     const registered = (data?.metadata?.instances ?? []).map(({ address }) =>
       parseAddress(address)
