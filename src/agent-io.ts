@@ -28,7 +28,7 @@ import { AGENT_USER } from "./api/names.ts";
 import { archiveRoot } from "./api/backup/log-archive.ts";
 import { hashConfigTexts } from "./api/agent/instance-report.ts";
 import { POD_PATHS, RESTORED_FILE } from "./api/agent/pod-paths.ts";
-import { prefixOf } from "./api/backup/storage-provider.ts";
+import { storagePrefixOf } from "./api/backup/storage-provider.ts";
 import { openStore, readSealKey } from "./backup/storage.ts";
 import type { Clock } from "./base/clock.ts";
 import type { Logger } from "./base/log.ts";
@@ -197,7 +197,7 @@ async function openArchive(
   return {
     key: await readSealKey(storage),
     store: openStore(storage, ARCHIVE_RETRY_TIMEOUT_MS),
-    root: archiveRoot(prefixOf(archive.storageProvider), { name, namespace, uid }),
+    root: archiveRoot(storagePrefixOf(archive.storageProvider), { name, namespace, uid }),
     intervalMs: archive.intervalSeconds * 1000,
   };
 }

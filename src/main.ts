@@ -1,5 +1,5 @@
-// The entry point: parses the command line, runs the chosen role, turns signals into an abort and
-// the outcome into an exit code.
+// The entry point: parses the command line, runs the chosen command, and sets the exit code.
+// SIGTERM and SIGINT abort the command.
 //
 // Exit codes:
 //   0  finished, or stopped by a signal
@@ -7,33 +7,33 @@
 //   2  invalid command line
 //   3  a backup command failed permanently; a retry does not help
 //
-// Each role is imported on demand, so the operator never loads mysql2.
+// Each command's code is imported on demand, so the operator never loads the mysql2 driver.
 
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
-import { PERMANENT_FAILURE } from "./api/agent/pod-paths.ts";
+import { PERMANENT_FAILURE_EXIT_CODE } from "./api/agent/pod-paths.ts";
 import { setBackgroundTimer, systemClock } from "./base/clock.ts";
 import { abortReason, describeError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
 import { type Command, type OfflineCommand, parseCommandLine, UsageError } from "./cli/config.ts";
 
-const FAILED = 1;
-const USAGE = 2;
-/** After this long the process exits even if a finished role has left handles open. */
-const EXIT_GRACE_MS = 250;
+const EXIT_CODE_FAILURE = 1;
+const EXIT_CODE_USAGE = 2;
+/** How long the process waits for open handles to close after its command ends, before exiting. */
+const FORCED_EXIT_DELAY_MS = 250;
 
 exitWhenIdle(await main());
 
 /**
- * process.exit() waits for V8's background compilers, and deadlocks if one of them is waiting for a
- * garbage collection (seen with Node.js 26). So the process normally ends when its event loop is
- * empty, and process.exit() is called only after the compilers have had time to finish.
+ * Lets the process end by itself when its event loop is empty, and calls process.exit() only after
+ * a delay. An immediate process.exit() can deadlock (seen with Node.js 26): it waits for V8's
+ * background compilers, one of which may be waiting for a garbage collection.
  */
 function exitWhenIdle(code: number): void {
   process.exitCode = code;
   disableCompilers();
-  setBackgroundTimer(EXIT_GRACE_MS, () => process.exit(code));
+  setBackgroundTimer(FORCED_EXIT_DELAY_MS, () => process.exit(code));
 }
 
 function disableCompilers(): void {
@@ -47,7 +47,7 @@ async function main(): Promise<number> {
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     process.stderr.write(`${error.message}\n`);
-    return USAGE;
+    return EXIT_CODE_USAGE;
   }
   if (command.type === "print") {
     process.stdout.write(`${command.text}\n`);
@@ -64,7 +64,9 @@ async function main(): Promise<number> {
     return 0;
   } catch (error) {
     log.error(`${command.type} failed`, { err: describeError(error) });
-    return command.type === "backup" && error instanceof TerminalError ? PERMANENT_FAILURE : FAILED;
+    return command.type === "backup" && error instanceof TerminalError
+      ? PERMANENT_FAILURE_EXIT_CODE
+      : EXIT_CODE_FAILURE;
   }
 }
 
@@ -76,16 +78,16 @@ async function runOfflineCommand(command: OfflineCommand, log: Logger): Promise<
     process.stdout.on("error", () => {}); // a reader such as `head` may close the pipe early
     // Wait for the write: exiting earlier would truncate the output for a slow reader.
     const error = await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
-    return error ? FAILED : 0;
+    return error ? EXIT_CODE_FAILURE : 0;
   } catch (error) {
     process.stderr.write(`Error: ${describeError(error)}\n`);
-    return FAILED;
+    return EXIT_CODE_FAILURE;
   }
 }
 
-type Role = Exclude<Command, { type: "print" } | OfflineCommand>;
+type InClusterCommand = Exclude<Command, { type: "print" } | OfflineCommand>;
 
-async function run(command: Role, log: Logger, signal: AbortSignal): Promise<void> {
+async function run(command: InClusterCommand, log: Logger, signal: AbortSignal): Promise<void> {
   exitOnUncaughtErrors(log);
   const clock = systemClock;
   const env = process.env;
@@ -97,8 +99,8 @@ async function run(command: Role, log: Logger, signal: AbortSignal): Promise<voi
     const { runBackup } = await import("./run-backup.ts");
     return await runBackup(command.verb, { ...command.config, env }, { log, clock }, signal);
   }
-  // An agent needs little CPU, but runs in every MySQL Pod. Without V8's compilers it uses 12 MB
-  // less. The settings for all roles are in deploy/Dockerfile.
+  // Disable V8's JIT compilers to save 12 MB in every MySQL Pod. The agent needs little CPU, so it
+  // can do without them. The Node.js options that apply to every command are in deploy/Dockerfile.
   disableCompilers();
   const { runAgent, runAgentInit } = await import("./run-agent.ts");
   const config = { ...command.config, env };
@@ -111,7 +113,7 @@ function abortOnSignals(log: Logger): AbortSignal {
   const controller = new AbortController();
   for (const name of ["SIGTERM", "SIGINT"] as const) {
     process.on(name, () => {
-      if (controller.signal.aborted) process.exit(FAILED);
+      if (controller.signal.aborted) process.exit(EXIT_CODE_FAILURE);
       log.info("stopping", { signal: name });
       controller.abort(abortReason(name));
     });
@@ -125,7 +127,7 @@ function exitOnUncaughtErrors(log: Logger): void {
     process.on(name, (error: unknown) => {
       const stack = error instanceof Error ? error.stack : undefined;
       log.error("unexpected error", { kind: name, err: describeError(error), stack });
-      process.exit(FAILED);
+      process.exit(EXIT_CODE_FAILURE);
     });
   }
 }

@@ -11,11 +11,11 @@ import {
   dataDirectoryOn,
   replayingDirectory,
   RESTORED_FILE,
-  SCRATCH_ERRORS_FILE,
-  SCRATCH_EXIT_FILE,
+  TEMP_SERVER_ERRORS_FILE,
+  TEMP_SERVER_EXIT_CODE_FILE,
 } from "./api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "./api/backup/recovery-point.ts";
-import { PREVIOUS_DATA_DELETED } from "./api/backup/restore.ts";
+import { PREVIOUS_DATA_DELETED_MESSAGE } from "./api/backup/restore.ts";
 import { checkStorage, createBackup } from "./backup/create/create.ts";
 import { dumpDatabases, loadDump } from "./backup/dump.ts";
 import type { Group } from "./backup/group.ts";
@@ -29,7 +29,7 @@ import { describeError, TerminalError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
 import { type BackupConfig, VERSION } from "./cli/config.ts";
-import { causeOf } from "./controllers/pod-problem.ts";
+import { failureCauseFromLog } from "./controllers/pod-problem.ts";
 import { renderOptionFile } from "./mysql/accounts/accounts.ts";
 import type { Login } from "./mysql/session.ts";
 
@@ -38,29 +38,38 @@ export type BackupOptions = BackupConfig & {
 };
 type Deps = { readonly log: Logger; readonly clock: Clock };
 
-/** The kubelet keeps only the end of a longer termination message. */
+/**
+ * Error text is cut to this length, because the kubelet drops the start of a long termination
+ * message.
+ */
 const MAX_ERROR_LENGTH = 2_000;
 
-const VERBS = { check, create, restore, replay, remove, dump, load };
+const SUBCOMMANDS = { check, create, restore, replay, remove, dump, load };
 
-/** @throws the cause of a failure, after writing it to the result file */
+/**
+ * Runs one `backup` subcommand, and writes its result or its error to the result file.
+ * @throws the error of a failed subcommand, after writing it
+ */
 export async function runBackup(
-  verb: keyof typeof VERBS,
+  verb: keyof typeof SUBCOMMANDS,
   options: BackupOptions,
   deps: Deps,
   signal: AbortSignal,
 ): Promise<void> {
   let notice = "";
   const writeResult = (text: string) => writeFile(options.resultFile, notice + text);
-  // Written at once, so that the operator reads it also if this process is killed.
+  // Record the deletion of the volume's previous data in the result file immediately, so that the
+  // operator learns of it even if this process is killed.
   const reportDeletion = (): Promise<void> => {
-    notice = `${PREVIOUS_DATA_DELETED}\n`;
+    notice = `${PREVIOUS_DATA_DELETED_MESSAGE}\n`;
     return writeResult("");
   };
   try {
-    await writeResult(await VERBS[verb]({ ...options, ...deps, reportDeletion }, signal) ?? "");
+    await writeResult(
+      await SUBCOMMANDS[verb]({ ...options, ...deps, reportDeletion }, signal) ?? "",
+    );
   } catch (thrown) {
-    const error = await serverFailure(options) ?? thrown;
+    const error = await readTemporaryServerError(options) ?? thrown;
     if (error !== thrown) deps.log.warn("the server has exited", { err: describeError(thrown) });
     await writeResult(describeError(error).slice(0, MAX_ERROR_LENGTH));
     throw error;
@@ -68,24 +77,27 @@ export async function runBackup(
 }
 
 /** Returns mysqld's own error if the temporary server in this Pod has logged one and exited. */
-async function serverFailure({ runDirectory }: BackupOptions): Promise<Error | undefined> {
+async function readTemporaryServerError(
+  { runDirectory }: BackupOptions,
+): Promise<Error | undefined> {
   const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
-  const code = (await read(SCRATCH_EXIT_FILE)).trim();
+  const code = (await read(TEMP_SERVER_EXIT_CODE_FILE)).trim();
   // InnoDB logs the operating system's error first, and the file that it concerns two lines later.
-  const errors = (await read(SCRATCH_ERRORS_FILE)).split("\n").slice(0, 3);
-  const cause = errors.map(causeOf).join(" ").trim().replace(/\.$/, "");
+  const errors = (await read(TEMP_SERVER_ERRORS_FILE)).split("\n").slice(0, 3);
+  const cause = errors.map(failureCauseFromLog).join(" ").trim().replace(/\.$/, "");
   if (code === "" || code === "0" || cause === "") return undefined;
   const message = `mysqld cannot run on the backup's data and exited with code ${code}: ${cause}`;
-  // Any other code is a crash or a signal, which may not happen again.
+  // Exit code 1 is a permanent failure. Any other code means a crash or a signal, so a retry may
+  // work.
   return code === "1" ? new TerminalError(message) : new Error(message);
 }
 
 async function check(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
-  await checkStorage({ ...options, attempt: attemptOf(options) }, signal);
+  await checkStorage({ ...options, attempt: attemptIdOf(options) }, signal);
 }
 
-/** Each Pod of a Job is a separate attempt, identified by its uid. */
-const attemptOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
+/** Returns the ID of this backup attempt: the start of the Pod's UID. Each Pod is one attempt. */
+const attemptIdOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
 
 async function restore(
   options: BackupOptions & Deps & Pick<RestoreOptions, "reportDeletion">,
@@ -93,7 +105,7 @@ async function restore(
 ): Promise<string> {
   const target = options.nextStep === "Replay" ? await readTargetServer(options) : undefined;
   await restoreBackup({ ...options, target }, signal);
-  return options.until === "" && target === undefined ? await restoredPoint(options) : "";
+  return options.until === "" && target === undefined ? await readRecoveryPoint(options) : "";
 }
 
 /** Reads the server version and options from the same configuration files that the members use. */
@@ -106,14 +118,14 @@ async function readTargetServer(options: BackupOptions): Promise<TargetServer> {
 }
 
 /** Reads the recovery point from the restore marker file on the volume. */
-async function restoredPoint({ volumeDirectory }: BackupOptions): Promise<string> {
+async function readRecoveryPoint({ volumeDirectory }: BackupOptions): Promise<string> {
   const point = parseRecoveryPoint(await readFile(`${volumeDirectory}/${RESTORED_FILE}`, "utf8"));
   return point === undefined ? "" : renderRecoveryPoint(point);
 }
 
 async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
   const dataDirectory = replayingDirectory(options.volumeDirectory);
-  const server = await scratchServer(options);
+  const server = await temporaryServerOf(options);
   return renderRecoveryPoint(await replayLogs({ ...options, ...server, dataDirectory }, signal));
 }
 
@@ -126,15 +138,15 @@ async function load(options: BackupOptions & Deps, signal: AbortSignal): Promise
 }
 
 async function remove(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
-  await removeBackup({ ...options, ...await groupOf(options) }, signal);
+  await removeBackup({ ...options, ...await readGroupAccess(options) }, signal);
 }
 
 /**
- * Adds an option file with the login for mysqldump and mysql. It is written to a memory-backed
- * volume.
+ * Writes a MySQL option file with root's login for the mysqldump and mysql programs, and returns
+ * `options` with the file's path added. The file is on a memory-backed volume.
  */
 async function withClientOptionFile(options: BackupOptions & Deps) {
-  const group = await groupOf(options);
+  const group = await readGroupAccess(options);
   const { ca, password, user } = group.login;
   const optionFile = `${options.runDirectory}/root.cnf`;
   const text = renderOptionFile({
@@ -146,7 +158,7 @@ async function withClientOptionFile(options: BackupOptions & Deps) {
   return { ...options, ...group, optionFile };
 }
 
-async function groupOf(options: BackupOptions): Promise<Pick<Group, "login" | "members">> {
+async function readGroupAccess(options: BackupOptions): Promise<Pick<Group, "login" | "members">> {
   const { clusterDomain: domain, clusterName, podNamespace: namespace, port } = options;
   return {
     login: await rootLogin(options),
@@ -161,10 +173,10 @@ async function create(options: BackupOptions & Deps, signal: AbortSignal): Promi
   const { podNamespace: namespace } = options;
   const result = await createBackup({
     ...options,
-    ...await scratchServer(options),
-    ...await groupOf(options),
+    ...await temporaryServerOf(options),
+    ...await readGroupAccess(options),
     namespace,
-    attempt: attemptOf(options),
+    attempt: attemptIdOf(options),
     dataDirectory: dataDirectoryOn(options.volumeDirectory),
     madeBy: VERSION,
     checkTables: options.verify === "Check",
@@ -172,15 +184,18 @@ async function create(options: BackupOptions & Deps, signal: AbortSignal): Promi
   return renderBackupResult(result);
 }
 
-/** The temporary mysqld in this Pod. Its container writes the exit code to a file when it exits. */
-async function scratchServer(options: BackupOptions & Deps): Promise<ScratchServer> {
+/**
+ * Returns the connection details of the temporary mysqld in this Job's Pod. When that mysqld exits,
+ * its container writes the exit code to a file.
+ */
+async function temporaryServerOf(options: BackupOptions & Deps): Promise<ScratchServer> {
   const { clock, port, runDirectory } = options;
   return {
     clock,
     server: { host: "127.0.0.1", port },
     login: await rootLogin(options),
     exitCode: () =>
-      readFile(`${runDirectory}/${SCRATCH_EXIT_FILE}`, "utf8")
+      readFile(`${runDirectory}/${TEMP_SERVER_EXIT_CODE_FILE}`, "utf8")
         .then((code) => code.trim(), () => undefined),
   };
 }

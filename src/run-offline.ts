@@ -14,7 +14,10 @@ import { REPLAY_SETTINGS } from "./controllers/jobs/restore-job.ts";
 
 type Deps = { readonly log: Logger; readonly clock: Clock };
 
-/** Returns the text for standard output. @throws an error whose advice refers to the flags */
+/**
+ * Runs `backup list` or `backup extract`, and returns the text for standard output.
+ * @throws an error whose message names command-line flags instead of resource fields
+ */
 export async function runOffline(
   command: OfflineCommand,
   deps: Deps,
@@ -31,7 +34,7 @@ export async function runOffline(
     const extraction = await extractBackup(options, signal);
     return json ? JSON.stringify(extraction, null, 2) : renderExtraction(extraction);
   } catch (error) {
-    throw new Error(inTermsOfFlags(describeError(error)));
+    throw new Error(replaceFieldsWithFlags(describeError(error)));
   } finally {
     await access.store.close();
   }
@@ -54,5 +57,5 @@ export const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/leave out until/, "leave out --until"],
 ];
 
-const inTermsOfFlags = (message: string): string =>
+const replaceFieldsWithFlags = (message: string): string =>
   REMEDIES.reduce((text, [remedy, instead]) => text.replace(remedy, instead), message);

@@ -24,7 +24,10 @@ export type AgentContext = AgentSettings & {
   readonly shell: Shell;
 };
 
-/** The context without the Lease and MySQL Shell, which only the components that act receive. */
+/**
+ * The agent's context without the Lease and MySQL Shell. Only the components that change the
+ * replication group receive those two.
+ */
 export type BaseContext = Omit<AgentContext, "lease" | "shell">;
 
 /** The part of the context that a component needs, such as `Uses<"client" | "clock">`. */

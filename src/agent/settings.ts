@@ -21,7 +21,8 @@ const settingsSchema = z.object({
   /** The name of the volume claim template; null if the data is in an emptyDir. */
   dataClaim: z.string().nullable().default(null),
   /**
-   * The name of the primary Service; null in multi-primary mode, where it selects by role label.
+   * The name of the primary Service, whose selector the agents point to the primary's Pod. Null in
+   * multi-primary mode, where the Service selects Pods by their role label.
    */
   primaryService: z.string().nullable().default(null),
   leaseName: z.string(),
@@ -35,7 +36,10 @@ const settingsSchema = z.object({
 /** The contents of cluster.json, which all agents of a Cluster share. */
 export type AgentSettings = z.infer<typeof settingsSchema>;
 
-/** Parses cluster.json. @throws if it is invalid, which means that the operator is incompatible. */
+/**
+ * Parses the file cluster.json.
+ * @throws if the file is invalid, which means that an incompatible operator version wrote it
+ */
 export function parseAgentSettings(text: string): AgentSettings {
   return settingsSchema.parse(JSON.parse(text));
 }
@@ -49,7 +53,10 @@ export type Identity = {
   readonly ordinal: number;
   /** The loopback address of the local server. */
   readonly local: Endpoint;
-  /** The local server's admin interface, which ignores max_connections. Older Pods have none. */
+  /**
+   * The address of mysqld's admin interface, which is exempt from max_connections. In a Pod that an
+   * older operator created, mysqld does not listen on this address.
+   */
   readonly admin?: Endpoint;
   /** Returns the address at which other members reach the instance with this ordinal. */
   readonly endpointOf: (ordinal: number) => Endpoint;
@@ -58,7 +65,7 @@ export type Identity = {
 /** MySQL's default admin_port. */
 const ADMIN_PORT = 33_062;
 
-/** The identity of a Pod. @throws if its name has no ordinal. */
+/** Builds an instance's Identity from its Pod. @throws if the Pod's name has no ordinal */
 export function identityOf(pod: {
   clusterName: string;
   podNamespace: string;

@@ -1,14 +1,15 @@
-// Limits the work that unauthenticated HTTP requests can cause. Without it, a flood of requests
-// would reach the API server, or queue on the MySQL session that the agent's loop needs.
+// Limits the work that unauthenticated HTTP requests to the agent can cause. Without this limit, a
+// flood of requests would reach the API server, or delay the agent's main loop by queuing on its
+// MySQL session.
 
 import type { Clock } from "../base/clock.ts";
 
 /** The shortest time between the end of one read and the start of the next. */
-const GAP_MS = 200;
+const MIN_DELAY_BETWEEN_READS_MS = 200;
 
 /**
- * Runs one read at a time. Callers that arrive meanwhile share the next read, so every result was
- * read after its caller arrived.
+ * Wraps `read` so that only one call runs at a time. Callers that arrive during a call share the
+ * result of the next call, so no caller gets data that was read before it arrived.
  */
 export function sharedRead<T>(clock: Clock, read: () => Promise<T>): () => Promise<T> {
   let previous: Promise<unknown> = Promise.resolve();
@@ -16,7 +17,7 @@ export function sharedRead<T>(clock: Clock, read: () => Promise<T>): () => Promi
   let endedAt = -Infinity;
   const run = async (): Promise<T> => {
     await previous;
-    const waitMs = endedAt + GAP_MS - clock.monotonic();
+    const waitMs = endedAt + MIN_DELAY_BETWEEN_READS_MS - clock.monotonic();
     if (waitMs > 0) await new Promise<void>((resolve) => clock.setTimer(waitMs, resolve));
     next = undefined;
     const result = read().finally(() => endedAt = clock.monotonic());

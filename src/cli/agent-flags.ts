@@ -4,11 +4,11 @@
 // files, so only their paths are flags.
 
 import { AGENT_PORT, MYSQL_PORT, POD_PATHS as at } from "../api/agent/pod-paths.ts";
-import { PREVIOUS_DATA } from "../api/backup/restore.ts";
+import { PREVIOUS_DATA_POLICIES } from "../api/backup/restore.ts";
 import { anyText, durationMs, oneOf, path, text, wholeNumber } from "./flags.ts";
-import { processTable } from "./process-flags.ts";
+import { commonFlagDefinitions } from "./process-flags.ts";
 
-export const agentTable = {
+export const agentFlagDefinitions = {
   clusterName: {
     name: "cluster-name",
     type: "name",
@@ -43,7 +43,7 @@ export const agentTable = {
     type: "uid",
     env: "MYSQL_RESTORE_UID",
     default: "",
-    description: "init: UID of the Restore that supplied the group's data.",
+    description: "For `init`: UID of the Restore that supplied the group's data.",
     schema: anyText,
   },
   endedGroup: {
@@ -51,7 +51,9 @@ export const agentTable = {
     type: "uuid",
     env: "MYSQL_ENDED_GROUP",
     default: "",
-    description: "init: the group that the Restore replaced; its data is moved aside.",
+    description:
+      "For `init`: name of the replication group whose data a Restore replaces. Data of that " +
+      "group is moved aside.",
     schema: anyText,
   },
   previousData: {
@@ -59,8 +61,8 @@ export const agentTable = {
     type: "Keep|Delete",
     env: "MYSQL_PREVIOUS_DATA",
     default: "Keep",
-    description: "What happens to the existing data in a Restore.",
-    schema: oneOf(PREVIOUS_DATA),
+    description: "Whether an in-place Restore keeps or deletes the data that it replaces.",
+    schema: oneOf(PREVIOUS_DATA_POLICIES),
   },
   healthAddress: {
     name: "address",
@@ -84,11 +86,16 @@ export const agentTable = {
     description: "Port on which mysqld listens.",
     schema: wholeNumber(1, 65_535),
   },
-  runDirectory: path("run-directory", at.run, "The memory volume that the containers share."),
+  runDirectory: path(
+    "run-directory",
+    at.run,
+    "Mount point of the memory-backed volume that the Pod's containers share.",
+  ),
   agentDirectory: path(
     "agent-directory",
     at.agent,
-    "The memory volume that mysqld does not mount; falls back to the shared one.",
+    "Mount point of the agent's private memory-backed volume. If the Pod has none, " +
+      "--run-directory is used.",
   ),
   volumeDirectory: path(
     "volume-directory",
@@ -101,16 +108,20 @@ export const agentTable = {
     `${at.userConfig}/my.cnf`,
     "The user's my.cnf, if any.",
   ),
-  rootPasswordFile: path("root-password-file", `${at.rootPassword}/password`, "Root's password."),
+  rootPasswordFile: path(
+    "root-password-file",
+    `${at.rootPassword}/password`,
+    "File with the MySQL root password.",
+  ),
   agentPasswordFile: path(
     "agent-password-file",
     `${at.agentPassword}/password`,
-    "Password of the agent's MySQL account.",
+    "File with the password of the agent's MySQL account.",
   ),
   exporterPasswordFile: path(
     "exporter-password-file",
     `${at.exporter}/password`,
-    "Password of the metrics exporter's account, if any.",
+    "File with the password of the metrics exporter's MySQL account, if any.",
   ),
   tlsDirectory: path("tls-directory", at.tls, "Mount point of spec.sslSecret, if any."),
   shellFile: path("mysqlsh", "mysqlsh", "MySQL Shell, looked up on the PATH."),
@@ -120,8 +131,8 @@ export const agentTable = {
     type: "duration",
     default: "10m",
     unit: "ms",
-    description: "Ignored; accepted for oracle/mysql-operator manifests.",
+    description: "Ignored. Accepted so that manifests for oracle/mysql-operator keep working.",
     schema: durationMs,
   },
-  ...processTable,
+  ...commonFlagDefinitions,
 } as const;

@@ -2,11 +2,11 @@
 // mounted files, so only their paths are flags.
 
 import { z } from "zod";
-import { agentTable } from "./agent-flags.ts";
+import { agentFlagDefinitions } from "./agent-flags.ts";
 import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
 import { anyText, oneOf, path, text } from "./flags.ts";
-import { processTable } from "./process-flags.ts";
+import { commonFlagDefinitions } from "./process-flags.ts";
 
 /** The schema of a flag whose value is JSON that matches `schema`. */
 const json = <S extends z.ZodType>(schema: S, message: string) =>
@@ -21,7 +21,7 @@ const json = <S extends z.ZodType>(schema: S, message: string) =>
     return z.NEVER;
   });
 
-export const backupTable = {
+export const backupFlagDefinitions = {
   storage: {
     name: "storage",
     type: "JSON",
@@ -32,65 +32,75 @@ export const backupTable = {
     name: "path",
     type: "path",
     description:
-      "create, remove: path prefix of all attempts; restore: the backup's folder; dump, " +
-      "load: the dump.",
+      "A path in the storage. For `create` and `remove`: the folder that holds every attempt " +
+      "to take the backup. For `restore`: the backup's folder. For `dump` and `load`: the dump.",
     schema: text,
   },
   databases: {
     name: "databases",
     type: "JSON",
     default: "[]",
-    description: "dump: names of the databases.",
+    description: "For `dump`: names of the databases to dump.",
     schema: json(z.array(z.string()), "a list of names as JSON"),
   },
   backupName: {
     name: "backup-name",
     type: "name",
     default: "",
-    description: "create: name of the Backup, for its manifest.",
+    description: "For `create`: name of the Backup, which is recorded in the backup's manifest.",
     schema: anyText,
   },
   epoch: {
     name: "epoch",
     type: "text",
     default: "",
-    description: "create: epoch of the binary log archive that continues the backup.",
+    description:
+      "For `create`: ID of the transaction history (epoch) whose archived binary logs can be " +
+      "replayed on this backup.",
     schema: anyText,
   },
   sha256: {
     name: "sha256",
     type: "text",
     default: "",
-    description: "load: the SHA-256 that the stored dump must have.",
+    description: "For `load`: the SHA-256 that the stored dump must have.",
     schema: anyText,
   },
   until: {
     name: "until",
     type: "time|GTID",
     default: "",
-    description: "restore, replay: the last time to restore, or the transaction to stop before.",
+    description:
+      "For `restore` and `replay`: the point in time to recover to, or the GTID of the first " +
+      "transaction to leave out.",
     schema: anyText,
   },
   beside: {
     name: "beside",
     type: "uid",
     default: "",
-    description: "restore, replay: UID of an in-place Restore; the volume may hold other data.",
+    description:
+      "For `restore` and `replay`: UID of an in-place Restore. If set, the volume may already " +
+      "hold a member's data.",
     schema: anyText,
   },
-  previousData: agentTable.previousData,
+  previousData: agentFlagDefinitions.previousData,
   nextStep: {
     name: "next-step",
     type: "Member|Replay",
     default: "Member",
-    description: "restore: what uses the data next. With --until it is always the replay.",
+    description:
+      "For `restore`: whether a member starts on the restored data (Member), or `backup " +
+      "replay` runs on it first (Replay). --until implies Replay.",
     schema: oneOf(["Member", "Replay"]),
   },
   verify: {
     name: "verify",
     type: "Start|Check",
     default: "Check",
-    description: "create: how to verify the copy.",
+    description:
+      "For `create`: verify the backup by starting mysqld on it (Start), or by also checking " +
+      "its tables (Check).",
     schema: oneOf(["Start", "Check"]),
   },
   keysDirectory: path("keys-directory", at.storageKeys, "Mount point of the storage credentials."),
@@ -107,21 +117,21 @@ export const backupTable = {
   archiveKeyDirectory: path(
     "archive-key-directory",
     at.archiveKey,
-    "Mount point of additional keys for the archive, if any.",
+    "Mount point of additional encryption keys for the binary log archive, if any.",
   ),
   resultFile: path(
     "result-file",
     "/dev/termination-log",
     "File for the result or error, which Kubernetes shows in the Pod's status.",
   ),
-  clusterName: agentTable.clusterName,
-  podNamespace: agentTable.podNamespace,
-  podUid: agentTable.podUid,
-  port: agentTable.port,
-  runDirectory: agentTable.runDirectory,
-  configDirectory: agentTable.configDirectory,
-  volumeDirectory: agentTable.volumeDirectory,
-  rootPasswordFile: agentTable.rootPasswordFile,
-  tlsDirectory: agentTable.tlsDirectory,
-  ...processTable,
+  clusterName: agentFlagDefinitions.clusterName,
+  podNamespace: agentFlagDefinitions.podNamespace,
+  podUid: agentFlagDefinitions.podUid,
+  port: agentFlagDefinitions.port,
+  runDirectory: agentFlagDefinitions.runDirectory,
+  configDirectory: agentFlagDefinitions.configDirectory,
+  volumeDirectory: agentFlagDefinitions.volumeDirectory,
+  rootPasswordFile: agentFlagDefinitions.rootPasswordFile,
+  tlsDirectory: agentFlagDefinitions.tlsDirectory,
+  ...commonFlagDefinitions,
 } as const;

@@ -2,22 +2,22 @@
 //
 // Only this folder and main.ts read arguments and environment variables. Precedence: flag,
 // environment, configuration file, default. --help and the flag reference are generated from the
-// tables in *-flags.ts. A secret must never be a flag, because every process in the Pod can read
-// the arguments.
+// definitions in *-flags.ts. A secret must never be a flag, because every process in the Pod can
+// read the arguments.
 
 import { parse as parseYaml } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
-import { agentTable } from "./agent-flags.ts";
-import { backupTable } from "./backup-flags.ts";
+import { agentFlagDefinitions } from "./agent-flags.ts";
+import { backupFlagDefinitions } from "./backup-flags.ts";
 import { describeFlags, type Flag, type FlagValues, readFlags, UsageError } from "./flags.ts";
 import {
-  assertStorage,
   type ExtractConfig,
-  extractTable,
+  extractFlagDefinitions,
   type ListConfig,
-  listTable,
+  listFlagDefinitions,
+  validateStorageFlags,
 } from "./offline-flags.ts";
-import { operatorTable } from "./operator-flags.ts";
+import { operatorFlagDefinitions } from "./operator-flags.ts";
 
 export { UsageError } from "./flags.ts";
 
@@ -25,17 +25,17 @@ export const VERSION: string = packageJson.version;
 export const CONFIG_FILE = "/etc/mysql-operator/mysql-operator-config.yaml";
 export const RESOLVER_FILE = "/etc/resolv.conf";
 
-export const operatorFlags: readonly Flag[] = Object.values(operatorTable);
-export const agentFlags: readonly Flag[] = Object.values(agentTable);
-export const backupFlags: readonly Flag[] = Object.values(backupTable);
+export const operatorFlags: readonly Flag[] = Object.values(operatorFlagDefinitions);
+export const agentFlags: readonly Flag[] = Object.values(agentFlagDefinitions);
+export const backupFlags: readonly Flag[] = Object.values(backupFlagDefinitions);
 
-export type OperatorConfig = FlagValues<typeof operatorTable> & {
+export type OperatorConfig = FlagValues<typeof operatorFlagDefinitions> & {
   readonly clusterDomain: string;
   /** The operator's Pod, whose image the agents use if --mysql-agent-image is not set. */
   readonly ownPod?: { readonly name: string; readonly namespace: string };
 };
-export type AgentConfig = FlagValues<typeof agentTable>;
-export type BackupConfig = FlagValues<typeof backupTable>;
+export type AgentConfig = FlagValues<typeof agentFlagDefinitions>;
+export type BackupConfig = FlagValues<typeof backupFlagDefinitions>;
 
 /** The commands that a user runs outside Kubernetes. */
 export type OfflineCommand =
@@ -57,7 +57,7 @@ export type Command =
 export type CommandLine = {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Returns a file's content, or undefined if it is missing. Only the operator reads files. */
+  /** Returns a file's content, or undefined if it is missing. Only `operator` calls this. */
   readonly readFile: (path: string) => string | undefined;
 };
 
@@ -75,7 +75,7 @@ export const USAGE = `Usage:
   version              print the version
 Each takes --help.`;
 
-/** Reads a command line. @throws UsageError: the program prints its message and exits with 2. */
+/** Parses a command line. @throws UsageError, for which the program exits with code 2 */
 export function parseCommandLine(line: CommandLine): Command {
   const [role, ...rest] = line.args;
   switch (role) {
@@ -105,14 +105,15 @@ function operatorCommand(line: CommandLine, args: readonly string[]): Command {
     return { type: "print", text: `operator [flags]\n${describeFlags(operatorFlags)}` };
   }
   if (args[0] === "version") return { type: "print", text: VERSION };
-  const content = parseFile(line.readFile(CONFIG_FILE));
-  const config = withVerbosity(readFlags(operatorTable, {
+  const content = parseConfigFile(line.readFile(CONFIG_FILE));
+  const config = withVerbosity(readFlags(operatorFlagDefinitions, {
     args,
     env: line.env,
     file: { name: CONFIG_FILE, content },
   }));
   const watchNamespaces = [...new Set([...config.namespace, ...config.watchNamespaces])].sort();
-  const clusterDomain = config.clusterDomain ?? domainOf(line.readFile(RESOLVER_FILE)) ??
+  const clusterDomain = config.clusterDomain ??
+    clusterDomainFromResolvConf(line.readFile(RESOLVER_FILE)) ??
     "cluster.local";
   const all = { ...config, watchNamespaces, clusterDomain };
   return { type: "operator", config: { ...all, ...agentImage(config.mysqlAgentImage, line.env) } };
@@ -124,22 +125,22 @@ function agentImage(
 ): Pick<OperatorConfig, "mysqlAgentImage" | "ownPod"> {
   if (image !== undefined) return { mysqlAgentImage: withTag(image, tag) };
   if (name && namespace) return { mysqlAgentImage: undefined, ownPod: { name, namespace } };
-  const { type, env } = operatorTable.mysqlAgentImage;
+  const { type, env } = operatorFlagDefinitions.mysqlAgentImage;
   throw new UsageError(
     `Flag --mysql-agent-image is invalid: outside a Pod it is required: ${type}, also read from ${env}`,
   );
 }
 
 /** Extracts the cluster's DNS domain from the search list in a Pod's /etc/resolv.conf. */
-export function domainOf(resolver: string | undefined): string | undefined {
+export function clusterDomainFromResolvConf(resolver: string | undefined): string | undefined {
   return /^search\s(?:.*\s)?svc\.(\S+?)\.?(?:\s|$)/m.exec(resolver ?? "")?.[1];
 }
 
 function agentCommand({ env }: CommandLine, given: readonly string[]): Command {
   const verbs = { init: "agentInit", run: "agentRun" } as const;
-  const parsed = readVerb("agent", { verbs, flags: agentFlags, given });
+  const parsed = parseSubcommand("agent", { verbs, flags: agentFlags, given });
   if ("text" in parsed) return parsed;
-  const config = withVerbosity(readFlags(agentTable, { args: parsed.args, env }));
+  const config = withVerbosity(readFlags(agentFlagDefinitions, { args: parsed.args, env }));
   return { type: parsed.verb, config };
 }
 
@@ -155,14 +156,14 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): Command 
     dump: "dump",
     load: "load",
   } as const;
-  const parsed = readVerb("backup", {
+  const parsed = parseSubcommand("backup", {
     verbs,
     flags: backupFlags,
     given,
     others: ["list", "extract"],
   });
   if ("text" in parsed) return parsed;
-  const config = withVerbosity(readFlags(backupTable, { args: parsed.args, env }));
+  const config = withVerbosity(readFlags(backupFlagDefinitions, { args: parsed.args, env }));
   return { type: "backup", verb: parsed.verb, config };
 }
 
@@ -171,7 +172,7 @@ function offlineCommand(
   sources: Pick<CommandLine, "args" | "env">,
 ): Command {
   if (wantsHelp(sources.args)) {
-    const flags = Object.values(verb === "list" ? listTable : extractTable);
+    const flags = Object.values(verb === "list" ? listFlagDefinitions : extractFlagDefinitions);
     return { type: "print", text: `backup ${verb} [flags]\n${describeFlags(flags)}` };
   }
   // Otherwise the second --key-file would silently replace the first.
@@ -179,24 +180,24 @@ function offlineCommand(
     throw new UsageError("Flag --key-file is given twice: separate several files with commas");
   }
   const command: OfflineCommand = verb === "list"
-    ? { type: "backupList", config: readFlags(listTable, sources) }
-    : { type: "backupExtract", config: readFlags(extractTable, sources) };
-  assertStorage(command.config);
+    ? { type: "backupList", config: readFlags(listFlagDefinitions, sources) }
+    : { type: "backupExtract", config: readFlags(extractFlagDefinitions, sources) };
+  validateStorageFlags(command.config);
   return command;
 }
 
-type Verbs<T> = {
+type SubcommandOptions<T> = {
   readonly verbs: Readonly<Record<string, T>>;
   readonly flags: readonly Flag[];
-  /** The arguments after the role: a verb and its flags. */
+  /** The arguments after `agent` or `backup`: the subcommand and its flags. */
   readonly given: readonly string[];
-  /** Verbs of the same role that have their own flags. */
+  /** Further subcommands that have their own flags and are parsed elsewhere. */
   readonly others?: readonly string[];
 };
 
-function readVerb<T>(
+function parseSubcommand<T>(
   role: string,
-  { verbs, flags, given, others = [] }: Verbs<T>,
+  { verbs, flags, given, others = [] }: SubcommandOptions<T>,
 ): { type: "print"; text: string } | { verb: T; args: readonly string[] } {
   const [verb = "", ...args] = given;
   const names = Object.keys(verbs);
@@ -219,7 +220,7 @@ function wantsHelp(args: readonly string[]): boolean {
   return args.some((argument) => argument === "--help" || argument === "-h");
 }
 
-function parseFile(content: string | undefined): unknown {
+function parseConfigFile(content: string | undefined): unknown {
   if (content === undefined) return undefined;
   try {
     return parseYaml(content);
@@ -234,8 +235,9 @@ function withVerbosity<T extends { verbosity: number; logLevel: string }>(config
 }
 
 /**
- * oracle/mysql-operator takes the agent's image without a tag, and the tag from
- * MYSQL_AGENT_VERSION.
+ * Appends `tag` to the image name unless the name already has a tag or a digest. This keeps
+ * manifests for oracle/mysql-operator working, which set the agent's tag separately in the
+ * environment variable MYSQL_AGENT_VERSION.
  */
 function withTag(image: string, tag: string | undefined): string {
   const hasTag = image.includes("@") || image.slice(image.lastIndexOf("/")).includes(":");

@@ -11,7 +11,7 @@ export type Flag<T extends z.ZodType = z.ZodType> = {
   readonly name: string;
   /** The value's type as shown by --help, such as `duration`, `host:port` or `true|false`. */
   readonly type: string;
-  /** The default, as text to parse. Undefined means unset. */
+  /** The default value, written as on the command line. Undefined if the flag has no default. */
   readonly default?: string;
   /** Environment variable that is read when the flag is not given. */
   readonly env?: string;
@@ -22,8 +22,8 @@ export type Flag<T extends z.ZodType = z.ZodType> = {
   readonly schema: T;
 };
 
-export type FlagTable = Readonly<Record<string, Flag>>;
-export type FlagValues<T extends FlagTable> = {
+export type FlagDefinitions = Readonly<Record<string, Flag>>;
+export type FlagValues<T extends FlagDefinitions> = {
   readonly [K in keyof T]: z.output<T[K]["schema"]>;
 };
 
@@ -57,14 +57,14 @@ export const flagBoolean = z.enum(["true", "false"], "true or false").transform(
   v === "true"
 );
 
-/** An integer from `min` to `max`, inclusive. */
+/** The schema of a flag whose value is an integer from `min` to `max`, inclusive. */
 export function wholeNumber(min: number, max: number) {
   const allowed = `a whole number from ${min} to ${max}`;
   return z.string().regex(/^\d+$/, allowed).transform(Number)
     .refine((value) => value >= min && value <= max, allowed);
 }
 
-/** One of the given words. */
+/** The schema of a flag whose value must be one of the given words. */
 export function oneOf<const T extends readonly [string, ...string[]]>(words: T) {
   return z.enum(words, `one of ${words.join(", ")}`);
 }
@@ -95,7 +95,7 @@ function flagName(argument: string): string {
 }
 
 /** Maps flag names to values. Accepts `--name value`, `--name=value` and bare `--boolean`. */
-function readArguments(table: FlagTable, args: readonly string[]): Map<string, string> {
+function readArguments(table: FlagDefinitions, args: readonly string[]): Map<string, string> {
   const given = new Map<string, string>();
   const known = new Map(Object.values(table).map((flag) => [flag.name, flag]));
   for (let index = 0; index < args.length; index++) {
@@ -121,7 +121,7 @@ function requireValue(flag: Flag, value: string | undefined): string {
   throw new UsageError(`Flag --${flag.name} has no value: it takes ${flag.type}`);
 }
 
-function fromFile(flag: Flag, content: unknown): string | undefined {
+function readFromConfigFile(flag: Flag, content: unknown): string | undefined {
   if (flag.file === undefined) return undefined;
   let value = content;
   for (const step of flag.file.split(".")) {
@@ -132,15 +132,21 @@ function fromFile(flag: Flag, content: unknown): string | undefined {
   return Array.isArray(value) ? value.join(",") : String(value);
 }
 
-/** Reads every setting of a table. @throws UsageError that names the flag and what it takes. */
-export function readFlags<T extends FlagTable>(table: T, sources: FlagSources): FlagValues<T> {
+/**
+ * Parses the value of every flag in `table`.
+ * @throws UsageError that names the invalid flag and the values that it accepts
+ */
+export function readFlags<T extends FlagDefinitions>(
+  table: T,
+  sources: FlagSources,
+): FlagValues<T> {
   const given = readArguments(table, sources.args);
   const values: Record<string, unknown> = {};
   for (const [key, flag] of Object.entries(table)) {
     const candidates: [string | undefined, string][] = [
       [given.get(flag.name), `--${flag.name}`],
       [flag.env && (sources.env[flag.env] || undefined), `--${flag.name} (from ${flag.env})`],
-      [fromFile(flag, sources.file?.content), `"${flag.file}" in ${sources.file?.name}`],
+      [readFromConfigFile(flag, sources.file?.content), `"${flag.file}" in ${sources.file?.name}`],
       [flag.default, `--${flag.name} (default)`],
     ];
     const [value, origin] = candidates.find(([candidate]) => candidate !== undefined) ?? [];
@@ -156,7 +162,7 @@ export function readFlags<T extends FlagTable>(table: T, sources: FlagSources): 
   return values as FlagValues<T>;
 }
 
-/** The lines of `--help` for a table, one flag each, in the table's order. */
+/** Renders the `--help` text for these flags, one line per flag, in the given order. */
 export function describeFlags(flags: readonly Flag[]): string {
   const left = flags.map((flag) => `  --${flag.name} <${flag.type}>`);
   const width = Math.max(...left.map((line) => line.length));

@@ -3,7 +3,7 @@
 
 import { storagePath, storageProviderSchema } from "../api/backup/storage-provider.ts";
 import { anyText, flagBoolean, type FlagValues, list, text, UsageError } from "./flags.ts";
-import { processTable } from "./process-flags.ts";
+import { commonFlagDefinitions } from "./process-flags.ts";
 
 /** A path in the storage. Tolerates leading and trailing slashes and a final /manifest.json. */
 const objectPath = anyText
@@ -13,7 +13,7 @@ const objectPath = anyText
     "a storage path of letters, digits and ._- separated by /",
   );
 
-const storageTable = {
+const storageFlagDefinitions = {
   bucket: {
     name: "bucket",
     type: "name",
@@ -23,7 +23,9 @@ const storageTable = {
   folder: {
     name: "folder",
     type: "path",
-    description: "Instead of a bucket: the root of a backup volume, or of a copy of a bucket.",
+    description:
+      "A local folder to read instead of a bucket. It must be the root of a backup volume, or " +
+      "of a copy of a bucket.",
     schema: text.optional(),
   },
   prefix: {
@@ -91,17 +93,17 @@ const storageTable = {
     description: "Print the result as JSON.",
     schema: flagBoolean,
   },
-  logLevel: processTable.logLevel,
-  logFormat: { ...processTable.logFormat, default: "text" },
+  logLevel: commonFlagDefinitions.logLevel,
+  logFormat: { ...commonFlagDefinitions.logFormat, default: "text" },
 } as const;
 
-export const listTable = storageTable;
+export const listFlagDefinitions = storageFlagDefinitions;
 
-export const extractTable = {
+export const extractFlagDefinitions = {
   location: {
     name: "location",
     type: "path",
-    description: "The backup or dump, as `backup list` shows it.",
+    description: "Location of the backup or dump to extract, as `backup list` shows it.",
     schema: objectPath.refine((given) => given !== "", "a location from `backup list`"),
   },
   output: {
@@ -115,15 +117,15 @@ export const extractTable = {
     type: "time|GTID|latest",
     default: "",
     description:
-      "Also extract the binary logs up to this time, up to but excluding this GTID, or all " +
-      "(latest).",
+      "Also extract binary logs. Give a time to stop at, the GTID of the first transaction " +
+      "to leave out, or `latest` for all archived logs.",
     schema: anyText,
   },
-  ...storageTable,
+  ...storageFlagDefinitions,
 } as const;
 
-export type ListConfig = FlagValues<typeof listTable>;
-export type ExtractConfig = FlagValues<typeof extractTable>;
+export type ListConfig = FlagValues<typeof listFlagDefinitions>;
+export type ExtractConfig = FlagValues<typeof extractFlagDefinitions>;
 
 const EXPECTED_S3_VALUES: Readonly<Record<string, string>> = {
   bucket: "only the bucket's name; a path in it goes to --prefix",
@@ -131,8 +133,13 @@ const EXPECTED_S3_VALUES: Readonly<Record<string, string>> = {
   region: "a name such as eu-central-1",
 };
 
-/** Validates the storage flags together, by the rules of storageProvider. @throws UsageError */
-export function assertStorage({ bucket, caFile, endpoint, folder, region }: ListConfig): void {
+/**
+ * Checks the storage flags together, by the same rules as a Backup's spec.storageProvider.
+ * @throws UsageError
+ */
+export function validateStorageFlags(
+  { bucket, caFile, endpoint, folder, region }: ListConfig,
+): void {
   if ((bucket === undefined) === (folder === undefined)) {
     throw new UsageError("Give either --bucket or --folder");
   }
@@ -142,7 +149,7 @@ export function assertStorage({ bucket, caFile, endpoint, folder, region }: List
   }
   const { error } = storageProviderSchema.safeParse({ s3: { bucket, endpoint, region } });
   const name = error === undefined ? undefined : String(error.issues[0]?.path[1]);
-  // The value is not quoted, because a URL may hold a password.
+  // The message leaves out the value, because a URL may contain a password.
   if (name !== undefined) {
     throw new UsageError(`Flag --${name} is invalid: it takes ${EXPECTED_S3_VALUES[name]}`);
   }

@@ -1,12 +1,13 @@
 // The operator's flags, including those of oracle/mysql-operator. flags.ts parses them.
 //
-// Each key is a field of OperatorConfig and includes its unit. No flag holds a secret.
+// Each key below becomes a field of OperatorConfig. The key of a duration ends in its unit, `Ms`.
+// No flag holds a secret.
 
 import { DEFAULT_REPOSITORY } from "../api/cluster/repositories.ts";
 import { durationMs, flagBoolean, list, listenAddress, oneOf, text, wholeNumber } from "./flags.ts";
-import { domain, processTable } from "./process-flags.ts";
+import { commonFlagDefinitions, domain } from "./process-flags.ts";
 
-export const operatorTable = {
+export const operatorFlagDefinitions = {
   namespace: {
     name: "namespace",
     type: "name",
@@ -74,7 +75,9 @@ export const operatorTable = {
     name: "leader-election-namespace",
     type: "name",
     env: "POD_NAMESPACE",
-    description: "Namespace of the Lease; outside a Pod, the one of the kubeconfig's context.",
+    description:
+      "Namespace of the leader election Lease. Outside a Pod it defaults to the namespace of " +
+      "the kubeconfig's context.",
     schema: text.optional(),
   },
   hostname: {
@@ -107,7 +110,7 @@ export const operatorTable = {
     description: "How long running reconciles may take to finish after SIGTERM.",
     schema: durationMs,
   },
-  ...processTable,
+  ...commonFlagDefinitions,
   clusterDomain: {
     name: "cluster-domain",
     type: "domain",

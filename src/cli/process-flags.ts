@@ -7,7 +7,7 @@ export const domain = text.regex(
   "a DNS domain such as cluster.local",
 );
 
-export const processTable = {
+export const commonFlagDefinitions = {
   logLevel: {
     name: "log-level",
     type: "debug|info|warn|error",
@@ -34,7 +34,8 @@ export const processTable = {
     type: "path",
     file: "kubeconfig",
     description:
-      "Kubeconfig to use; otherwise $KUBECONFIG, the Pod's ServiceAccount, ~/.kube/config.",
+      "Kubeconfig file to use. If unset, these are tried in order: $KUBECONFIG, the Pod's " +
+      "ServiceAccount, ~/.kube/config.",
     schema: text.optional(),
   },
   master: {

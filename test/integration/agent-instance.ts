@@ -23,7 +23,7 @@ import { configMaps, pods } from "../../src/api/kinds.ts";
 import { parseCommandLine } from "../../src/cli/config.ts";
 import { connect } from "../../src/kube/client.ts";
 import { loadConnection } from "../../src/access/connection.ts";
-import { type AgentOptions, REQUEST_MS, startAgent } from "../../src/run-agent.ts";
+import { type AgentOptions, API_REQUEST_TIMEOUT_MS, startAgent } from "../../src/run-agent.ts";
 import { agentKubeconfig } from "./agent-kubeconfig.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
 
@@ -276,7 +276,7 @@ exec ${SHELL} "$@"`,
         log,
         clock: systemClock,
       }),
-      { userAgent: "agent", limitMs: REQUEST_MS, log, clock: systemClock },
+      { userAgent: "agent", limitMs: API_REQUEST_TIMEOUT_MS, log, clock: systemClock },
     );
     const stop = new AbortController();
     const settings = parseAgentSettings(await this.#settings());

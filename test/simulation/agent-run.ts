@@ -8,7 +8,7 @@ import { Secret } from "../../src/base/secret.ts";
 import { KubeClient } from "../../src/kube/client.ts";
 import type { ExecRequest, ExecResult } from "../../src/mysql/exec.ts";
 import type { AgentIo } from "../../src/agent-io.ts";
-import { type AgentOptions, assemble, REQUEST_MS } from "../../src/run-agent.ts";
+import { type AgentOptions, API_REQUEST_TIMEOUT_MS, assemble } from "../../src/run-agent.ts";
 import { simulatedTransport } from "./api-server.ts";
 import { Process, ProcessClock } from "./clock.ts";
 import { openSimulated } from "./connection.ts";
@@ -77,7 +77,7 @@ export class AgentRun {
     const log = world.logOf?.(home) ?? silentLogger;
     const transport = simulatedTransport(world, { process: this.process, place: home.place });
     const client = new KubeClient(transport, {
-      ...{ userAgent: "agent", limitMs: REQUEST_MS },
+      ...{ userAgent: "agent", limitMs: API_REQUEST_TIMEOUT_MS },
       ...{ clock, log },
     });
     const identity = {

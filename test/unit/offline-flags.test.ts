@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import { type Command, parseCommandLine, UsageError } from "../../src/cli/config.ts";
-import { extractTable } from "../../src/cli/offline-flags.ts";
+import { extractFlagDefinitions } from "../../src/cli/offline-flags.ts";
 
 function parse(line: string, env: Record<string, string> = {}): Command {
   return parseCommandLine({ args: ["backup", ...line.split(" ")], env, readFile: () => undefined });
@@ -55,7 +55,7 @@ t.test("--help and the format's page name every flag", async (t) => {
     new URL("../../deploy/docs/reference/backup-format.md", import.meta.url),
     "utf8",
   );
-  for (const { name } of Object.values(extractTable)) {
+  for (const { name } of Object.values(extractFlagDefinitions)) {
     t.match(parse("extract --help"), { text: `--${name} ` });
     t.ok(page.includes(`\`--${name}\``), name);
   }

@@ -14,7 +14,7 @@ import type { Uses } from "../context.ts";
 
 export type PublisherOptions = Uses<"client" | "identity" | "clock" | "log">;
 
-const RETRY_MS = 2_000;
+const WRITE_RETRY_DELAY_MS = 2_000;
 
 export class Publisher {
   readonly #options: PublisherOptions;
@@ -35,7 +35,8 @@ export class Publisher {
   }
 
   /**
-   * Starts writing the report if it has changed and no write is in progress. Called on every tick.
+   * Starts writing the instance report if it has changed and no write is in progress. The agent's
+   * main loop calls this in every iteration.
    */
   publish(report: InstanceReport, signal: AbortSignal): void {
     if (this.#writing || !this.#uncertain && isSameReport(this.#published, report)) return;
@@ -47,11 +48,11 @@ export class Publisher {
       this.#failing = false;
     }, (error: unknown) => {
       this.#uncertain = true;
-      this.#notBefore = this.#options.clock.monotonic() + RETRY_MS;
+      this.#notBefore = this.#options.clock.monotonic() + WRITE_RETRY_DELAY_MS;
       if (!this.#failing && !isAbort(error)) {
         this.#options.log.warn("cannot publish the instance report", { err: describeError(error) });
       }
-      this.#failing = true; // log only once; the next tick retries
+      this.#failing = true; // log only the first failure; the next publish() retries
     }).finally(() => this.#writing = false);
   }
 

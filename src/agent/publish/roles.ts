@@ -1,12 +1,15 @@
-// Applies the role labels and the primary Service's selector that decide/role.ts has planned. It
-// writes in the background, one update at a time, when the plan changes and periodically to correct
-// drift.
+// Writes the Pods' role labels and the primary Service's selector, as planned by decide/role.ts.
+// Writes run in the background, one update at a time. They happen when the plan changes, and
+// periodically to correct drift.
 //
-// A Service that points to a demoted server fails every write, so the Service is moved in three
-// steps: read it (already during an election, to save time), confirm that the local server is still
-// the primary, and patch it with the resourceVersion that was read. A successor can become the
-// primary only after that confirmation, so its patch either comes later or makes ours conflict. The
-// view ID in the Service's annotation stops an agent that was paused and has an older view.
+// A Service that points to a demoted server fails every client write. So the agent changes the
+// selector in three steps:
+//   1. Read the Service. To save time, this is done while the election is still running.
+//   2. Confirm that the local server is still the primary.
+//   3. Patch the Service with the resourceVersion from step 1.
+// Another member can take over only after step 2. Its agent's patch therefore either comes after
+// this agent's patch or makes that patch fail with a conflict. The Service also has an annotation
+// with the Group Replication view ID, which stops an agent that was paused and has an older view.
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
@@ -23,14 +26,15 @@ import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { Uses } from "../context.ts";
 
 export const POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name";
-const RETRY_MS = 1_000;
-const HOLD_MS = 5_000;
-const REFRESH_MS = 30_000;
+const WRITE_RETRY_DELAY_MS = 1_000;
+const MAX_SUSPENSION_MS = 5_000;
+const RESYNC_INTERVAL_MS = 30_000;
 /**
- * How often the agent rechecks its own Pod's label while it has no role, and for a while after each
- * change. Other agents may still have an older view and overwrite the label.
+ * How often the agent rechecks its own Pod's role label while the member has no role, and for a
+ * while after each role change. Other agents may still have an older view of the group and
+ * overwrite the label.
  */
-const UNSURE_REFRESH_MS = 5_000;
+const OWN_LABEL_CHECK_INTERVAL_MS = 5_000;
 
 export type RolesOptions = Uses<"client" | "identity" | "primaryService" | "clock" | "log"> & {
   /** Queries the local server. True if it is the primary of a group that has quorum. */
@@ -55,7 +59,10 @@ export class Roles {
     this.#options = options;
   }
 
-  /** Starts applying the plan if a write is due and none is in progress. Called on every tick. */
+  /**
+   * Starts writing the planned labels and selector, if a write is due and none is in progress. The
+   * agent's main loop calls this in every iteration.
+   */
   want(plan: RolePlan, signal: AbortSignal): void {
     this.#wanted = plan;
     if (plan.mayBeElected) {
@@ -65,9 +72,9 @@ export class Roles {
     const outside = plan.labels.get(this.#options.identity.podName) === null;
     const isNew = !isSamePlan(plan, this.#appliedPlan);
     if (isNew) this.#changedAt = now;
-    const isOwnLabelDue = (outside || now - this.#changedAt < REFRESH_MS) &&
-      now - this.#ownLabelCheckedAt >= UNSURE_REFRESH_MS;
-    const isDue = isNew || now - this.#appliedAt >= REFRESH_MS;
+    const isOwnLabelDue = (outside || now - this.#changedAt < RESYNC_INTERVAL_MS) &&
+      now - this.#ownLabelCheckedAt >= OWN_LABEL_CHECK_INTERVAL_MS;
+    const isDue = isNew || now - this.#appliedAt >= RESYNC_INTERVAL_MS;
     // A member outside the group removes its own label even while writes are suspended.
     const held = now < this.#heldUntil && !outside;
     if (!(isDue || isOwnLabelDue) || held || this.#working || now < this.#notBefore) return;
@@ -80,23 +87,24 @@ export class Roles {
       this.#failing = false;
     }, (error: unknown) => {
       this.#appliedPlan = undefined; // the plan may be partly applied
-      if (isAbort(error) || isConflict(error)) return; // the next tick makes a new plan
-      this.#notBefore = now + RETRY_MS;
+      if (isAbort(error) || isConflict(error)) return; // the next call brings a new plan
+      this.#notBefore = now + WRITE_RETRY_DELAY_MS;
       if (!this.#failing) {
         this.#options.log.warn("cannot update the role labels or the primary Service", {
           err: describeError(error),
         });
       }
-      this.#failing = true; // log only once; the next tick retries
+      this.#failing = true; // log only the first failure; a later call retries
     }).finally(() => this.#working = false);
   }
 
   /**
-   * Suspends all writes except pointPrimary until `release()`. The suspension expires after
-   * HOLD_MS, because labels must not stay wrong for long.
+   * Suspends updates of the role labels and the primary Service until `release()` is called.
+   * `pointPrimary()` still works. The suspension expires after MAX_SUSPENSION_MS, because labels
+   * must not stay wrong for long.
    */
   hold(): void {
-    this.#heldUntil = this.#options.clock.monotonic() + HOLD_MS;
+    this.#heldUntil = this.#options.clock.monotonic() + MAX_SUSPENSION_MS;
   }
 
   release(): void {
@@ -106,7 +114,7 @@ export class Roles {
   /** Points the primary Service to a Pod that was just made primary. @throws ApiError */
   async pointPrimary(pod: string, viewId: string, signal: AbortSignal): Promise<void> {
     const move = () => this.#moveService({ pod, viewId }, () => Promise.resolve(true), signal);
-    // A conflict usually means that the new primary's agent has moved the Service already.
+    // A conflict usually means that the new primary's agent has already changed the selector.
     await move().catch((error: unknown) => isConflict(error) ? move() : Promise.reject(error));
   }
 
@@ -117,7 +125,7 @@ export class Roles {
   }
 
   async #apply(plan: RolePlan, signal: AbortSignal): Promise<void> {
-    // Move the Service before the labels, because clients are waiting for it.
+    // Update the Service before the labels, because clients are waiting to reach the new primary.
     if (plan.primary !== undefined) {
       await this.#moveService(plan.primary, this.#options.confirmPrimary, signal);
     }
@@ -172,15 +180,16 @@ export class Roles {
       await client.of(pods).patch(ref, { body }, signal);
       log.info("role label written", { pod, role });
     } catch (error) {
-      // The agents' Role does not allow access to a Pod beyond spec.members.
+      // Ignore "403 Forbidden" for other Pods. The agents' RBAC Role covers only the Pods whose
+      // ordinal is below spec.members.
       if (!isForbidden(error) || pod === identity.podName) throw error;
     }
   }
 }
 
 /**
- * Whether the Pod runs the server with this UUID. False if the member still runs in a force-deleted
- * Pod and this replacement Pod has a different server.
+ * Whether the Pod runs the MySQL server with this UUID. After a Pod is force-deleted, its server
+ * can stay in the group while the replacement Pod of the same name runs a different server.
  */
 function runsServer({ metadata: { annotations } }: Pod, server: string | undefined): boolean {
   const { serverUuid = server } = parseInstanceReport(annotations?.[INSTANCE_ANNOTATION]) ?? {};

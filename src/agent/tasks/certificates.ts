@@ -13,10 +13,13 @@ import type { Logger } from "../../base/log.ts";
 import { reloadTls } from "../../mysql/statements.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
-import type { LocalTaskView, Task, TaskRounds } from "./task.ts";
+import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
 export type CertificateOptions = {
-  /** The directory with ca.crt, tls.crt and tls.key; undefined if the server generates its own. */
+  /**
+   * The directory with the files ca.crt, tls.crt and tls.key. Undefined if mysqld generates its own
+   * certificates.
+   */
   readonly directory: string | undefined;
   /** The bundle of trusted CA certificates, which the agent and MySQL Shell use. */
   readonly caFile: string;
@@ -25,20 +28,21 @@ export type CertificateOptions = {
   readonly log: Logger;
 };
 
-const INTERVAL_MS = 5_000;
+const CHECK_INTERVAL_MS = 5_000;
 /** How long a replaced CA stays trusted: much longer than a Secret takes to reach every Pod. */
-const OLD_CA_TRUSTED_MS = 60 * 60_000;
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
+const OLD_CA_TRUST_DURATION_MS = 60 * 60_000;
+const PEM_CERTIFICATE_PATTERN =
+  /-----BEGIN PEM_CERTIFICATE_PATTERN-----[\s\S]*?-----END PEM_CERTIFICATE_PATTERN-----/g;
 
-export class Certificates implements Task<LocalTaskView> {
+export class Certificates implements Task<EarlyTaskInput> {
   readonly name = "certificates";
-  readonly retryMs = INTERVAL_MS;
+  readonly retryMs = CHECK_INTERVAL_MS;
   readonly #options: CertificateOptions;
-  /** The contents of the three files at the last successful reload. */
+  /** The contents of ca.crt, tls.crt and tls.key at the last successful reload. */
   #loaded: string | undefined;
   readonly #failure = new RepeatedFailure(
     "reloading the TLS certificates",
-    "The server still uses the previous ones. Check ca.crt, tls.crt and tls.key in the Secret of spec.sslSecret",
+    "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret of spec.sslSecret",
   );
   /** For each trusted CA certificate, when it was last seen in ca.crt. */
   readonly #trusted = new Map<string, number>();
@@ -51,12 +55,12 @@ export class Certificates implements Task<LocalTaskView> {
     return this.#failure.findings;
   }
 
-  poll({ local }: Pick<LocalTaskView, "local">, rounds: TaskRounds): void {
+  poll({ local }: Pick<EarlyTaskInput, "local">, rounds: TaskRounds): void {
     const { directory } = this.#options;
     if (directory === undefined) return;
     rounds.startIfDue(async () => {
       await this.#failure.track(this.#reloadIfChanged(directory, local.server === "up"));
-      return INTERVAL_MS;
+      return CHECK_INTERVAL_MS;
     });
   }
 
@@ -82,7 +86,7 @@ export class Certificates implements Task<LocalTaskView> {
     }
     for (const pem of certificatesOf(current)) this.#trusted.set(pem, now);
     for (const [pem, at] of this.#trusted) {
-      if (now - at > OLD_CA_TRUSTED_MS) this.#trusted.delete(pem);
+      if (now - at > OLD_CA_TRUST_DURATION_MS) this.#trusted.delete(pem);
     }
     // The most recently seen certificate comes first.
     const all = [...this.#trusted].sort(([, a], [, b]) => b - a).map(([pem]) => `${pem}\n`).join(
@@ -95,5 +99,5 @@ export class Certificates implements Task<LocalTaskView> {
 }
 
 function certificatesOf(text: string): string[] {
-  return text.match(CERTIFICATE) ?? [];
+  return text.match(PEM_CERTIFICATE_PATTERN) ?? [];
 }

@@ -1,7 +1,7 @@
 // Keeps the local server reachable for the agents, MySQL Shell and joining members when clients
-// have used up max_connections, and reports the exhaustion. To open the reserve, it raises the
-// connection limits temporarily. The original limits are saved on the Pod's memory volume, so that
-// a restarted agent can restore them.
+// have used up max_connections, and warns about it. For this it temporarily raises the server's
+// connection limits, which the code calls opening the reserve. The original limits are saved on the
+// Pod's memory-backed volume, so that a restarted agent can restore them.
 
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import type { Finding } from "../../api/agent/findings.ts";
@@ -9,54 +9,60 @@ import {
   changeConnectionLimits,
   type ConnectionLimits,
   readConnectionUse,
-  withReserve,
+  withConnectionReserve,
 } from "../../mysql/config/connection-limits.ts";
 import { isConnectionLimitError, type Session } from "../../mysql/session.ts";
 import type { Uses } from "../context.ts";
 import { needsReserve } from "../decide/reserve.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
-import type { Task, TaskRounds, TaskView } from "./task.ts";
+import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
-export type ReserveOptions = Uses<"identity" | "open" | "login" | "clock" | "log"> & {
+export type ConnectionReserveOptions = Uses<"identity" | "open" | "login" | "clock" | "log"> & {
   readonly runDirectory: string;
   readonly local: Pick<LocalObserver, "anySession">;
 };
 
-const INTERVAL_MS = 2_000;
-const TIMEOUT_MS = 3_000;
-/** The finding stays for this long after the last refused connection, so that it does not flap. */
-const REPORTED_MS = 30_000;
+const CHECK_INTERVAL_MS = 2_000;
+const ADMIN_SESSION_TIMEOUT_MS = 3_000;
+/**
+ * The ConnectionsExhausted warning stays for this long after the server was last at its connection
+ * limit, so that the warning does not flap.
+ */
+const WARNING_DURATION_MS = 30_000;
 
 export class ConnectionReserve implements Task {
   readonly name = "connection-reserve";
-  readonly #options: ReserveOptions;
+  readonly #options: ConnectionReserveOptions;
   readonly #file: string;
   readonly #failure = new RepeatedFailure(
     "reserving connections for the agents",
     "Close client connections, or raise max_connections in spec.mysqld",
   );
-  /** The limits without the reserve, while it is open; "unread" until the file has been read. */
+  /**
+   * The original connection limits while they are raised, and undefined while they are not. The
+   * value is "unread" until the file with the saved limits has been read.
+   */
   #original: ConnectionLimits | undefined | "unread" = "unread";
   #refusedCount = Infinity;
   #fullAt = -Infinity;
   #limit = 0;
 
-  constructor(options: ReserveOptions) {
+  constructor(options: ConnectionReserveOptions) {
     this.#options = options;
     this.#file = `${options.runDirectory}/connection-limits.json`;
   }
 
   get findings(): readonly Finding[] {
     const { findings } = this.#failure;
-    if (this.#options.clock.monotonic() - this.#fullAt >= REPORTED_MS) return findings;
+    if (this.#options.clock.monotonic() - this.#fullAt >= WARNING_DURATION_MS) return findings;
     const message = `all ${this.#limit} connections are in use, and new clients are refused. ` +
       "performance_schema.users shows which accounts hold them. Shrink their pools, or raise " +
       "max_connections in spec.mysqld";
     return [{ reason: "ConnectionsExhausted", message }, ...findings];
   }
 
-  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
     const isLockedOut = local.server === "unusable" && isConnectionLimitError(local.errno);
     if (local.server !== "up" && !isLockedOut) return this.#failure.succeeded();
     rounds.startIfDue(() => this.#round(cluster?.paused === true));
@@ -73,14 +79,20 @@ export class ConnectionReserve implements Task {
     } finally {
       adminSession?.close();
     }
-    return this.#original === undefined ? INTERVAL_MS : 0;
+    return this.#original === undefined ? CHECK_INTERVAL_MS : 0;
   }
 
-  /** A missing admin interface is not an error here: the reason TooManyConnections reports it. */
+  /**
+   * Connects to mysqld's admin interface. Returns undefined on failure, without a warning, because
+   * the agent's main loop already reports the reason "TooManyConnections".
+   */
   async #openAdmin(): Promise<Session | undefined> {
     const { clock, identity: { admin: server }, log, login, open } = this.#options;
     if (server === undefined) return undefined;
-    const timeouts = { connectTimeoutMs: TIMEOUT_MS, queryTimeoutMs: TIMEOUT_MS };
+    const timeouts = {
+      connectTimeoutMs: ADMIN_SESSION_TIMEOUT_MS,
+      queryTimeoutMs: ADMIN_SESSION_TIMEOUT_MS,
+    };
     return await open({ server, login: await login(), clock, ...timeouts }).catch((err: unknown) =>
       void log.debug("cannot use the admin interface", { err })
     );
@@ -91,8 +103,8 @@ export class ConnectionReserve implements Task {
     const use = await readConnectionUse(session);
     const original = this.#original;
     const now = this.#options.clock.monotonic();
-    // A restart of mysqld, or an administrator, has replaced the raised limit.
-    const isStale = original !== undefined && use.total !== withReserve(original).total;
+    // True if the raised max_connections has been overwritten by an administrator or a restart.
+    const isStale = original !== undefined && use.total !== withConnectionReserve(original).total;
     if (isStale) return await this.#closeReserve(session, original);
     const limit = (original ?? use).total;
     if (use.connected >= limit || use.refused > this.#refusedCount) {
@@ -113,12 +125,12 @@ export class ConnectionReserve implements Task {
     writeFileSync(`${this.#file}.new`, JSON.stringify(original));
     renameSync(`${this.#file}.new`, this.#file);
     this.#original = original;
-    await changeConnectionLimits(session, { from: original, to: withReserve(original) });
+    await changeConnectionLimits(session, { from: original, to: withConnectionReserve(original) });
     this.#options.log.warn("max_connections reached; opened the connection reserve", original);
   }
 
   async #closeReserve(session: Session, original: ConnectionLimits): Promise<void> {
-    await changeConnectionLimits(session, { from: withReserve(original), to: original });
+    await changeConnectionLimits(session, { from: withConnectionReserve(original), to: original });
     rmSync(this.#file, { force: true });
     this.#original = undefined;
     this.#options.log.info("closed the connection reserve", original);

@@ -7,30 +7,33 @@ import type { Clock } from "../../base/clock.ts";
 import { lowerElectionWeight, restoreElectionWeight } from "../../mysql/statements.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
-import type { LocalTaskView, Task, TaskRounds } from "./task.ts";
+import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
-type WeightOptions = {
+type ElectionWeightOptions = {
   readonly local: Pick<LocalObserver, "withSession">;
   readonly clock: Clock;
 };
 
-const INTERVAL_MS = 5_000;
+const UPDATE_INTERVAL_MS = 5_000;
 /** How long mysqld can take to resume after disk space has been freed. */
-const RECOVERY_MS = 70_000;
+const MAX_DISK_RECOVERY_TIME_MS = 70_000;
 
-export class ElectionWeight implements Task<LocalTaskView> {
+export class ElectionWeight implements Task<EarlyTaskInput> {
   readonly name = "election-weight";
-  readonly retryMs = INTERVAL_MS;
-  readonly #options: WeightOptions;
+  readonly retryMs = UPDATE_INTERVAL_MS;
+  readonly #options: ElectionWeightOptions;
   readonly #failure = new RepeatedFailure(
     "setting the member's election weight",
-    "Until then, this member can be elected primary despite its disk problem. See its agent's log",
+    "Until this succeeds, this member can be elected primary despite its disk problem. See its agent's log",
   );
   #diskProblemAt = -Infinity;
-  /** True once the configured weight is in effect. A previous agent process may have lowered it. */
+  /**
+   * True once the configured election weight is known to be in effect. It starts as false, because
+   * a previous agent process may have lowered the weight.
+   */
   #isRestored = false;
 
-  constructor(options: WeightOptions) {
+  constructor(options: ElectionWeightOptions) {
     this.#options = options;
   }
 
@@ -38,11 +41,11 @@ export class ElectionWeight implements Task<LocalTaskView> {
     return this.#failure.findings;
   }
 
-  poll({ disk, local }: Pick<LocalTaskView, "disk" | "local">, rounds: TaskRounds): void {
+  poll({ disk, local }: Pick<EarlyTaskInput, "disk" | "local">, rounds: TaskRounds): void {
     const isUp = local.server === "up";
     const now = this.#options.clock.monotonic();
     if (disk !== undefined) this.#diskProblemAt = now;
-    const hasDiskProblem = now - this.#diskProblemAt < RECOVERY_MS;
+    const hasDiskProblem = now - this.#diskProblemAt < MAX_DISK_RECOVERY_TIME_MS;
     if (hasDiskProblem) this.#isRestored = false;
     if (!isUp) this.#failure.succeeded();
     if (isUp && !this.#isRestored) rounds.startIfDue(() => this.#setWeight(hasDiskProblem));
@@ -55,10 +58,11 @@ export class ElectionWeight implements Task<LocalTaskView> {
       this.#isRestored = !hasDiskProblem;
       this.#failure.succeeded();
     } catch (error) {
-      // Group Replication refuses its variables while it starts, which can take a minute.
+      // Report only a failure to lower the weight. Restoring it fails routinely, because MySQL
+      // rejects the change while Group Replication starts, which can take a minute.
       if (hasDiskProblem) this.#failure.failed(error);
       throw error;
     }
-    return INTERVAL_MS;
+    return UPDATE_INTERVAL_MS;
   }
 }

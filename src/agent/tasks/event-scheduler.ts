@@ -1,19 +1,23 @@
-// Keeps the event scheduler off while the server is outside the group, because another member's
-// MySQL Shell can make the server writable during a join. The server records which account turned
-// the scheduler off, so a restarted agent can resume a scheduler that it suspended earlier.
+// Keeps MySQL's event scheduler off while the server is outside the group. During a join, another
+// member's MySQL Shell can make the server writable, and an event could then write errant
+// transactions. The server records which account turned the scheduler off, so a restarted agent can
+// resume a scheduler that it suspended earlier.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { resumeEventScheduler, suspendEventScheduler } from "../../mysql/event-scheduler.ts";
 import { stateOf } from "../decide/facts.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
-import type { Task, TaskRounds, TaskView } from "./task.ts";
+import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
 type SchedulerOptions = { readonly local: Pick<LocalObserver, "withSession"> };
 
-const RETRY_MS = 2_000;
-/** The periodic recheck catches a state change that begins and ends between two ticks. */
-const RECHECK_MS = 60_000;
+const RETRY_DELAY_MS = 2_000;
+/**
+ * How often the event scheduler is checked although the member's state seems unchanged. The state
+ * may have changed and changed back between two polls.
+ */
+const RECHECK_INTERVAL_MS = 60_000;
 
 export class EventSchedulerSwitch implements Task {
   readonly name = "event-scheduler";
@@ -32,7 +36,7 @@ export class EventSchedulerSwitch implements Task {
     return this.#state === "ONLINE" ? this.#failure.findings : [];
   }
 
-  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
     const state = local.server === "up" ? stateOf(local.member) : undefined;
     if (state !== this.#state) rounds.hurry();
     this.#state = state;
@@ -46,10 +50,10 @@ export class EventSchedulerSwitch implements Task {
         isOutside ? suspendEventScheduler : resumeEventScheduler,
       );
       this.#failure.succeeded();
-      return RECHECK_MS;
+      return RECHECK_INTERVAL_MS;
     } catch (error) {
       if (!isOutside) this.#failure.failed(error);
-      return RETRY_MS;
+      return RETRY_DELAY_MS;
     }
   }
 }

@@ -1,5 +1,6 @@
-// Applies spec.groupReplication to the running local server. Each member does this on its own. The
-// exception is unreachableMajorityTimeoutSeconds, which is in the option file and needs a restart.
+// Applies spec.groupReplication to the running local server. Each member does this on its own. One
+// field, unreachableMajorityTimeoutSeconds, is not applied here. It is written to the option file
+// and takes effect after a restart.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Logger } from "../../base/log.ts";
@@ -11,27 +12,27 @@ import {
 import { isOnline } from "../decide/facts.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
-import type { LocalTaskView, Task, TaskRounds } from "./task.ts";
+import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
-type Options = {
+type GroupSettingsOptions = {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
   readonly log: Logger;
 };
 
-const INTERVAL_MS = 30_000;
+const SYNC_INTERVAL_MS = 30_000;
 
-export class GroupSettingsSync implements Task<LocalTaskView> {
+export class GroupSettingsSync implements Task<EarlyTaskInput> {
   readonly name = "group-settings";
-  readonly retryMs = INTERVAL_MS;
-  readonly #options: Options;
+  readonly retryMs = SYNC_INTERVAL_MS;
+  readonly #options: GroupSettingsOptions;
   readonly #failure = new RepeatedFailure(
     "applying spec.groupReplication",
     "Correct that value, or see the agent's log on this member",
   );
-  /** The settings at the last tick, as JSON; "" while none are applied. */
+  /** spec.groupReplication as last seen, in JSON; "" while this task is not applying it. */
   #wanted = "";
 
-  constructor(options: Options) {
+  constructor(options: GroupSettingsOptions) {
     this.#options = options;
   }
 
@@ -39,15 +40,15 @@ export class GroupSettingsSync implements Task<LocalTaskView> {
     return this.#failure.findings;
   }
 
-  poll({ cluster, local }: Pick<LocalTaskView, "cluster" | "local">, rounds: TaskRounds): void {
+  poll({ cluster, local }: Pick<EarlyTaskInput, "cluster" | "local">, rounds: TaskRounds): void {
     const isMember = local.server === "up" && isOnline(local.member);
     const wanted = cluster?.groupReplication;
     if (!isMember || wanted === undefined || cluster?.paused || cluster?.deleting) {
       this.#wanted = "";
       return this.#failure.succeeded();
     }
-    // The settings are also reapplied after a rejoin or a reboot from complete outage, for which
-    // MySQL Shell overwrites the transaction size limit.
+    // Apply the settings at once when they change, and when the member is ONLINE again. MySQL Shell
+    // overwrites the transaction size limit during a rejoin or a reboot from complete outage.
     const text = JSON.stringify(wanted);
     if (text !== this.#wanted) rounds.hurry();
     this.#wanted = text;
@@ -57,8 +58,8 @@ export class GroupSettingsSync implements Task<LocalTaskView> {
   async #apply(wanted: GroupSettings): Promise<number> {
     const { local, log } = this.#options;
     try {
-      // Read on the shared session, because a login costs more than ten statements. A write gets
-      // its own session, because it may block on the disk.
+      // Read the variables on the agent's shared session, because a new login costs more than ten
+      // statements. Write them on a separate session, because a write may block on the disk.
       const differing = local.session && await readDifferingSettings(local.session, wanted);
       const names = differing?.length === 0
         ? []
@@ -69,6 +70,6 @@ export class GroupSettingsSync implements Task<LocalTaskView> {
       this.#failure.failed(error);
       throw error;
     }
-    return INTERVAL_MS;
+    return SYNC_INTERVAL_MS;
   }
 }

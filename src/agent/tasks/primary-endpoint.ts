@@ -1,5 +1,6 @@
-// Keeps the primary in the Service NAME-primary when its Pod is unready only because of a sidecar.
-// It does so with a readiness override, publishNotReadyAddresses (see api/cluster/sidecars.ts).
+// Keeps the primary among the endpoints of the Service NAME-primary when its Pod is unready only
+// because of a sidecar. For this it sets publishNotReadyAddresses on the Service, which the code
+// calls the readiness override (see api/cluster/sidecars.ts).
 //
 // Only the agent of a writable primary turns the override on. Any agent can turn it off, so that a
 // primary whose agent or node has failed leaves the Service even without the operator. Each patch
@@ -9,12 +10,12 @@ import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
 import { HEARTBEAT_ANNOTATION } from "../../api/labels.ts";
 import { podName, primaryServiceName } from "../../api/names.ts";
 import {
-  hasOverride,
+  hasReadinessOverride,
   hasSidecars,
-  overridePatch,
+  readinessOverridePatch,
+  reasonToEndReadinessOverride,
   selectedPrimaries,
   unreadySidecars,
-  whyOverrideEnds,
 } from "../../api/cluster/sidecars.ts";
 import type { Finding } from "../../api/agent/findings.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
@@ -23,16 +24,17 @@ import type { Uses } from "../context.ts";
 import { isPrimary, MAX_AGE_MS, rejectsClients } from "../decide/facts.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import { POD_NAME_LABEL } from "../publish/roles.ts";
-import type { Task, TaskRounds, TaskView } from "./task.ts";
+import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
 /**
- * The poll interval on a primary that has sidecars, and on every member while the override is on.
+ * The poll interval on a primary that has sidecars. Every member uses it while the primary Service
+ * has publishNotReadyAddresses set.
  */
-const FAST_POLL_MS = 1_000;
-const POLL_WITH_SIDECARS_MS = 5_000;
-const POLL_WITHOUT_SIDECARS_MS = 30_000;
-const HEARTBEAT_MS = 5_000;
-const ROUND_TIMEOUT_MS = 10_000;
+const FAST_POLL_INTERVAL_MS = 1_000;
+const POLL_INTERVAL_WITH_SIDECARS_MS = 5_000;
+const POLL_INTERVAL_WITHOUT_SIDECARS_MS = 30_000;
+const HEARTBEAT_INTERVAL_MS = 5_000;
+const CHECK_TIMEOUT_MS = 10_000;
 
 export type PrimaryEndpointOptions = Uses<"client" | "identity" | "multiPrimary" | "clock" | "log">;
 
@@ -45,7 +47,10 @@ export class PrimaryEndpoint implements Task {
   );
   #isWritablePrimary = false;
   #members = 0;
-  /** A Pod's containers never change, so a Pod without sidecars is read once. */
+  /**
+   * Whether this agent's Pod has sidecars. Once that is known to be false, the Pod is not read
+   * again, because its containers never change.
+   */
   #hasSidecars = true;
   #isOverrideOn = false;
   #serviceReadAt = -Infinity;
@@ -59,19 +64,20 @@ export class PrimaryEndpoint implements Task {
     return this.#failure.findings;
   }
 
-  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
     const { clock } = this.#options;
     this.#isWritablePrimary = local.server === "up" && clock.monotonic() - local.at <= MAX_AGE_MS &&
       isPrimary(local.member) && !rejectsClients(local.member);
     this.#members = cluster?.members ?? this.#members;
     if (this.#members === 0) return;
     rounds.startIfDue(async () => {
-      const deadline = startDeadline(clock, ROUND_TIMEOUT_MS);
+      const deadline = startDeadline(clock, CHECK_TIMEOUT_MS);
       try {
         await this.#check(deadline.signal);
         this.#failure.succeeded();
       } catch (error) {
-        // The next round retries a conflict, and the loop reports an unreachable API server.
+        // Report only requests that the API server has rejected. The next check retries after a
+        // conflict or rate limiting, and the agent's main loop reports an unreachable API server.
         const isRefused = error instanceof ApiError && error.httpStatus < 500;
         if (isRefused && !isConflict(error) && !isTooManyRequests(error)) {
           this.#failure.failed(error);
@@ -79,8 +85,10 @@ export class PrimaryEndpoint implements Task {
       } finally {
         deadline.clear();
       }
-      if (this.#isOverrideOn || this.#hasSidecars && this.#isWritablePrimary) return FAST_POLL_MS;
-      return this.#hasSidecars ? POLL_WITH_SIDECARS_MS : POLL_WITHOUT_SIDECARS_MS;
+      if (this.#isOverrideOn || this.#hasSidecars && this.#isWritablePrimary) {
+        return FAST_POLL_INTERVAL_MS;
+      }
+      return this.#hasSidecars ? POLL_INTERVAL_WITH_SIDECARS_MS : POLL_INTERVAL_WITHOUT_SIDECARS_MS;
     });
   }
 
@@ -92,15 +100,15 @@ export class PrimaryEndpoint implements Task {
       unreadySidecars(own).length > 0;
     if (hasUnreadySidecar) await this.#heartbeat(own, signal);
     const needsOverride = hasUnreadySidecar && this.#isWritablePrimary;
-    const isDue = clock.monotonic() - this.#serviceReadAt >= POLL_WITH_SIDECARS_MS;
+    const isDue = clock.monotonic() - this.#serviceReadAt >= POLL_INTERVAL_WITH_SIDECARS_MS;
     if (!needsOverride && !this.#isOverrideOn && !isDue) return;
     this.#serviceReadAt = clock.monotonic();
     const ref = { namespace, name: primaryServiceName(clusterName) };
     const service = await client.of(services).get(ref, signal);
-    this.#isOverrideOn = service !== undefined && hasOverride(service);
+    this.#isOverrideOn = service !== undefined && hasReadinessOverride(service);
     if (service === undefined || !this.#isOverrideOn && !needsOverride) return;
     const selected = selectedPrimaries(service, await this.#readCandidates(service, signal));
-    const endReason = whyOverrideEnds(selected, clock.now());
+    const endReason = reasonToEndReadinessOverride(selected, clock.now());
     if (this.#isOverrideOn) {
       if (endReason !== undefined) {
         await this.#setOverride(service, { isOn: false, why: endReason }, signal);
@@ -108,7 +116,8 @@ export class PrimaryEndpoint implements Task {
       return;
     }
     const isSelected = selected.some(({ metadata }) => metadata.name === name);
-    // Check the role again: the loop may have observed a change during the reads above.
+    // Check again that this member is the writable primary. Its role may have changed during the
+    // API requests above.
     if (!isSelected || endReason !== undefined || !this.#isWritablePrimary) return;
     await this.#setOverride(
       service,
@@ -117,7 +126,10 @@ export class PrimaryEndpoint implements Task {
     );
   }
 
-  /** False for a replacement Pod with the same name, after this agent's Pod was force-deleted. */
+  /**
+   * Whether this is the Pod that the agent runs in. False if the agent's Pod was force-deleted and
+   * this is its replacement with the same name.
+   */
   #isOwnPod({ metadata }: Pod): boolean {
     const { podUid } = this.#options.identity;
     return podUid === "" || metadata.uid === podUid;
@@ -128,7 +140,7 @@ export class PrimaryEndpoint implements Task {
     signal: AbortSignal,
   ): Promise<void> {
     const { client, clock } = this.#options;
-    if (clock.monotonic() - this.#heartbeatAt < HEARTBEAT_MS) return;
+    if (clock.monotonic() - this.#heartbeatAt < HEARTBEAT_INTERVAL_MS) return;
     const metadata = { uid, annotations: { [HEARTBEAT_ANNOTATION]: formatTime(clock.now()) } };
     await client.of(pods).patch({ namespace, name }, { body: { metadata } }, signal);
     this.#heartbeatAt = clock.monotonic();
@@ -149,7 +161,7 @@ export class PrimaryEndpoint implements Task {
     try {
       return await client.of(pods).get({ namespace, name }, signal);
     } catch (error) {
-      // After a scale-up, the agents' Role may not allow access to the new Pod yet.
+      // After a scale-up, the agents' RBAC Role may not allow access to the new Pod yet.
       if (isForbidden(error)) return undefined;
       throw error;
     }
@@ -161,7 +173,10 @@ export class PrimaryEndpoint implements Task {
     signal: AbortSignal,
   ): Promise<void> {
     const { client, log, multiPrimary } = this.#options;
-    const body = { metadata: { resourceVersion }, spec: overridePatch(isOn, multiPrimary) };
+    const body = {
+      metadata: { resourceVersion },
+      spec: readinessOverridePatch(isOn, multiPrimary),
+    };
     await client.of(services).patch({ namespace, name }, { body }, signal);
     this.#isOverrideOn = isOn;
     log.info(isOn ? "readiness override set" : "readiness override ended", { service: name, why });

@@ -1,7 +1,7 @@
 // Keeps scheduled events (CREATE EVENT) running after a failover or switchover. MySQL runs an event
 // only on the server where it was created or enabled, and disables the replicated copies. So the
 // new primary's agent enables the events that ran on the previous primary. In a multi-primary
-// group, the coordinating member runs all events.
+// group, the first primary by host name runs all events.
 //
 // This task logs in as root, because the agents' account cannot see events.
 
@@ -10,28 +10,28 @@ import type { Logger } from "../../base/log.ts";
 import type { Session } from "../../mysql/session.ts";
 import { syncScheduledEvents } from "../../mysql/scheduled-events.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
-import { isRefusal } from "./accounts/account-keeper.ts";
+import { isAccessError } from "./accounts/account-keeper.ts";
 import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
-import type { Task, TaskRounds, TaskView } from "./task.ts";
+import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
-type EventOptions = {
+type ScheduledEventOptions = {
   readonly root: Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
   readonly log: Logger;
 };
 
-const INTERVAL_MS = 15_000;
+const SYNC_INTERVAL_MS = 15_000;
 
 export class ScheduledEventSync implements Task {
   readonly name = "scheduled-events";
-  readonly retryMs = INTERVAL_MS;
-  readonly #options: EventOptions;
+  readonly retryMs = SYNC_INTERVAL_MS;
+  readonly #options: ScheduledEventOptions;
   #wasPrimary = false;
   readonly #failure = new RepeatedFailure(
     "enabling scheduled events on the primary",
-    "Until that is fixed, enable them there with ALTER EVENT",
+    "Until that is fixed, enable the events on the primary with ALTER EVENT",
   );
 
-  constructor(options: EventOptions) {
+  constructor(options: ScheduledEventOptions) {
     this.#options = options;
   }
 
@@ -39,15 +39,16 @@ export class ScheduledEventSync implements Task {
     return this.#failure.findings;
   }
 
-  poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
-    // Before the rotation, the server may not have the password from root's Secret yet.
+  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
+    // Wait for root's password rotation to start. Until that task has run, the server may not
+    // accept the password in root's Secret.
     if (actsForGroup && !this.#options.root.hasStartedRotation) return;
     if (actsForGroup && !this.#wasPrimary) rounds.hurry();
     this.#wasPrimary = actsForGroup;
     rounds.startIfDue(async () => {
       if (actsForGroup) await this.#enableEvents();
       else this.#failure.succeeded();
-      return INTERVAL_MS;
+      return SYNC_INTERVAL_MS;
     });
   }
 
@@ -60,8 +61,8 @@ export class ScheduledEventSync implements Task {
       if (enabled.length > 0) log.info("enabled events on the new primary", { events: enabled });
       this.#failure.succeeded();
     } catch (error) {
-      // If root is refused, accounts/account-keeper.ts reports the cause and the remedy.
-      if (isRefusal(error)) this.#failure.succeeded();
+      // If root's login is refused, accounts/account-keeper.ts reports the cause and the remedy.
+      if (isAccessError(error)) this.#failure.succeeded();
       else this.#failure.failed(error);
       throw error;
     } finally {

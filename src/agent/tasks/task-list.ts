@@ -1,4 +1,4 @@
-// The list of the agent's background tasks, in the order in which the loop polls them.
+// Creates the agent's background tasks, in the order in which the agent's main loop polls them.
 
 import type { Secret } from "../../base/secret.ts";
 import type { readAccounts } from "../../mysql/accounts/stored-accounts.ts";
@@ -36,7 +36,7 @@ import { PrimaryEndpoint } from "./primary-endpoint.ts";
 import { ScheduledEventSync } from "./scheduled-events.ts";
 import { SwitchoverCheck } from "./switchover-check.ts";
 import type { TaskList } from "./task-runner.ts";
-import type { Task, TaskView } from "./task.ts";
+import type { Task, TaskInput } from "./task.ts";
 
 export type TaskDependencies = {
   readonly local: LocalObserver;
@@ -85,7 +85,8 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
         () => ({ pending: pending.poll(), pendingBy: pending.inputHash }),
       ),
       reportingTask("obstacles", (view) => ({ obstacles: obstacles.poll(view.actsForGroup) })),
-      // The rotation comes first, so that ScheduledEventSync's login on a new primary waits for it.
+      // Root's password rotation comes before ScheduledEventSync, so that on a new primary that
+      // task logs in as root only after the rotation.
       rootRotation,
       new ScheduledEventSync({ ...context, root: rootRotation }),
       exporter,
@@ -126,8 +127,11 @@ function createResourceLimitTasks(context: BaseContext, deps: TaskDependencies):
   ];
 }
 
-/** Adapts an observer that schedules its own reads, and publishes its latest result. */
-function reportingTask(name: string, read: (view: TaskView) => TaskReport): Task {
+/**
+ * Wraps an observer that schedules its own reads as a Task. The observer's latest result goes into
+ * the instance report.
+ */
+function reportingTask(name: string, read: (view: TaskInput) => TaskReport): Task {
   let report: TaskReport = {};
   return {
     name,
@@ -140,7 +144,10 @@ function reportingTask(name: string, read: (view: TaskView) => TaskReport): Task
   };
 }
 
-/** Publishes the findings about failing actions and refused drain requests. It runs nothing. */
+/**
+ * A Task that does no work of its own. It only adds the warnings about failing actions and refused
+ * drain requests to the instance report.
+ */
 function actionFindingsTask(actor: Actor, drainer: Drainer): Task {
   return {
     name: "action-findings",

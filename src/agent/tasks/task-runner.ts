@@ -1,27 +1,31 @@
 // Runs the agent's background tasks and collects their results for the instance report. Each task
-// has its own schedule, its rounds never overlap, and an error that repeats is logged only once.
+// has its own schedule, and two runs of one task never overlap. An error that repeats is logged
+// only once.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { describeError } from "../../base/errors.ts";
 import { Rounds } from "../../base/rounds.ts";
 import type { Uses } from "../context.ts";
 import type { TaskReport } from "../publish/report.ts";
-import type { LocalTaskView, Task, TaskRounds, TaskView } from "./task.ts";
+import type { EarlyTaskInput, Task, TaskInput, TaskRounds } from "./task.ts";
 
 export type TaskList = {
-  /** Polled before the loop contacts its peers, so that an unreachable peer cannot delay them. */
-  readonly early: readonly Task<LocalTaskView>[];
-  /** Polled after the loop has made its decision. */
+  /**
+   * Tasks that are polled before the agent contacts its peers, so that an unreachable peer cannot
+   * delay them.
+   */
+  readonly early: readonly Task<EarlyTaskInput>[];
+  /** Tasks that are polled after the agent's main loop has chosen its next action. */
   readonly regular: readonly Task[];
 };
 
-type Scheduled<View> = { readonly task: Task<View>; readonly rounds: TaskRounds };
+type ScheduledTask<Input> = { readonly task: Task<Input>; readonly rounds: TaskRounds };
 
-const DEFAULT_RETRY_MS = 5_000;
+const DEFAULT_RETRY_DELAY_MS = 5_000;
 
 export class TaskRunner {
-  readonly #early: readonly Scheduled<LocalTaskView>[];
-  readonly #regular: readonly Scheduled<TaskView>[];
+  readonly #early: readonly ScheduledTask<EarlyTaskInput>[];
+  readonly #regular: readonly ScheduledTask<TaskInput>[];
   readonly #all: readonly Pick<Task, "findings" | "report">[];
 
   constructor({ early, regular }: TaskList, context: Uses<"clock" | "log">) {
@@ -30,16 +34,16 @@ export class TaskRunner {
     this.#all = [...regular, ...early];
   }
 
-  pollEarly(view: LocalTaskView): void {
-    for (const { rounds, task } of this.#early) task.poll(view, rounds);
+  pollEarly(input: EarlyTaskInput): void {
+    for (const { rounds, task } of this.#early) task.poll(input, rounds);
   }
 
-  poll(facts: Omit<TaskView, "findings">): void {
-    const view = { ...facts, findings: this.findings };
-    for (const { rounds, task } of this.#regular) task.poll(view, rounds);
+  poll(facts: Omit<TaskInput, "findings">): void {
+    const input = { ...facts, findings: this.findings };
+    for (const { rounds, task } of this.#regular) task.poll(input, rounds);
   }
 
-  /** The findings of all tasks. Specific problems come before the generic ActionFailing. */
+  /** The warnings of all tasks. Those with the generic reason "ActionFailing" come last. */
   get findings(): Finding[] {
     const rank = ({ reason }: Finding): number => reason === "ActionFailing" ? 1 : 0;
     return this.#all.flatMap(({ findings = [] }) => findings).sort((a, b) => rank(a) - rank(b));
@@ -51,9 +55,9 @@ export class TaskRunner {
   }
 }
 
-/** Creates a task's schedule. An error is logged unless the previous round had the same error. */
+/** Creates a task's schedule. An error is logged unless the previous run had the same error. */
 export function createTaskRounds(
-  { name, retryMs = DEFAULT_RETRY_MS }: Pick<Task, "name" | "retryMs">,
+  { name, retryMs = DEFAULT_RETRY_DELAY_MS }: Pick<Task, "name" | "retryMs">,
   { clock, log }: Uses<"clock" | "log">,
 ): TaskRounds {
   const rounds = new Rounds(clock);

@@ -7,8 +7,8 @@ import {
   GrantedResourcesObserver,
   memoryOf,
 } from "../../../src/agent/tasks/limits/granted-resources.ts";
-import { ARCHIVE, LogReaders } from "../../../src/agent/tasks/limits/log-readers.ts";
-import { deriveOutOfMemory } from "../../../src/agent/tasks/limits/out-of-memory.ts";
+import { ARCHIVE_READER_NAME, LogReaders } from "../../../src/agent/tasks/limits/log-readers.ts";
+import { outOfMemoryFindings } from "../../../src/agent/tasks/limits/out-of-memory.ts";
 import { describeContents, Volume } from "../../../src/agent/observe/volume.ts";
 import { identityOf } from "../../../src/agent/settings.ts";
 import type { Pod } from "../../../src/api/kinds.ts";
@@ -97,7 +97,7 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
     return [...await reading].map(([name, has]) => [name, has?.toString()]);
   };
   const gtids = "aaaaaaaa-0000-0000-0000-000000000000:1-5";
-  const expected = [["main-1", undefined], [ARCHIVE, gtids]];
+  const expected = [["main-1", undefined], [ARCHIVE_READER_NAME, gtids]];
   t.strictSame(await read(() => Promise.resolve(gtids)), expected);
   t.strictSame(asked, [hosts[1]], "no address outside the Cluster is contacted");
   t.strictSame(await read(() => Promise.reject(new Error("away"))), expected);
@@ -106,13 +106,13 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
 
 t.test("an OOM kill is reported for an hour, and no other restart is", (t) => {
   const restarts = "1700000000 out-of-memory\n1700000060 signal-9\n1700000090 exit-16\n";
-  t.match(deriveOutOfMemory(restarts, 1_700_000_100_000), [{
+  t.match(outOfMemoryFindings(restarts, 1_700_000_100_000), [{
     reason: "OutOfMemory",
     message: /at 2023-11-14T22:13:20Z .*spec\.resources\.server\.limits\.memory/,
   }]);
-  t.strictSame(deriveOutOfMemory(restarts, 1_700_003_600_000), []);
-  t.strictSame(deriveOutOfMemory("1700000060 signal-9\n", 1_700_000_100_000), []);
-  t.strictSame(deriveOutOfMemory("", 0), []);
+  t.strictSame(outOfMemoryFindings(restarts, 1_700_003_600_000), []);
+  t.strictSame(outOfMemoryFindings("1700000060 signal-9\n", 1_700_000_100_000), []);
+  t.strictSame(outOfMemoryFindings("", 0), []);
   t.end();
 });
 

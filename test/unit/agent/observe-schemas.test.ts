@@ -1,9 +1,9 @@
 import t from "tap";
 import {
+  type ComparedMember,
   describeDifferences,
   type Difference,
   findDifferences,
-  type Side,
 } from "../../../src/agent/tasks/drift/schema-difference.ts";
 import { type Checksums, keyOf } from "../../../src/mysql/schemas.ts";
 import { Chance } from "../../model/chance.ts";
@@ -30,7 +30,7 @@ function busyPair(seed: number, tables: number, unlogged: { own?: Unlogged; peer
     position.own += chance.below(history.length - position.own);
     position.peer += chance.below(history.length - position.peer);
   };
-  const side = (name: "own" | "peer", other: "own" | "peer"): Side => ({
+  const side = (name: "own" | "peer", other: "own" | "peer"): ComparedMember => ({
     read: () => {
       passTime();
       const extra = (unlogged[name] ?? []).map(([object, sum]) => [keyOf(object), sum] as const);

@@ -1,14 +1,17 @@
 // What blocks a switchover, when it is checked, and when connections are reserved.
 
 import t from "tap";
-import { type CheckOptions, SwitchoverCheck } from "../../../src/agent/tasks/switchover-check.ts";
+import {
+  SwitchoverCheck,
+  type SwitchoverCheckOptions,
+} from "../../../src/agent/tasks/switchover-check.ts";
 import { describeBlockers, findBlockers } from "../../../src/agent/decide/blockers.ts";
 import type { ClusterFacts } from "../../../src/agent/decide/facts.ts";
 import { needsReserve } from "../../../src/agent/decide/reserve.ts";
 import type { Finding } from "../../../src/api/agent/findings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { Client } from "../../../src/mysql/clients.ts";
-import { withReserve } from "../../../src/mysql/config/connection-limits.ts";
+import { withConnectionReserve } from "../../../src/mysql/config/connection-limits.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 import { pollTask } from "./poll-task.ts";
@@ -59,8 +62,14 @@ for (const [name, isOpen, connected, sinceFullMs, expected] of RESERVE) {
 }
 
 t.test("the reserve stays within MySQL's range and the user's limit per account", async (t) => {
-  t.strictSame(withReserve({ total: 151, perAccount: 0 }), { total: 351, perAccount: 25 });
-  t.strictSame(withReserve({ total: 99_999, perAccount: 10 }), { total: 100_000, perAccount: 10 });
+  t.strictSame(withConnectionReserve({ total: 151, perAccount: 0 }), {
+    total: 351,
+    perAccount: 25,
+  });
+  t.strictSame(withConnectionReserve({ total: 99_999, perAccount: 10 }), {
+    total: 100_000,
+    perAccount: 10,
+  });
 });
 
 /** The check of a member whose primary runs a long UPDATE until `server.isBusy` is false. */
@@ -83,7 +92,7 @@ function world(ordinal = 0) {
     observer: { localFacts: () => a.facts(ordinal, { cluster }) },
     actor: { setSwitchoverBlocked: (isHeld: boolean) => server.isHeld = isHeld },
     drainer: { draining: false },
-  } as unknown as CheckOptions);
+  } as unknown as SwitchoverCheckOptions);
   const look = async (changes: Partial<ClusterFacts>, findings: Finding[] = []) => {
     cluster = a.cluster(changes);
     for (let n = 0; n < 2; n++) {

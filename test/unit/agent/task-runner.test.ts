@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { TaskRunner } from "../../../src/agent/tasks/task-runner.ts";
-import type { Task, TaskView } from "../../../src/agent/tasks/task.ts";
+import type { Task, TaskInput } from "../../../src/agent/tasks/task.ts";
 import { type Logger, silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 
@@ -14,7 +14,7 @@ function start(...regular: Task[]) {
   const runner = new TaskRunner({ early: [], regular }, { clock, log });
   const tick = async (seconds: number): Promise<void> => {
     for (let second = 0; second < seconds; second++) {
-      runner.poll({} as TaskView);
+      runner.poll({} as TaskInput);
       await settle();
       await clock.advance(1_000);
     }

@@ -1,17 +1,19 @@
-// Compares a stored account with what the Cluster needs, and describes the difference. Pure.
+// Compares a MySQL account in the grant tables with the definition that the Cluster needs, and
+// builds the warning messages for any difference. It does no I/O.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import {
   type AccountDefinition,
   type AccountName,
-  ADDED_PRIVILEGES,
+  PRIVILEGES_ADDED_LATER,
   quoteAccount,
 } from "../../../mysql/accounts/accounts.ts";
 import { SHA2_PLUGIN } from "../../../mysql/accounts/password-hash.ts";
 import type { StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 
 /**
- * `outdated` is not reported: the account is intact, but an older operator or server created it.
+ * How a MySQL account differs from its definition. "outdated" means that the account works, but an
+ * older operator or server created it. Such an account is updated without a warning.
  */
 export type Damage = "missing" | "locked" | "password" | "privileges" | "outdated";
 
@@ -34,17 +36,20 @@ export function damageOf(
   if (stored === undefined) return "missing";
   if (stored.isLocked) return "locked";
   if (!hasPassword(stored)) return "password";
-  const lacking = lackingPrivileges(wanted, stored);
-  if (lacking.some((name) => !ADDED_PRIVILEGES.includes(name))) return "privileges";
+  const lacking = missingPrivileges(wanted, stored);
+  if (lacking.some((name) => !PRIVILEGES_ADDED_LATER.includes(name))) return "privileges";
   return lacking.length > 0 ? "outdated" : undefined;
 }
 
-/** False during a password rotation, because changing the plugin discards the previous password. */
-export function needsOtherPlugin({ hashes, plugin }: StoredAccount): boolean {
+/**
+ * Whether the account should be switched to the caching_sha2_password plugin now. False during a
+ * password rotation, because changing the plugin would discard the previous password.
+ */
+export function needsAuthPluginChange({ hashes, plugin }: StoredAccount): boolean {
   return plugin !== SHA2_PLUGIN && hashes.length === 1;
 }
 
-function lackingPrivileges(wanted: AccountDefinition, stored: StoredAccount): string[] {
+function missingPrivileges(wanted: AccountDefinition, stored: StoredAccount): string[] {
   return wanted.grants.flatMap(({ privileges, schema }) => {
     const needed = privileges.flatMap((name) => name === "ALL" ? REQUIRED_ROOT_PRIVILEGES : [name]);
     if (wanted.grantOption) needed.push("GRANT OPTION");
@@ -54,7 +59,7 @@ function lackingPrivileges(wanted: AccountDefinition, stored: StoredAccount): st
   });
 }
 
-const DESCRIPTIONS: Readonly<Record<Damage | "refused", string>> = {
+const DAMAGE_DESCRIPTIONS: Readonly<Record<Damage | "refused", string>> = {
   missing: "is missing from mysql.user",
   locked: "is locked or has an expired password",
   password: "has an unexpected password",
@@ -65,17 +70,18 @@ const DESCRIPTIONS: Readonly<Record<Damage | "refused", string>> = {
 
 export type DamagedAccount = { readonly account: AccountName; readonly damage: Damage | "refused" };
 
-/** One finding for all of a member's damaged accounts. */
+/** Builds one warning that lists all of a member's damaged accounts. */
 export function damageFinding(damaged: readonly DamagedAccount[], isPaused: boolean): Finding {
   const facts = damaged.map(({ account, damage }) =>
-    `${quoteAccount(account)} ${DESCRIPTIONS[damage]}`
+    `${quoteAccount(account)} ${DAMAGE_DESCRIPTIONS[damage]}`
   );
   const repair = isPaused
     ? "The agents repair nothing while spec.paused is set"
     : "The agents repair this within a minute; do not run FLUSH PRIVILEGES meanwhile. If this " +
-      "message stays, they cannot log in as root either: give 'root'@'%' the password of its Secret " +
-      "and all privileges. Or delete the Pods of all members that report this, which stops the " +
-      "group for a moment and needs spec.volumeClaimTemplate: every start restores the agent's account";
+      "message stays, the agents cannot log in as root either. Then give 'root'@'%' all " +
+      "privileges and the password in the root Secret. Alternatively, if " +
+      "spec.volumeClaimTemplate is set, delete the Pods of all members that report this. The " +
+      "group stops briefly, and each restart restores the agent's account";
   const cause = "A common cause is a dump that includes the mysql schema";
   return { reason: "AccountsDamaged", message: `${facts.join(", ")}. ${cause}. ${repair}` };
 }
@@ -84,7 +90,7 @@ const ROOT = "'root'@'%'";
 const PASSWORD = "IDENTIFIED BY 'the password in the Secret'";
 const GRANT_ALL = `GRANT ALL ON *.* TO ${ROOT} WITH GRANT OPTION`;
 
-const ROOT_REMEDIES: Readonly<Record<Damage, string>> = {
+const ROOT_REPAIR_STATEMENTS: Readonly<Record<Damage, string>> = {
   missing: `CREATE USER ${ROOT} ${PASSWORD}; ${GRANT_ALL}`,
   locked: `ALTER USER ${ROOT} ${PASSWORD} ACCOUNT UNLOCK`,
   password: `ALTER USER ${ROOT} ${PASSWORD}`,
@@ -92,16 +98,16 @@ const ROOT_REMEDIES: Readonly<Record<Damage, string>> = {
   outdated: GRANT_ALL,
 };
 
-/** The finding for an administrator's change to root. The agents do not undo such a change. */
+/** Builds the warning for an administrator's change to root, which the agents do not undo. */
 export function rootFinding(damage: Damage): Finding {
-  const remedy = `run on the primary, as an administrator: ${ROOT_REMEDIES[damage]}`;
+  const remedy = `run on the primary, as an administrator: ${ROOT_REPAIR_STATEMENTS[damage]}`;
   if (damage === "password") {
     const message = `${ROOT} does not have the password of its Secret, and no restart changes ` +
       `that. Put the server's password into the Secret, or ${remedy}`;
     return { reason: "RootPasswordDiffers", message };
   }
   const message =
-    `${ROOT} ${DESCRIPTIONS[damage]}. The group works without it, but backups, restores, ` +
+    `${ROOT} ${DAMAGE_DESCRIPTIONS[damage]}. The group works without it, but backups, restores, ` +
     `kubectl mysql connect and enabling events on a new primary do not. For these, ${remedy}`;
   return { reason: "RootAccountUnusable", message };
 }

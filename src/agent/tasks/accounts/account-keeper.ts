@@ -1,9 +1,9 @@
-// Reports and repairs the accounts that the Cluster needs, and grants the agents' account the
-// privileges that a newer operator or server requires. Every repair runs on the primary and is
+// Checks and repairs the MySQL accounts that the Cluster needs. It also grants the agents' account
+// any privileges that a newer operator or server requires. Every repair runs on the primary and is
 // replicated, so it leaves no errant transaction.
 //
-// A problem is reported or repaired only after two consecutive rounds have found it, because
-// loading a dump, a password rotation and a join all pass through states that look like damage.
+// A problem is reported or repaired only after two consecutive checks have found it. Loading a
+// dump, rotating a password and joining the group all pass through states that look like damage.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
@@ -25,7 +25,7 @@ import {
   type DamagedAccount,
   damageFinding,
   findAccount,
-  needsOtherPlugin,
+  needsAuthPluginChange,
   rootFinding,
 } from "./account-damage.ts";
 import {
@@ -35,37 +35,38 @@ import {
 } from "./damaged-accounts.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import { podOfMember } from "../../settings.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 export type AccountKeeperOptions =
   & Uses<"clock" | "identity" | "log" | "open">
   & AccountObserverOptions
   & {
-    /** `isLockedOut`: root's login has failed with every password that its Secret had. */
+    /** `isLockedOut` is true if the server refused every known password from root's Secret. */
     readonly rootRotation: { readonly isLockedOut: boolean };
   };
 
-const INTERVAL_MS = 20_000;
-const CONFIRM_MS = 5_000;
-/** A lagging secondary sees a repair late, and must not repeat the repair in every round. */
-const REPAIR_RETRY_MS = 60_000;
+const CHECK_INTERVAL_MS = 20_000;
+const RECHECK_DELAY_MS = 5_000;
 /**
- * How long a refused root password is not tried again. Repeated failed logins can lock an account.
+ * The delay before the same repair is repeated. A lagging secondary sees a repair's effect late.
  */
-const ROOT_RETRY_MS = 10 * 60_000;
-/** The shorter delay while the agent is locked out and waits for an administrator to fix root. */
-const LOCKED_OUT_RETRY_MS = 30_000;
+const REPAIR_RETRY_DELAY_MS = 60_000;
+/** The delay before a refused root password is retried, as failed logins can lock an account. */
+const ROOT_RETRY_DELAY_MS = 10 * 60_000;
+/** The delay between root logins while the agent's own account is refused or needs repair. */
+const URGENT_RETRY_DELAY_MS = 30_000;
 const TIMEOUTS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
-/** Access denied (five forms), password expired (two), offline mode, account locked. */
+/** MySQL error numbers for access denied, password expired, offline mode and account locked. */
 const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
-/** Unknown column, unknown table: the grant tables come from another version of MySQL. */
+/** MySQL's "unknown column" and "unknown table": the grant tables are from another version. */
 const GRANT_TABLE_ERRORS = [1054, 1146];
 
-export const isRefusal = (error: unknown): boolean => ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
+export const isAccessError = (error: unknown): boolean =>
+  ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
 
-/** The view and the open sessions of one round. The sessions are closed when the round ends. */
-type Round = { readonly view: TaskView; readonly sessions: Session[] };
+/** The input and the open sessions of one account check, which closes the sessions at its end. */
+type CheckRun = { readonly view: TaskInput; readonly sessions: Session[] };
 
 type Observation = {
   readonly session: Session;
@@ -83,7 +84,7 @@ export class AccountKeeper implements Task {
       "replaced the mysql schema, restore a backup",
   );
   #findings: readonly Finding[] = [];
-  /** The problems found in the previous round, as JSON. */
+  /** The account problems that the previous check found, as JSON. */
   #previousState = "";
   #repaired = { state: "", at: -Infinity };
   #rootRefused = { state: "", at: -Infinity };
@@ -97,31 +98,31 @@ export class AccountKeeper implements Task {
     return [...this.#findings, ...this.#failure.findings];
   }
 
-  poll(view: TaskView, rounds: TaskRounds): void {
+  poll(view: TaskInput, rounds: TaskRounds): void {
     const { local } = view;
     if (local.server === "up" ? isOnline(local.member) : ACCESS_ERRORS.includes(local.errno ?? 0)) {
       return rounds.startIfDue(() => this.#run({ view, sessions: [] }));
     }
-    // Keep the findings while the server is briefly unresponsive: its accounts have not changed.
+    // Keep the warnings while the server is briefly unresponsive: its accounts have not changed.
     if (local.server === "unusable") return;
     this.#findings = [];
     this.#previousState = "";
     this.#failure.succeeded();
   }
 
-  async #run(round: Round): Promise<number> {
+  async #run(round: CheckRun): Promise<number> {
     try {
       return await this.#checkAndRepair(round);
     } catch (error) {
       if (GRANT_TABLE_ERRORS.includes(sqlErrno(error) ?? 0)) this.#failure.failed(error);
       this.#options.log.debug("cannot check the accounts", { err: describeError(error) });
-      return INTERVAL_MS;
+      return CHECK_INTERVAL_MS;
     } finally {
       for (const session of round.sessions) session.close();
     }
   }
 
-  async #checkAndRepair(round: Round): Promise<number> {
+  async #checkAndRepair(round: CheckRun): Promise<number> {
     const seen = await this.#observe(round);
     const { damaged, root } = await this.#classify(round, seen);
     const state = JSON.stringify(
@@ -129,7 +130,7 @@ export class AccountKeeper implements Task {
     );
     const isConfirmed = state === this.#previousState;
     this.#previousState = state;
-    if (!isConfirmed && (damaged.length > 0 || root !== undefined)) return CONFIRM_MS;
+    if (!isConfirmed && (damaged.length > 0 || root !== undefined)) return RECHECK_DELAY_MS;
     const isPaused = round.view.cluster?.paused === true;
     const reported = damaged.filter(({ damage }) => damage !== "outdated");
     this.#findings = [
@@ -142,11 +143,11 @@ export class AccountKeeper implements Task {
       const problems = seen.problems.filter((problem) => damaged.includes(problem));
       await this.#repairOnce(round, { ...seen, problems }, state);
     }
-    return damaged.length > 0 ? CONFIRM_MS : INTERVAL_MS;
+    return damaged.length > 0 ? RECHECK_DELAY_MS : CHECK_INTERVAL_MS;
   }
 
-  /** Reads the accounts as the agent or, failing that, as root. Undefined if both are refused. */
-  async #observe(round: Round): Promise<Observation | undefined> {
+  /** Reads the accounts, logged in as the agent or else as root. Undefined if both are refused. */
+  async #observe(round: CheckRun): Promise<Observation | undefined> {
     const { identity, login } = this.#options;
     const { cluster, isSteady } = round.view;
     const isStaying = isSteady && identity.ordinal < (cluster?.members ?? 0);
@@ -158,11 +159,11 @@ export class AccountKeeper implements Task {
     try {
       return await read(await this.#open(round, identity.local, await login()));
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isAccessError(error)) throw error;
     }
-    const root = await this.#openRoot(round, "locked out", LOCKED_OUT_RETRY_MS);
+    const root = await this.#openRoot(round, "locked out", URGENT_RETRY_DELAY_MS);
     return root && await read(root).catch((error: unknown) => {
-      if (isRefusal(error)) return undefined;
+      if (isAccessError(error)) return undefined;
       throw error;
     });
   }
@@ -172,7 +173,7 @@ export class AccountKeeper implements Task {
    * differences that are only due to a secondary's replication lag.
    */
   async #classify(
-    round: Round,
+    round: CheckRun,
     seen: Observation | undefined,
   ): Promise<{ damaged: DamagedAccount[]; root?: AccountProblem["damage"] }> {
     if (seen === undefined) {
@@ -184,8 +185,8 @@ export class AccountKeeper implements Task {
     const root = problemOf("root");
     const recovery = problemOf("recovery");
     if (recovery !== undefined && !isCoordinatingPrimary(seen.member)) {
-      // A recovery password changes on the primary first, so confirm the problem there. If the
-      // primary refuses the agent, the primary's own agent reports that.
+      // A recovery account's password changes on the primary first, so confirm the problem on the
+      // primary. If the primary refuses this agent's login, the primary's own agent reports that.
       const primary = await this.#openPrimary(round, seen.member);
       const isReal = primary && (await this.#observer.problemsOf(primary, [recovery])).length > 0;
       if (!isReal) return { damaged: without(recovery) };
@@ -203,10 +204,10 @@ export class AccountKeeper implements Task {
     return { damaged: without(root), ...(!isRotating && { root: root.damage }) };
   }
 
-  async #repairOnce(round: Round, seen: Observation, state: string): Promise<void> {
+  async #repairOnce(round: CheckRun, seen: Observation, state: string): Promise<void> {
     const { clock, log } = this.#options;
     const now = clock.monotonic();
-    if (state === this.#repaired.state && now - this.#repaired.at < REPAIR_RETRY_MS) return;
+    if (state === this.#repaired.state && now - this.#repaired.at < REPAIR_RETRY_DELAY_MS) return;
     if (!isOnline(seen.member)) return;
     try {
       const repaired = isCoordinatingPrimary(seen.member)
@@ -223,15 +224,17 @@ export class AccountKeeper implements Task {
     }
   }
 
-  /** The agent's account comes first: the repair of root needs it. */
-  async #repairLocally(round: Round, seen: Observation): Promise<readonly AccountProblem[]> {
+  /** Repairs the accounts on the primary. The agent's account is first: repairing root needs it. */
+  async #repairLocally(round: CheckRun, seen: Observation): Promise<readonly AccountProblem[]> {
     const { identity, login, readAccounts } = this.#options;
-    // Log in as root before any statement: a failed statement makes the server reload the
-    // overwritten grant tables.
+    // Log in as root before running any repair. A failed statement makes the server reload the
+    // overwritten grant tables, after which root's password may no longer work.
     const needsRoot = seen.problems.some(({ damage, role }) =>
       role === "root" || role === "agent" && damage !== "outdated"
     );
-    const root = needsRoot ? await this.#openRoot(round, "repair", LOCKED_OUT_RETRY_MS) : undefined;
+    const root = needsRoot
+      ? await this.#openRoot(round, "repair", URGENT_RETRY_DELAY_MS)
+      : undefined;
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
         // The agent cannot grant itself a static privilege, and must not drop its own account.
@@ -252,11 +255,14 @@ export class AccountKeeper implements Task {
   }
 
   /**
-   * A secondary repairs two things through the primary: its own recovery account, and agent
-   * privileges that the primary may have received at startup, outside the binary log. It waits
-   * while the primary has to repair the agent's account itself.
+   * Runs a secondary's repairs on the primary. It repairs the secondary's recovery account, and
+   * grants agent privileges that the primary may have received at startup without replicating them.
+   * It does nothing while the agent's account is also damaged on the primary.
    */
-  async #repairThroughPrimary(round: Round, seen: Observation): Promise<readonly AccountProblem[]> {
+  async #repairThroughPrimary(
+    round: CheckRun,
+    seen: Observation,
+  ): Promise<readonly AccountProblem[]> {
     const primary = await this.#openPrimary(round, seen.member);
     if (primary === undefined) return [];
     const checks = await this.#observer.checksOf(seen.session, seen.member, true);
@@ -266,7 +272,8 @@ export class AccountKeeper implements Task {
     for (const problem of seen.problems) {
       const { account, damage, role, stored } = problem;
       const recovery = role === "recovery" ? onPrimary.find((one) => one.role === role) : undefined;
-      const lacksGrants = role === "agent" && stored !== undefined && !needsOtherPlugin(stored) &&
+      const lacksGrants = role === "agent" && stored !== undefined &&
+        !needsAuthPluginChange(stored) &&
         (damage === "outdated" || damage === "privileges");
       if (recovery !== undefined) await this.#repair(primary, recovery);
       else if (lacksGrants) await grantPrivileges(primary, account);
@@ -279,7 +286,7 @@ export class AccountKeeper implements Task {
   async #repair(session: Session, problem: AccountProblem): Promise<void> {
     const { account, damage, role, stored } = problem;
     const keepsLogin = (damage === "outdated" || damage === "privileges") && stored !== undefined &&
-      (role === "recovery" || !needsOtherPlugin(stored));
+      (role === "recovery" || !needsAuthPluginChange(stored));
     if (keepsLogin) return await grantPrivileges(session, account);
     const isMissing = damage === "missing";
     await restoreAccount(session, account, { hash: this.#hashOf(problem), isMissing });
@@ -291,26 +298,26 @@ export class AccountKeeper implements Task {
   }
 
   /** Opens a session on the primary. Undefined if the Cluster has none, or it refuses the agent. */
-  async #openPrimary(round: Round, member: MemberFacts): Promise<Session | undefined> {
+  async #openPrimary(round: CheckRun, member: MemberFacts): Promise<Session | undefined> {
     const { identity, login } = this.#options;
     const [primary] = primariesOf(member);
     if (primary === undefined || podOfMember(identity, primary) === undefined) return undefined;
     try {
       return await this.#open(round, primary, await login());
     } catch (error) {
-      if (isRefusal(error)) return undefined;
+      if (isAccessError(error)) return undefined;
       throw error;
     }
   }
 
   /**
-   * Opens a root session; undefined if root is refused. A refused password is not tried again in
-   * the same `situation` for `retryMs`.
+   * Opens a root session. Returns undefined if the login is refused. A refused password is not
+   * tried again for `retryMs`, unless the caller passes a different `situation` string.
    */
   async #openRoot(
-    round: Round,
+    round: CheckRun,
     situation: string,
-    retryMs = ROOT_RETRY_MS,
+    retryMs = ROOT_RETRY_DELAY_MS,
   ): Promise<Session | undefined> {
     const { clock, identity, rootAccount } = this.#options;
     const login = await rootAccount.login();
@@ -321,13 +328,13 @@ export class AccountKeeper implements Task {
     try {
       return await this.#open(round, identity.local, login);
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isAccessError(error)) throw error;
       this.#rootRefused = { state, at: now };
       return undefined;
     }
   }
 
-  async #open({ sessions }: Round, server: Endpoint, login: Login): Promise<Session> {
+  async #open({ sessions }: CheckRun, server: Endpoint, login: Login): Promise<Session> {
     const { clock, open } = this.#options;
     const session = await open({ server, login, clock, ...TIMEOUTS });
     sessions.push(session);

@@ -12,23 +12,23 @@ import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysq
 import { allMembersOnline } from "../../decide/facts.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { SecretLogin } from "./secret-login.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 type RotationOptions = {
   readonly account: Pick<SecretLogin, "open" | "recordPassword">;
   /** Opens a session on the local server with exactly this login. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;
-  /** Called once the local server accepts the password, so that MySQL Shell can use it. */
+  /** Passes the new password on to MySQL Shell. Called once the local server accepts it. */
   readonly adoptPassword: (password: Secret) => Promise<void>;
 };
 
-const INTERVAL_MS = 10_000;
+const CHECK_INTERVAL_MS = 10_000;
 
 export class AgentPasswordRotation implements Task {
   readonly name = "agent-password-rotation";
-  readonly retryMs = INTERVAL_MS;
+  readonly retryMs = CHECK_INTERVAL_MS;
   readonly #options: RotationOptions;
-  /** The role and the password for which the rotation is complete. */
+  /** Whether the member was the primary, and its password, when a rotation last completed. */
   #completedState = "";
   readonly #failure = new RepeatedFailure(
     "rotating the password of the agents' account",
@@ -44,7 +44,7 @@ export class AgentPasswordRotation implements Task {
   }
 
   poll(
-    { actsForGroup: isPrimary, local }: Pick<TaskView, "actsForGroup" | "local">,
+    { actsForGroup: isPrimary, local }: Pick<TaskInput, "actsForGroup" | "local">,
     rounds: TaskRounds,
   ): void {
     if (local.server !== "up") return this.#failure.succeeded();
@@ -52,9 +52,11 @@ export class AgentPasswordRotation implements Task {
       try {
         await this.#rotate(isPrimary, allMembersOnline(local));
         this.#failure.succeeded();
-        return INTERVAL_MS;
+        return CHECK_INTERVAL_MS;
       } catch (error) {
-        // A secondary is refused until the Secret has reached the primary, which takes minutes.
+        // "Access denied" is expected on a secondary. Its server refuses the new password until the
+        // kubelet has updated the Secret in the primary's Pod and the primary has set that
+        // password. This can take minutes.
         if (!isPrimary && sqlErrno(error) === ACCESS_DENIED) this.#failure.succeeded();
         else this.#failure.failed(error);
         throw error;

@@ -16,7 +16,7 @@ import { type MemberFacts, readRecoveryLogin } from "../../../mysql/queries.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
 import type { readAccounts, StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
-import { type Damage, damageOf, findAccount, needsOtherPlugin } from "./account-damage.ts";
+import { type Damage, damageOf, findAccount, needsAuthPluginChange } from "./account-damage.ts";
 
 export type AccountCheck = {
   readonly role: "agent" | "root" | "recovery" | "exporter";
@@ -34,14 +34,14 @@ export type AccountObserverOptions = {
   readonly login: () => Promise<Login>;
   readonly rootAccount: { readonly login: () => Promise<Login> };
   /**
-   * Provides the exporter's password; undefined until its account is set up, or without an
-   * exporter.
+   * Provides the metrics exporter's password. The password is undefined if the Cluster has no
+   * exporter, or the exporter's account is not set up yet.
    */
   readonly exporter: { readAppliedPassword(): Promise<Secret | undefined> };
   readonly readAccounts: typeof readAccounts;
 };
 
-const OLDEST_VERSION_SQL = "SELECT MEMBER_VERSION version FROM " +
+const MEMBERS_BEFORE_8_3_SQL = "SELECT MEMBER_VERSION version FROM " +
   "performance_schema.replication_group_members WHERE MEMBER_VERSION REGEXP '^8[.][012][.]'";
 const MAX_CACHED_HASHES = 32;
 
@@ -54,7 +54,10 @@ export class AccountObserver {
     this.#options = options;
   }
 
-  /** The accounts that this member must check. `isStaying`: it is steady and not being removed. */
+  /**
+   * Returns the accounts that this member must check. `isStaying` is true if the agent has no
+   * action to run and the member is not being removed by a scale-down.
+   */
   async checksOf(
     session: Session,
     member: MemberFacts,
@@ -62,8 +65,9 @@ export class AccountObserver {
   ): Promise<AccountCheck[]> {
     const { exporter, login, rootAccount } = this.#options;
     const { others = [], password } = await login();
-    // The GRANT is replicated, and would stop the applier of a member that does not know GTID tags.
-    const gtidTags = (await session.query(OLDEST_VERSION_SQL)).length === 0;
+    // Require the privilege for GTID tags only if every member runs MySQL 8.3 or later. The GRANT
+    // is replicated, and would stop the applier of an older member.
+    const gtidTags = (await session.query(MEMBERS_BEFORE_8_3_SQL)).length === 0;
     const agent = agentAccount(AGENT_USER, gtidTags);
     const checks: AccountCheck[] = [
       { role: "agent", account: agent, passwords: [password, ...others] },
@@ -92,11 +96,12 @@ export class AccountObserver {
     return checks.flatMap((check) => {
       const stored = findAccount(all, check.account);
       const found = damageOf(check.account, stored, (one) => this.#hasPassword(one, check));
-      // Only these two accounts are moved to another authentication plugin. Root's plugin may have
-      // been chosen for old clients, and MySQL Shell chooses that of a recovery account.
+      // Only the agent's and the exporter's accounts are switched to another authentication plugin.
+      // The user may have chosen root's plugin for old clients, and MySQL Shell chooses the plugin
+      // of a recovery account.
       const managesPlugin = check.role === "agent" || check.role === "exporter";
       const damage = found ??
-        (managesPlugin && stored && needsOtherPlugin(stored) ? "outdated" : undefined);
+        (managesPlugin && stored && needsAuthPluginChange(stored) ? "outdated" : undefined);
       return damage === undefined ? [] : [{ ...check, damage, stored }];
     });
   }
@@ -107,7 +112,7 @@ export class AccountObserver {
       hashes.some((hash) => {
         const key = JSON.stringify([plugin, hash, password.reveal()]);
         const matches = this.#matches.get(key) ?? matchesHash(plugin, hash, password.reveal());
-        // A hash of an unknown format is no evidence of damage.
+        // Treat a password hash of an unknown format as a match, because it does not prove damage.
         this.#matches.set(key, matches ?? true);
         return matches ?? true;
       })

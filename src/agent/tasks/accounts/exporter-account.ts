@@ -13,22 +13,22 @@ import {
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-type Options = {
+type ExporterAccountOptions = {
   readonly local: Pick<LocalObserver, "open" | "withSession">;
   /** Resolves to undefined if the Cluster has no metrics exporter. */
   readonly readExporterPassword: () => Promise<Secret | undefined>;
   readonly log: Logger;
 };
 
-const INTERVAL_MS = 10_000;
+const SYNC_INTERVAL_MS = 10_000;
 const drop = (session: Session) => dropExporterAccount(session, EXPORTER_USER);
 
 export class ExporterAccount implements Task {
   readonly name = "exporter-account";
-  readonly retryMs = INTERVAL_MS;
-  readonly #options: Options;
+  readonly retryMs = SYNC_INTERVAL_MS;
+  readonly #options: ExporterAccountOptions;
   /** The password that the account is known to have; "" once the account has been dropped. */
   #appliedPassword: string | undefined;
   readonly #failure = new RepeatedFailure(
@@ -36,7 +36,7 @@ export class ExporterAccount implements Task {
     "If a password policy refuses it, put a password that meets the policy into the exporter's Secret",
   );
 
-  constructor(options: Options) {
+  constructor(options: ExporterAccountOptions) {
     this.#options = options;
   }
 
@@ -44,17 +44,20 @@ export class ExporterAccount implements Task {
     return this.#failure.findings;
   }
 
-  /** The Secret's password, once the account has it. account-keeper.ts then checks the account. */
+  /**
+   * Returns the password in the exporter's Secret, or undefined until this task has set it on the
+   * account. account-keeper.ts checks the account only when this returns a password.
+   */
   async readAppliedPassword(): Promise<Secret | undefined> {
     const password = await this.#options.readExporterPassword();
     return password?.reveal() === this.#appliedPassword ? password : undefined;
   }
 
-  poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
+  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
     if (!actsForGroup) return this.#failure.succeeded();
     rounds.startIfDue(async () => {
       await this.#failure.track(this.#syncAccount());
-      return INTERVAL_MS;
+      return SYNC_INTERVAL_MS;
     });
   }
 

@@ -14,28 +14,29 @@ import { seal, type SealKey, unseal } from "../../../objectstore/seal.ts";
 import { replaceFile } from "../../init/init.ts";
 import type { Account, PasswordHistory } from "./secret-login.ts";
 
-type Options = {
-  /** The account, with the history that this Pod keeps on its memory volume. */
+type PasswordHistoryOptions = {
+  /** The account. Its `history` is the unencrypted copy on this Pod's memory-backed volume. */
   readonly account: Account;
   readonly agents: Pick<Account, "login">;
   readonly file: string;
   readonly log: Logger;
 };
 
-const NAME = "passwords";
+const ENCRYPTION_LABEL = "passwords";
 const SALT_BYTES = 16;
 /**
- * PBKDF2 iterations. A guess costs more than one against mysql.user, which is on the same volume.
+ * Chosen so that guessing the agents' password from the encrypted history file is slower than
+ * guessing it from the hash in mysql.user, which is on the same volume.
  */
 const PBKDF2_ITERATIONS = 50_000;
 
 export class EncryptedPasswordHistory implements PasswordHistory {
-  readonly #options: Options;
-  /** The history and the key that were last written, to avoid rewriting the file unchanged. */
+  readonly #options: PasswordHistoryOptions;
+  /** The password history and encryption password of the last write, to skip identical writes. */
   #lastWritten = "";
   #lastError = "";
 
-  constructor(options: Options) {
+  constructor(options: PasswordHistoryOptions) {
     this.#options = options;
   }
 
@@ -58,18 +59,19 @@ export class EncryptedPasswordHistory implements PasswordHistory {
     try {
       const bytes = await readFile(file);
       const key = await deriveKey(secret, bytes.subarray(0, SALT_BYTES));
-      return JSON.parse(String(await unseal(bytes.subarray(SALT_BYTES), NAME, key)));
+      return JSON.parse(String(await unseal(bytes.subarray(SALT_BYTES), ENCRYPTION_LABEL, key)));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      // The file cannot be decrypted, so passwords have changed since the last Pod. Listing the
-      // password twice makes the primary set it again (see PasswordHistory in secret-login.ts).
+      // The file cannot be decrypted, so the agents' password has changed since the previous Pod
+      // wrote it. Return the account's current password twice, which tells the primary to set that
+      // password again (see PasswordHistory in secret-login.ts).
       const password = (await account.login()).password.reveal();
       return [password, password];
     }
   }
 
-  // A write error is only logged, so that a full disk does not prevent logins. The next read
-  // retries.
+  // Writes the encrypted history file. An error is only logged, so that a full disk does not
+  // prevent logins. The next call of read() retries the write.
   async #save(passwords: readonly string[]): Promise<void> {
     const { agents, file, log } = this.#options;
     const secret = (await agents.login()).password.reveal();
@@ -77,7 +79,7 @@ export class EncryptedPasswordHistory implements PasswordHistory {
     if (text + secret === this.#lastWritten) return;
     try {
       const salt = randomBytes(SALT_BYTES);
-      const sealed = await seal(Buffer.from(text), NAME, await deriveKey(secret, salt));
+      const sealed = await seal(Buffer.from(text), ENCRYPTION_LABEL, await deriveKey(secret, salt));
       await replaceFile(file, Buffer.concat([salt, sealed]), 0o600);
       this.#lastWritten = text + secret;
       this.#lastError = "";
@@ -92,6 +94,6 @@ export class EncryptedPasswordHistory implements PasswordHistory {
 async function deriveKey(password: string, salt: Buffer): Promise<SealKey> {
   return {
     bytes: await promisify(pbkdf2)(password, salt, PBKDF2_ITERATIONS, 32, "sha256"),
-    id: NAME,
+    id: ENCRYPTION_LABEL,
   };
 }

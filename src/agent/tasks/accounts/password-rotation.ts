@@ -7,7 +7,7 @@
 import { describeError } from "../../../base/errors.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { Uses } from "../../context.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 import type { SecretLogin } from "./secret-login.ts";
 
 type RotationOptions = Uses<"log"> & {
@@ -16,15 +16,15 @@ type RotationOptions = Uses<"log"> & {
   readonly openAs: (login: Login) => Promise<Session>;
 };
 
-const INTERVAL_MS = 15_000;
+const CHECK_INTERVAL_MS = 15_000;
 
 export class RootPasswordRotation implements Task {
   readonly name = "root-password-rotation";
-  readonly retryMs = INTERVAL_MS;
+  readonly retryMs = CHECK_INTERVAL_MS;
   readonly #options: RotationOptions;
   #wasPrimary = false;
   #isLockedOut = false;
-  /** The login that worked in the latest round on the primary. Rejects if that round failed. */
+  /** The root login that worked in this task's latest run on the primary. Rejects if it failed. */
   #verifiedLogin: Promise<Login> | undefined;
 
   constructor(options: RotationOptions) {
@@ -36,24 +36,25 @@ export class RootPasswordRotation implements Task {
     return this.#isLockedOut;
   }
 
-  /** False on a new primary until its first rotation has started. */
+  /** False on a new primary until this task has started to check root's password on it. */
   get hasStartedRotation(): boolean {
     return this.#verifiedLogin !== undefined;
   }
 
-  poll({ actsForGroup }: Pick<TaskView, "actsForGroup">, rounds: TaskRounds): void {
+  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
     if (actsForGroup && !this.#wasPrimary) rounds.hurry();
     this.#wasPrimary = actsForGroup;
     rounds.startIfDue(async () => {
       this.#verifiedLogin = actsForGroup ? this.#rotate() : undefined;
       await (this.#verifiedLogin ?? this.#recordPassword());
-      return INTERVAL_MS;
+      return CHECK_INTERVAL_MS;
     });
   }
 
   /**
-   * Opens a root session for another task, after a running rotation has ended. If the latest round
-   * failed, this throws the same error without a login attempt, which could lock the account.
+   * Opens a root session for another task, after any running password rotation has ended. If the
+   * latest rotation failed, this throws that error again without trying to log in, because repeated
+   * failed logins could lock the account.
    * @throws SqlError
    */
   async openSession(): Promise<Session> {

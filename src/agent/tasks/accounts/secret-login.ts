@@ -19,9 +19,10 @@ import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysq
 /**
  * The passwords that a Secret has held, oldest first. The list is stored on the data volume.
  *
- * If the current password appears twice, it must be set again even though a login with it succeeds.
- * It may be only the account's secondary password, which will be discarded. Or it may have been set
- * outside the binary log, so that a joining member would not get it.
+ * If the current password appears twice in the list, the primary must set it again even though a
+ * login with it succeeds. That password may be only the account's secondary password, which will be
+ * discarded. Or it may have been set without binary logging, so that a joining member would not
+ * receive it.
  */
 export type PasswordHistory = {
   readonly read: () => Promise<readonly string[]>;
@@ -51,13 +52,13 @@ type SecretLoginOptions = Account & {
   readonly log: Logger;
 };
 
-const HISTORY_LENGTH = 5;
-/** How long a refused password is not tried again. Repeated failed logins can lock an account. */
+const MAX_HISTORY_LENGTH = 5;
+/** The delay before a refused password is retried, as failed logins can lock an account. */
 const RETRY_AFTER_REFUSAL_MS = 10 * 60_000;
 
 export class SecretLogin {
   readonly #options: SecretLoginOptions;
-  /** The last password that the server refused, and until when it is not tried again. */
+  /** The last password that the server refused, and the earliest time to try it again. */
   #refused:
     | { readonly password: string; readonly until: number; readonly error: unknown }
     | undefined;
@@ -109,7 +110,7 @@ export class SecretLogin {
     const password = login.password.reveal();
     const known = await history.read();
     if (known.at(-1) === password) return known;
-    const all = [...withoutDuplicates(known), password].slice(-HISTORY_LENGTH);
+    const all = [...withoutDuplicates(known), password].slice(-MAX_HISTORY_LENGTH);
     await history.write(all);
     return all;
   }
@@ -138,7 +139,9 @@ export class SecretLogin {
     }
   }
 
-  /** Logs in with `login` and sets `password`. False if the server refuses either of them. */
+  /**
+   * Logs in with `login` and sets `password`. False if the login or the new password is refused.
+   */
   async #logInAndSetPassword(login: Login, password: Secret): Promise<boolean> {
     const session = await this.#options.open(login).catch((error: unknown) => {
       if (sqlErrno(error) === ACCESS_DENIED) return undefined;

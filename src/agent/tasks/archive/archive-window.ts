@@ -16,10 +16,11 @@ import { getText } from "../../../objectstore/records.ts";
 import type { ArchiveLocation } from "./archive-writer.ts";
 
 /**
- * True if the backup contains all transactions up to the gap. Markers that release 696730c wrote
- * have no GTID set, so those are compared by time. Pure.
+ * True if the backup contains all transactions up to the gap in the binary log archive. The two
+ * arguments are small records in the storage. Records that release 696730c wrote have no GTID set,
+ * so their times are compared instead.
  */
-export function reachesPastGap(backup: Marker, gap: Marker | undefined): boolean {
+export function isBackupAfterGap(backup: Marker, gap: Marker | undefined): boolean {
   if (gap === undefined) return true;
   if (gap.gtids === undefined || backup.gtids === undefined) {
     return Date.parse(backup.until) >= Date.parse(gap.until);
@@ -28,11 +29,13 @@ export function reachesPastGap(backup: Marker, gap: Marker | undefined): boolean
 }
 
 export class BackupFinder {
-  /** Caches the catalog entries, which never change. */
+  /** Caches the backup catalog, which has one immutable entry for each stored backup. */
   #entries = new Map<string, CatalogEntry>();
 
   /**
-   * Returns the time of the oldest usable backup; undefined if there is none. @throws StoreError
+   * Returns the time of the oldest backup from which the archived binary logs continue without a
+   * gap. Returns undefined if there is no such backup.
+   * @throws StoreError
    */
   async findOldest(
     location: ArchiveLocation,
@@ -46,17 +49,18 @@ export class BackupFinder {
     await this.#readCatalog(location, signal);
     const usable = [...this.#entries]
       .filter(([, entry]) => entry.epoch === epoch)
-      .filter(([, entry]) => reachesPastGap(entry, gap) && reachesPastGap(entry, pruned))
+      .filter(([, entry]) => isBackupAfterGap(entry, gap) && isBackupAfterGap(entry, pruned))
       .sort(([, a], [, b]) => Date.parse(a.until) - Date.parse(b.until));
     for (const [key, { until }] of usable) {
       const manifests = await listKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
       if (manifests.length > 0) return until;
     }
-    // Backups of release 696730c have no catalog entry until the next backup fills the catalog.
-    // Until then, only this marker shows that one exists.
+    // A backup that release 696730c took has no catalog entry until the next backup adds the
+    // missing entries. Until then, only the storage object named "backup" shows that such a backup
+    // exists.
     const newest = parseMarker(await getText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
-    return isOld && reachesPastGap(newest, gap) ? newest.until : undefined;
+    return isOld && isBackupAfterGap(newest, gap) ? newest.until : undefined;
   }
 
   async #readCatalog({ root, store }: ArchiveLocation, signal: AbortSignal): Promise<void> {

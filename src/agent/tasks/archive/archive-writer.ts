@@ -1,5 +1,7 @@
-// Uploads one server's binary logs to one epoch of the archive, and records checkpoints. It reads
-// the log files from the data volume, and queries the server only for positions and GTID sets.
+// Uploads one server's binary logs to the archive folder of one epoch (one unbroken transaction
+// history). It also stores checkpoints, which record up to which time and GTID set the archive is
+// complete. It reads the log files from the data volume, and queries the server only for log
+// positions and GTID sets.
 
 import { open, stat } from "node:fs/promises";
 import {
@@ -8,14 +10,14 @@ import {
   buildLogBegin,
   type Checkpoint,
   chunkName,
+  groupKeysIntoLogs,
   logId,
   logName,
   logsFolder,
-  parseBegin,
   parseCheckpoint,
-  parseEnd,
+  parseLogBegin,
+  parseLogEnd,
   parseMarker,
-  readListing,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { fileOf, previousGtids, readLogPosition } from "../../../mysql/binlog/binary-logs.ts";
@@ -36,13 +38,16 @@ export type ArchiveLocation = {
   readonly intervalMs: number;
 };
 
-/** The server's state at one poll. */
-export type Sample = {
+/** The server's binary log position and executed GTID set at one point in time. */
+export type PositionSample = {
   /** The time in milliseconds since 1970, taken before the other fields were read. */
   readonly at: number;
   /** The executed GTID set; undefined if the server still had transactions to apply. */
   readonly gtids: string | undefined;
-  /** The current log and its size, read after `gtids`. */
+  /**
+   * The sequence number of the current binary log. `position` is its size. Both are read after
+   * `gtids`.
+   */
   readonly number: number;
   readonly position: number;
 };
@@ -54,7 +59,7 @@ type WriterOptions = Uses<"clock" | "log"> & {
   readonly signal: AbortSignal;
 };
 
-const CHUNK_BYTES = 8 << 20;
+const MAX_CHUNK_BYTES = 8 << 20;
 
 export class ArchiveWriter {
   readonly epoch: string;
@@ -63,7 +68,7 @@ export class ArchiveWriter {
   /** The log that is being uploaded, and how many of its bytes are stored. */
   #log = { folder: "", number: 0, stored: 0 };
   #checkpoint: Checkpoint | undefined;
-  #beforeLog: string | undefined;
+  #gtidsBeforeCurrentLog: string | undefined;
 
   constructor(options: WriterOptions) {
     this.#options = options;
@@ -71,39 +76,43 @@ export class ArchiveWriter {
     this.#epochFolder = logsFolder(options.location.root, options.epoch);
   }
 
-  /** The newest checkpoint in the storage. */
+  /** The newest stored checkpoint: the time and GTID set up to which the archive is complete. */
   get checkpoint(): Checkpoint | undefined {
     return this.#checkpoint;
   }
 
-  /** The GTID set that precedes the log being uploaded. The archive no longer needs older logs. */
-  get beforeLog(): string | undefined {
-    return this.#beforeLog;
+  /**
+   * The Previous_gtids set of the binary log that is being uploaded. All older logs are archived.
+   */
+  get gtidsBeforeCurrentLog(): string | undefined {
+    return this.#gtidsBeforeCurrentLog;
   }
 
   /**
-   * Resumes where the archive ends. A new primary starts with its newest log whose preceding
-   * transactions are all archived, so that it overlaps the previous primary's logs. If it has no
-   * such log, it records a gap.
+   * Chooses the binary log at which uploading starts. If this server wrote the archive's last log,
+   * that upload resumes. A new primary starts with its newest log whose preceding transactions are
+   * all archived, so that its logs overlap the previous primary's. If the server has no such log,
+   * this method records a gap in the archive.
    */
   async start(session: Session): Promise<void> {
     const { clock, log, location: { store }, signal } = this.#options;
     this.#checkpoint = parseCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
     const keys = await listKeys(store, `${this.#epochFolder}/`, signal);
-    const archived = readListing(this.#epochFolder, keys);
+    const archived = groupKeysIntoLogs(this.#epochFolder, keys);
     const { number: current, numbers, server } = await readLogPosition(session);
     const last = archived.at(-1);
-    const begin = last && parseBegin(await this.#read(`${last.folder}/begin.json`));
+    const begin = last && parseLogBegin(await this.#read(`${last.folder}/begin.json`));
     const isOwn = last?.isClosed === false && server.startsWith(last.server) &&
       numbers.includes(last.number);
-    // A clone keeps the server's UUID and restarts the log numbers at 1, so also compare GTID sets.
+    // Also compare GTID sets to recognise the log. After a clone, the server has the same UUID but
+    // numbers its binary logs from 1 again.
     if (isOwn && begin?.previous === await previousGtids(session, last.number)) {
       this.#log = { folder: last.folder, number: last.number, stored: storedBytes(last) };
-      this.#beforeLog = begin.previous;
+      this.#gtidsBeforeCurrentLog = begin.previous;
       return;
     }
     const closed = archived.findLast(({ isClosed }) => isClosed);
-    const end = closed && parseEnd(await this.#read(`${closed.folder}/end.json`));
+    const end = closed && parseLogEnd(await this.#read(`${closed.folder}/end.json`));
     const known = [this.#checkpoint?.gtids, begin?.previous, end?.after]
       .filter((set) => set !== undefined);
     const covered = new GtidSet(known.join(","));
@@ -121,7 +130,7 @@ export class ArchiveWriter {
   }
 
   /** Uploads the rest of every log before number `current`, and marks each one as complete. */
-  async closeLogsBefore(session: Session, current: number): Promise<void> {
+  async finishLogsBefore(session: Session, current: number): Promise<void> {
     while (this.#log.number < current) {
       const { folder, number } = this.#log;
       const bytes = await this.#sendRest();
@@ -132,10 +141,10 @@ export class ArchiveWriter {
   }
 
   /**
-   * Call after the server has exited. Uploads the rest of the log, and stores the last sample as a
-   * checkpoint unless a new primary has already stored a later one.
+   * Uploads the rest of the binary log after mysqld has exited. Then stores `sample`, the last
+   * position read from the server, as a checkpoint, unless a new primary has stored a later one.
    */
-  async finish(sample: Sample | undefined): Promise<void> {
+  async finish(sample: PositionSample | undefined): Promise<void> {
     await this.#sendRest();
     const newest = parseMarker(await this.#read(`${this.#epochFolder}/alive`));
     if (sample === undefined || newest && Date.parse(newest.until) >= sample.at) return;
@@ -144,10 +153,11 @@ export class ArchiveWriter {
   }
 
   /**
-   * Uploads the log up to the sample's position, then records the sample as a checkpoint. An idle
-   * server also gets a checkpoint in each interval.
+   * Uploads the binary log up to the given position, then stores a checkpoint with the given time
+   * and GTID set. Checkpoints are also stored while the server is idle, so that the latest
+   * restorable time keeps advancing.
    */
-  async store({ at, gtids, number, position }: Sample): Promise<void> {
+  async store({ at, gtids, number, position }: PositionSample): Promise<void> {
     const isCurrent = number === this.#log.number;
     if (isCurrent) await this.#send(position);
     if (gtids === undefined) return;
@@ -175,7 +185,7 @@ export class ArchiveWriter {
     await this.#write(`${folder}/begin.json`, begin);
     log.info("archiving a binary log", { folder });
     this.#log = { folder, number, stored: 0 };
-    this.#beforeLog = previous;
+    this.#gtidsBeforeCurrentLog = previous;
   }
 
   /** Uploads the rest of a log that the server no longer writes to. Returns the log's size. */
@@ -192,7 +202,7 @@ export class ArchiveWriter {
     const { location: { key, store }, signal } = this.#options;
     const log = this.#log;
     while (log.stored < until) {
-      const to = Math.min(until, log.stored + CHUNK_BYTES);
+      const to = Math.min(until, log.stored + MAX_CHUNK_BYTES);
       const data = Buffer.allocUnsafe(to - log.stored);
       const file = await open(this.#path);
       const { bytesRead } = await file.read(data, 0, data.length, log.stored)
@@ -224,8 +234,8 @@ export class ArchiveWriter {
 }
 
 /**
- * Counts the stored bytes only up to the first missing range, so that a lost chunk is uploaded
- * again.
+ * Returns how many bytes of a binary log are in the archive. The count stops at the first missing
+ * chunk, so that this chunk is uploaded again.
  */
 function storedBytes({ chunks }: ArchivedLog): number {
   return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, 0);

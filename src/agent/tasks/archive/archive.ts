@@ -1,8 +1,8 @@
 // Archives the primary's binary logs for point-in-time recovery, and reports the recovery window.
-// The archive is at most one interval behind the primary.
+// The archive is at most spec.archive.intervalSeconds behind the primary.
 //
-// Each round uploads only up to the position that the previous round read, because newer bytes may
-// not be synced to disk yet and could be lost in a crash.
+// Each run of this task uploads only up to the log position that the previous run read. Newer bytes
+// may not be synced to disk yet, and could be lost in a crash.
 
 import {
   epochOf,
@@ -21,34 +21,37 @@ import { getText } from "../../../objectstore/records.ts";
 import type { Uses } from "../../context.ts";
 import type { TaskReport } from "../../publish/report.ts";
 import { BackupFinder } from "./archive-window.ts";
-import { type ArchiveLocation, ArchiveWriter, type Sample } from "./archive-writer.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import { type ArchiveLocation, ArchiveWriter, type PositionSample } from "./archive-writer.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 export type { ArchiveLocation } from "./archive-writer.ts";
 
 type ArchiveOptions = Uses<"clock" | "log"> & {
   /**
-   * Opens the archive's storage; undefined if the spec has no archive. @throws if it is unusable
+   * Opens the archive's storage. Resolves to undefined if the Cluster has no spec.archive.
+   * @throws if the storage is unusable
    */
   readonly place: () => Promise<ArchiveLocation | undefined>;
   readonly openSession: () => Promise<Session>;
   /** Whether the server's process exists. */
   readonly isRunning: () => Promise<boolean>;
   readonly dataDirectory: string;
-  /** Called with the time of each stored checkpoint, in milliseconds since 1970. */
+  /** Called with the time up to which the archive is now complete, in milliseconds since 1970. */
   readonly reached: (until: number) => void;
 };
 
-const RETRY_MS = 5_000;
-const POLL_MS = 500;
+const RETRY_DELAY_MS = 5_000;
+const IDLE_POLL_INTERVAL_MS = 500;
 /**
- * The published window advances only this often, because each change is a write to the API server.
+ * How often the recovery window in the instance report advances. The interval is long because each
+ * change causes a write to the API server.
  */
-const PUBLISH_MS = 60_000;
-/** The archive counts as lagging when a checkpoint is this much later than one interval. */
-const LAG_MS = 30_000;
+const WINDOW_PUBLISH_INTERVAL_MS = 60_000;
+/** The archive is reported as lagging when its next checkpoint is overdue by this much. */
+const MAX_CHECKPOINT_LAG_MS = 30_000;
 /**
- * The timeout of the final upload. A terminating agent has only a few seconds more than its server.
+ * The timeout of the last binary log upload at shutdown. It is short because the agent is killed a
+ * few seconds after mysqld.
  */
 const FINAL_UPLOAD_TIMEOUT_MS = 5_000;
 
@@ -62,11 +65,11 @@ export class LogArchive implements Task {
   #session: Session | undefined;
   #writer: ArchiveWriter | undefined;
   /**
-   * True if the writer must be restarted: it has failed, or the server has lost the primary role
-   * since it started and may have been cloned.
+   * True if the ArchiveWriter must be replaced. Either it has failed, or the server has lost the
+   * primary role since the writer started, and may have been cloned meanwhile.
    */
   #isWriterStale = false;
-  #sample: Sample | undefined;
+  #sample: PositionSample | undefined;
   #error = "";
   #hasStorageError = false;
   /** Monotonic time by which the next checkpoint must be stored. */
@@ -75,8 +78,8 @@ export class LogArchive implements Task {
   #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
   /**
-   * The GTID set that this agent's last writer uploaded. During a catch-up it is ahead of the
-   * stored checkpoint.
+   * The GTID set that this agent had uploaded when it last stopped archiving. If the agent was
+   * working through a backlog, this set is ahead of the checkpoint in the storage.
    */
   #uploaded: { readonly epoch: string; readonly gtids: string } | undefined;
 
@@ -104,11 +107,14 @@ export class LogArchive implements Task {
   }
 
   /**
-   * Returns the transactions that are safely archived, so that this server's logs of them are not
-   * needed, even after a failover. Undefined if unknown. @throws if the storage cannot be read
+   * Returns the GTID set that is safely in the archive, or undefined if that is unknown. The
+   * archive does not need this server's binary logs for these transactions, even after a failover.
+   * @throws if the storage cannot be read
    */
   async readArchived(history: History | undefined): Promise<string | undefined> {
-    if (this.#writer !== undefined && !this.#isWriterStale) return this.#writer.beforeLog;
+    if (this.#writer !== undefined && !this.#isWriterStale) {
+      return this.#writer.gtidsBeforeCurrentLog;
+    }
     const epoch = epochOf(history);
     const location = epoch === undefined ? undefined : await this.#options.place();
     if (epoch === undefined || location === undefined) return undefined;
@@ -125,7 +131,7 @@ export class LogArchive implements Task {
   }
 
   poll(
-    { archiveRole: role, cluster }: Pick<TaskView, "archiveRole" | "cluster">,
+    { archiveRole: role, cluster }: Pick<TaskInput, "archiveRole" | "cluster">,
     rounds: TaskRounds,
   ): void {
     if (role === "primary" && !this.#isPrimary) this.#resetStatus();
@@ -138,7 +144,7 @@ export class LogArchive implements Task {
     });
   }
 
-  /** Uploads the rest if the server has exited, and stops. */
+  /** Uploads the rest of the binary log if mysqld has exited, then stops archiving. */
   async close(): Promise<void> {
     const limit = startDeadline(this.#options.clock, FINAL_UPLOAD_TIMEOUT_MS);
     limit.signal.addEventListener("abort", () => this.#stop.abort());
@@ -149,7 +155,8 @@ export class LogArchive implements Task {
   }
 
   /**
-   * Resets the status on becoming the primary, because another member may have archived meanwhile.
+   * Clears the reported archive status when this member becomes the primary. The old status is
+   * outdated, because another member may have archived meanwhile.
    */
   #resetStatus(): void {
     this.#error = "";
@@ -159,11 +166,14 @@ export class LogArchive implements Task {
     this.#window = undefined;
   }
 
-  /** The final upload after mysqld has exited. A primary's last writes may exist nowhere else. */
+  /**
+   * Uploads the rest of the binary log after mysqld has exited. A primary's last writes may exist
+   * on no other member.
+   */
   async #finalUpload(): Promise<number> {
     const { isRunning, log } = this.#options;
     const writer = this.#writer;
-    if (writer === undefined || await isRunning()) return POLL_MS;
+    if (writer === undefined || await isRunning()) return IDLE_POLL_INTERVAL_MS;
     try {
       await writer.finish(this.#sample);
     } catch (error) {
@@ -174,7 +184,7 @@ export class LogArchive implements Task {
 
   async #release(): Promise<number> {
     const location = this.#location;
-    const { beforeLog: gtids, epoch = "" } = this.#writer ?? {};
+    const { gtidsBeforeCurrentLog: gtids, epoch = "" } = this.#writer ?? {};
     if (gtids !== undefined) this.#uploaded = { epoch, gtids };
     this.#writer = undefined;
     this.#sample = undefined;
@@ -182,39 +192,39 @@ export class LogArchive implements Task {
     this.#session?.close();
     this.#session = undefined;
     await location?.store.close();
-    return POLL_MS;
+    return IDLE_POLL_INTERVAL_MS;
   }
 
   async #round(history: History | undefined): Promise<number> {
     const { clock, log, openSession, place: openLocation } = this.#options;
     const epoch = epochOf(history);
-    if (epoch === undefined) return RETRY_MS;
+    if (epoch === undefined) return RETRY_DELAY_MS;
     try {
-      // A failed writer is released only now, because #finalUpload may have needed it. Reopening
-      // the storage rereads its credentials.
+      // Discard a failed ArchiveWriter here and not at the time of the failure, because
+      // #finalUpload may need it in between. Reopening the storage also rereads its credentials.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
       this.#isWriterStale = false;
       this.#location ??= await openLocation();
       if (this.#location === undefined) return 60_000;
       this.#checkpointDeadline = Math.min(
         this.#checkpointDeadline,
-        clock.monotonic() + this.#location.intervalMs + LAG_MS,
+        clock.monotonic() + this.#location.intervalMs + MAX_CHECKPOINT_LAG_MS,
       );
       if (this.#session?.broken !== false) this.#session = await openSession();
       await this.#archive(this.#location, this.#session, epoch);
-      return this.#location.intervalMs * 0.4; // two rounds fit into one interval
+      return this.#location.intervalMs * 0.4; // two uploads fit into one archive interval
     } catch (error) {
       this.#isWriterStale = true;
-      // Keep reporting the first error, because later ones differ in detail and each change is a
-      // write to the API server. Only a storage error replaces it, because the user has to fix
-      // that.
+      // Keep reporting the first error. Later errors differ in detail, and each change of the
+      // message causes a write to the API server. The exception is the first storage error, which
+      // replaces another kind of error because the user has to fix it.
       const isStorageError = error instanceof StoreError;
-      if (this.#error !== "" && (this.#hasStorageError || !isStorageError)) return RETRY_MS;
+      if (this.#error !== "" && (this.#hasStorageError || !isStorageError)) return RETRY_DELAY_MS;
       this.#hasStorageError = isStorageError;
       this.#error = describeError(error);
       log.warn("cannot archive the binary logs", { err: this.#error });
       this.#publishWindow(epoch, { isUrgent: true });
-      return RETRY_MS;
+      return RETRY_DELAY_MS;
     }
   }
 
@@ -231,7 +241,7 @@ export class LogArchive implements Task {
     const at = clock.now();
     const gtids = await readCaughtUpGtids(session);
     const { number, position } = await readLogPosition(session);
-    await this.#writer.closeLogsBefore(session, number);
+    await this.#writer.finishLogsBefore(session, number);
     const previous = this.#sample;
     this.#sample = { at, gtids, number, position };
     if (previous === undefined) return;
@@ -242,7 +252,7 @@ export class LogArchive implements Task {
       this.#oldestBackup = { time, readAt: clock.monotonic() };
     }
     this.#archivedUntil = Date.parse(this.#writer.checkpoint.until);
-    this.#checkpointDeadline = clock.monotonic() + location.intervalMs + LAG_MS;
+    this.#checkpointDeadline = clock.monotonic() + location.intervalMs + MAX_CHECKPOINT_LAG_MS;
     this.#publishWindow(epoch, { isUrgent: this.#error !== "" });
     if (this.#error !== "") log.info("binary log archiving has resumed");
     this.#error = "";
@@ -256,7 +266,7 @@ export class LogArchive implements Task {
     const oldest = this.#oldestBackup?.time;
     const earliest = oldest !== undefined && oldest <= latest ? oldest : undefined;
     const isCurrent = before?.epoch === epoch && before.earliest === earliest &&
-      Math.abs(this.#archivedUntil - Date.parse(before.latest)) < PUBLISH_MS;
+      Math.abs(this.#archivedUntil - Date.parse(before.latest)) < WINDOW_PUBLISH_INTERVAL_MS;
     if (isCurrent && !isUrgent) return;
     this.#window = { epoch, latest, ...(earliest !== undefined && { earliest }) };
   }

@@ -11,19 +11,22 @@ import { addressOf, isCoordinatingPrimary, isOnline, primariesOf } from "../../d
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
 import { openPeer, type PeerOptions } from "../../observe/peers.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type ErrantOptions = PeerOptions & Uses<"identity" | "log"> & {
+export type ErrantObserverOptions = PeerOptions & Uses<"identity" | "log"> & {
   readonly local: Pick<LocalObserver, "session">;
 };
 
-const INTERVAL_MS = 30_000;
-/** A secondary can commit a transaction before the primary does, but not by this long. */
-const CONFIRM_MS = 10_000;
+const CHECK_INTERVAL_MS = 30_000;
+/**
+ * The delay before a suspected errant transaction is checked again. A secondary can commit a normal
+ * transaction slightly before the primary does, but not this much earlier.
+ */
+const RECHECK_DELAY_MS = 10_000;
 
 export class ErrantObserver implements Task {
   readonly name = "errant-transactions";
-  readonly #options: ErrantOptions;
+  readonly #options: ErrantObserverOptions;
   readonly #failure = new RepeatedFailure(
     "comparing the GTID set with the primary's",
     "Until it succeeds, errant transactions go unnoticed",
@@ -32,17 +35,20 @@ export class ErrantObserver implements Task {
   /** The local transactions that the primary lacked at the previous check. */
   #suspects = "";
 
-  constructor(options: ErrantOptions) {
+  constructor(options: ErrantObserverOptions) {
     this.#options = options;
   }
 
   get findings(): readonly Finding[] {
-    const errant = this.#isConfirmed ? [describeErrant(this.#options.identity.podName)] : [];
+    const errant = this.#isConfirmed
+      ? [errantTransactionsFinding(this.#options.identity.podName)]
+      : [];
     return [...errant, ...this.#failure.findings];
   }
 
-  poll({ local }: TaskView, rounds: TaskRounds): void {
-    // Outside the group the state Diverged reports the same.
+  poll({ local }: TaskInput, rounds: TaskRounds): void {
+    // Check only ONLINE secondaries. A member outside the group reports its errant transactions
+    // with the reason "Diverged".
     const member = local.server === "up" && isOnline(local.member) ? local.member : undefined;
     const [primary] = member === undefined || isCoordinatingPrimary(member)
       ? []
@@ -64,7 +70,7 @@ export class ErrantObserver implements Task {
       const { executed } = await readData(session);
       primary = await openPeer(address, this.#options);
       const unknown = await readUnknownGtids(primary, executed);
-      if (!isCoordinatingPrimary(await readMember(primary))) return CONFIRM_MS;
+      if (!isCoordinatingPrimary(await readMember(primary))) return RECHECK_DELAY_MS;
       const arrived = await subtractGtids(session, this.#suspects, unknown);
       const isConfirmed = arrived !== this.#suspects;
       if (isConfirmed && !this.#isConfirmed) {
@@ -73,23 +79,24 @@ export class ErrantObserver implements Task {
       this.#failure.succeeded();
       this.#isConfirmed = isConfirmed;
       this.#suspects = unknown;
-      return unknown === "" ? INTERVAL_MS : CONFIRM_MS;
+      return unknown === "" ? CHECK_INTERVAL_MS : RECHECK_DELAY_MS;
     } catch (error) {
       // A lost connection does not count as a failed comparison.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
       log.debug("cannot compare the GTID set with the primary's", { err: describeError(error) });
-      return INTERVAL_MS;
+      return CHECK_INTERVAL_MS;
     } finally {
       primary?.close();
     }
   }
 }
 
-function describeErrant(pod: string): Finding {
+function errantTransactionsFinding(pod: string): Finding {
   return {
     reason: "ErrantTransactions",
     message: "This member is ONLINE but has transactions that the primary lacks, so its rows may " +
       `differ; the agent's log has the GTIDs. Do not switch over to it. Delete the Pod ${pod}: ` +
-      "the member then returns as Diverged, with a plan that saves them and clones the primary",
+      "the member then returns as Diverged, with a recovery plan that saves those transactions " +
+      "and clones the primary",
   };
 }

@@ -1,5 +1,5 @@
-// Reports variables of the local server that SET GLOBAL or SET PERSIST has changed away from the
-// spec.
+// Warns when a system variable of the local server differs from the Cluster's spec because it was
+// changed with SET GLOBAL or SET PERSIST.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
@@ -11,20 +11,20 @@ import type { Uses } from "../../context.ts";
 import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
 import type { ServerFiles } from "../../observe/pending.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 export type OverrideOptions = Uses<"clock" | "log"> & {
   readonly local: Pick<LocalObserver, "session">;
   readonly serverFiles: ServerFiles;
 };
 
-const INTERVAL_MS = 15_000;
+const CHECK_INTERVAL_MS = 15_000;
 /**
- * A new override is reported only if it lasts this long, because MySQL Shell sets some variables
- * briefly.
+ * A changed variable is reported only if it is still changed after this delay, because MySQL Shell
+ * sets some variables briefly.
  */
-const CONFIRM_MS = 2_000;
-const MAX_FINDINGS = 10;
+const RECHECK_DELAY_MS = 2_000;
+const MAX_REPORTED_VARIABLES = 10;
 
 export class OverrideObserver implements Task {
   readonly name = "setting-overrides";
@@ -44,7 +44,7 @@ export class OverrideObserver implements Task {
     return [...this.#overrides, ...this.#failure.findings];
   }
 
-  poll({ local }: TaskView, rounds: TaskRounds): void {
+  poll({ local }: TaskInput, rounds: TaskRounds): void {
     if (local.server === "up") rounds.startIfDue(() => this.#read());
   }
 
@@ -52,7 +52,7 @@ export class OverrideObserver implements Task {
     const { local, log, serverFiles } = this.#options;
     try {
       const { user = {}, wanted, written } = await serverFiles();
-      if (local.session === undefined) return CONFIRM_MS;
+      if (local.session === undefined) return RECHECK_DELAY_MS;
       const found = describeOverrides({
         variables: await readVariables(local.session),
         written: written.text,
@@ -63,18 +63,19 @@ export class OverrideObserver implements Task {
       this.#failure.succeeded();
       const isStable = found.every((message) => this.#previousMessages.includes(message));
       this.#previousMessages = found;
-      if (!isStable) return CONFIRM_MS;
-      this.#overrides = found.slice(0, MAX_FINDINGS).map((message) => ({
+      if (!isStable) return RECHECK_DELAY_MS;
+      this.#overrides = found.slice(0, MAX_REPORTED_VARIABLES).map((message) => ({
         reason: "SettingOverridden",
         message,
       }));
     } catch (error) {
-      // The loop reports a lost connection, so only SQL errors count here.
+      // Record only SQL errors as failures of this task. The agent's main loop already reports a
+      // lost connection.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
       log.debug("cannot compare the server's variables with the spec", {
         err: describeError(error),
       });
     }
-    return INTERVAL_MS;
+    return CHECK_INTERVAL_MS;
   }
 }

@@ -5,33 +5,46 @@
 // after that member has caught up with the other. Replicated DDL then shows up as a change on one
 // of the members, whereas a real difference stays the same.
 
-import { type Checksums, keyOf, objectOf, type SchemaObject } from "../../../mysql/schemas.ts";
+import {
+  type Checksums,
+  keyOf,
+  parseObjectKey,
+  type SchemaObject,
+} from "../../../mysql/schemas.ts";
 
 /** One of the two members that are being compared. */
-export type Side = {
+export type ComparedMember = {
   readonly read: (only?: readonly SchemaObject[]) => Promise<Checksums>;
   /** Waits until this member has applied all transactions that the other member has now. */
   readonly catchUp: () => Promise<void>;
 };
 
+/**
+ * A schema object that exists only locally ("own"), only on the peer ("peer"), or on both members
+ * with different definitions ("both").
+ */
 export type Difference = SchemaObject & { readonly on: "own" | "peer" | "both" };
 
-/** The most objects that a message names. One more is returned, to show that there are more. */
-const MAX_NAMED = 5;
-const MAX_SUSPECTS = 50;
 /**
- * How often suspects are reread. An object that is being created and dropped in a loop survives one
- * reread with a probability of at most 1 in 4.
+ * The maximum number of schema objects named in the warning. findDifferences returns one extra
+ * object, so that the warning can end with "and more".
  */
-const REREADS = 12;
+const MAX_OBJECTS_IN_MESSAGE = 5;
+const MAX_OBJECTS_TO_CONFIRM = 50;
+/**
+ * How many times an object that seems to differ is reread before it is reported. An object that an
+ * application keeps creating and dropping passes one reread with a probability of at most 1 in 4.
+ */
+const CONFIRMATION_READS = 12;
 
 /**
- * Returns the first few confirmed differences, sorted. `known` is the previous result, whose
- * entries stay confirmed until both members are seen to agree. `pause` precedes each reread.
- * @throws the errors of `own` and `peer`
+ * Returns the first few schema objects that are confirmed to differ, sorted. `known` is the result
+ * of the previous comparison. Its objects stay confirmed until they are equal on both members.
+ * `pause` is awaited before each reread.
+ * @throws if reading from either member fails
  */
 export async function findDifferences(
-  { own, peer }: { own: Side; peer: Side },
+  { own, peer }: { own: ComparedMember; peer: ComparedMember },
   known: readonly Difference[],
   pause: () => Promise<void>,
 ): Promise<Difference[]> {
@@ -41,26 +54,29 @@ export async function findDifferences(
   const differing = [...new Set([...localChecksums.keys(), ...peerChecksums.keys()])]
     .filter((key) => localChecksums.get(key) !== peerChecksums.get(key)).sort();
   const kept = known.map(keyOf).filter((key) => differing.includes(key));
-  // With many suspects, a second full read removes the objects that a running migration has
-  // changed. Otherwise those could displace a real difference from the list.
+  // If many objects differ, read all checksums again and drop the objects that a running migration
+  // has changed meanwhile. Otherwise those objects could push a real difference off the list.
   let suspects = differing.filter((key) => !kept.includes(key));
-  if (suspects.length > MAX_SUSPECTS) {
+  if (suspects.length > MAX_OBJECTS_TO_CONFIRM) {
     await own.catchUp();
     suspects = unchanged(suspects, localChecksums, await own.read());
   }
-  suspects = withoutNestedObjects(suspects, kept).slice(0, MAX_SUSPECTS);
-  for (let reread = 0; reread < REREADS && suspects.length > 0; reread++) {
-    const objects = suspects.map(objectOf);
+  suspects = withoutNestedObjects(suspects, kept).slice(0, MAX_OBJECTS_TO_CONFIRM);
+  for (let reread = 0; reread < CONFIRMATION_READS && suspects.length > 0; reread++) {
+    const objects = suspects.map(parseObjectKey);
     await pause();
     await own.catchUp();
     suspects = unchanged(suspects, localChecksums, await own.read(objects));
     await peer.catchUp();
     suspects = unchanged(suspects, peerChecksums, await peer.read(objects));
   }
-  return withoutNestedObjects([...kept, ...suspects].sort(), []).slice(0, MAX_NAMED + 1).map((
+  return withoutNestedObjects([...kept, ...suspects].sort(), []).slice(
+    0,
+    MAX_OBJECTS_IN_MESSAGE + 1,
+  ).map((
     key,
   ) => ({
-    ...objectOf(key),
+    ...parseObjectKey(key),
     on: !peerChecksums.has(key) ? "own" : !localChecksums.has(key) ? "peer" : "both",
   }));
 }
@@ -72,18 +88,18 @@ function unchanged(keys: readonly string[], before: Checksums, now: Checksums): 
 /** Removes the objects whose database is itself listed in `keys` or `others`. */
 function withoutNestedObjects(keys: readonly string[], others: readonly string[]): string[] {
   const databases = new Set(
-    [...keys, ...others].map(objectOf).filter(({ kind }) => kind === "database")
+    [...keys, ...others].map(parseObjectKey).filter(({ kind }) => kind === "database")
       .map(({ schema }) => schema),
   );
   return keys.filter((key) => {
-    const { kind, schema } = objectOf(key);
+    const { kind, schema } = parseObjectKey(key);
     return kind === "database" || !databases.has(schema);
   });
 }
 
 /**
- * Builds the finding's message; undefined if no peer differs. Peers with the same differences are
- * listed together.
+ * Builds the message of the SchemasDiffer warning. Returns undefined if no peer differs. Peers with
+ * the same differences are listed together.
  */
 export function describeDifferences(
   own: string,
@@ -101,9 +117,12 @@ export function describeDifferences(
       peer: `on ${others} but not on ${own}`,
       both: `defined differently on ${own} and on ${others}`,
     };
-    const byPlace = Map.groupBy(differences.slice(0, MAX_NAMED), ({ on }) => places[on]);
+    const byPlace = Map.groupBy(
+      differences.slice(0, MAX_OBJECTS_IN_MESSAGE),
+      ({ on }) => places[on],
+    );
     const named = [...byPlace].map(([place, list]) => `${place}: ${list.map(nameOf).join(", ")}`);
-    return differences.length > MAX_NAMED ? [...named, "and more"] : named;
+    return differences.length > MAX_OBJECTS_IN_MESSAGE ? [...named, "and more"] : named;
   });
   if (clauses.length === 0) return undefined;
   return `schemas differ between members that have applied the same transactions (${

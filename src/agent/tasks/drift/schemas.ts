@@ -6,10 +6,10 @@ import type { Finding } from "../../../api/agent/findings.ts";
 import { ordinalOf } from "../../../api/names.ts";
 import { type MemberFacts, readMember } from "../../../mysql/queries.ts";
 import {
-  prepareForSchemas,
+  prepareChecksumSession,
   readChecksums,
   readDdlCount,
-  readDigest,
+  readSchemaDigest,
   waitForTransactions,
 } from "../../../mysql/schemas.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
@@ -21,12 +21,12 @@ import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
 import { openPeer, type PeerOptions } from "../../observe/peers.ts";
 import {
+  type ComparedMember,
   describeDifferences,
   type Difference,
   findDifferences,
-  type Side,
 } from "./schema-difference.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 export type SchemaOptions = PeerOptions & Uses<"identity" | "log"> & {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
@@ -34,28 +34,30 @@ export type SchemaOptions = PeerOptions & Uses<"identity" | "log"> & {
 
 /** Another member that is ONLINE. */
 type Peer = { readonly pod: string; readonly address: string; readonly uuid: string };
-/** The local server's session, version and cached digests during one round. */
-type LocalSide = {
+/** The local server's session, version and cached schema digests during one comparison. */
+type LocalSchemaReader = {
   readonly session: Session;
   readonly version: string;
   readonly digests: Map<string, string>;
 };
 
-const POLL_MS = 5_000;
+const DDL_POLL_INTERVAL_MS = 5_000;
 /**
- * The time between comparisons while the primary runs no DDL. It can be long, because only a
- * writable member can run DDL that the other members do not get.
+ * The interval between schema comparisons while the primary runs no DDL. It can be long, because
+ * the secondaries are read-only, so only DDL on the primary can create a difference.
  */
-const QUIET_INTERVAL_MS = 300_000;
+const LONG_COMPARE_INTERVAL_MS = 300_000;
 /**
- * The time between comparisons while schemas differ, after a failure, or with several primaries.
+ * The interval between schema comparisons while schemas differ, after a failed comparison, or in a
+ * group with several primaries.
  */
-const SHORT_INTERVAL_MS = 30_000;
+const SHORT_COMPARE_INTERVAL_MS = 30_000;
 /**
- * The delay after a comparison is at least this many times its read time, to limit the server load.
+ * To limit the load on the server, the delay after a schema comparison is at least this many times
+ * as long as reading the local schemas took.
  */
-const DELAY_FACTOR = 50;
-const REREAD_PAUSE_MS = 100;
+const MIN_DELAY_TO_READ_TIME_RATIO = 50;
+const AVERAGE_REREAD_DELAY_MS = 100;
 
 export class SchemaObserver implements Task {
   readonly name = "schema-comparison";
@@ -65,8 +67,8 @@ export class SchemaObserver implements Task {
     "Until it succeeds, a difference between them goes unnoticed",
   );
   /**
-   * The differences by Pod. An absent member keeps its entry until it returns and is compared
-   * again.
+   * The schema differences from each peer, by Pod name. A peer that has left the group keeps its
+   * entry until it returns and is compared again.
    */
   #differences = new Map<string, readonly Difference[]>();
   #compared = { state: "", until: -Infinity };
@@ -85,8 +87,8 @@ export class SchemaObserver implements Task {
   }
 
   /**
-   * The operator keeps the SchemasDiffer warning, even across failovers, until a primary reports
-   * this.
+   * True if the operator may clear its SchemasDiffer warning. The operator keeps that warning, even
+   * across failovers, until a primary reports that all schemas are equal.
    */
   get schemasEqual(): boolean {
     return this.#canClearWarning && this.findings.length === 0;
@@ -96,7 +98,7 @@ export class SchemaObserver implements Task {
     return { schemasEqual: this.schemasEqual };
   }
 
-  poll({ cluster, local }: TaskView, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
     this.#canClearWarning = false;
     if (local.server !== "up" || !isOnline(local.member)) return;
     const { member } = local;
@@ -131,18 +133,18 @@ export class SchemaObserver implements Task {
     const { clock, local } = this.#options;
     const peers = this.#peersOf(member);
     if (peers.length === 0) this.#failure.succeeded();
-    if (local.session === undefined || peers.length === 0) return POLL_MS;
+    if (local.session === undefined || peers.length === 0) return DDL_POLL_INTERVAL_MS;
     let readMs = 0;
     try {
       const state = [await readDdlCount(local.session), member.viewId, peers.length].join();
       if (state === this.#compared.state && clock.monotonic() < this.#compared.until) {
-        return POLL_MS;
+        return DDL_POLL_INTERVAL_MS;
       }
-      this.#compared = { state, until: clock.monotonic() + SHORT_INTERVAL_MS };
+      this.#compared = { state, until: clock.monotonic() + SHORT_COMPARE_INTERVAL_MS };
       const errors = await local.withSession(async (session) => {
-        await prepareForSchemas(session);
+        await prepareChecksumSession(session);
         const began = clock.monotonic();
-        const digests = new Map([["definitions", await readDigest(session, "definitions")]]);
+        const digests = new Map([["definitions", await readSchemaDigest(session, "definitions")]]);
         readMs = clock.monotonic() - began;
         return await this.#compareAll({ session, version: member.version, digests }, peers);
       });
@@ -152,19 +154,21 @@ export class SchemaObserver implements Task {
       this.#failure.succeeded();
       const writers = member.members.filter(({ role }) => role === "PRIMARY").length;
       const isQuiet = writers === 1 && this.findings.length === 0;
-      this.#compared.until = clock.monotonic() + (isQuiet ? QUIET_INTERVAL_MS : SHORT_INTERVAL_MS);
+      this.#compared.until = clock.monotonic() +
+        (isQuiet ? LONG_COMPARE_INTERVAL_MS : SHORT_COMPARE_INTERVAL_MS);
     } catch (error) {
       // Only SQL errors count as failures. Lag, a lost connection or a leaving member do not.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
       this.#options.log.debug("cannot compare the members' schemas", { err: describeError(error) });
     }
-    return Math.max(POLL_MS, DELAY_FACTOR * readMs);
+    return Math.max(DDL_POLL_INTERVAL_MS, MIN_DELAY_TO_READ_TIME_RATIO * readMs);
   }
 
   /**
-   * Returns the errors of the peers that could not be compared. Their previous results are kept.
+   * Compares the local schemas with every peer's, and returns the errors of the comparisons that
+   * failed. A peer whose comparison failed keeps its previous result.
    */
-  async #compareAll(own: LocalSide, peers: readonly Peer[]): Promise<unknown[]> {
+  async #compareAll(own: LocalSchemaReader, peers: readonly Peer[]): Promise<unknown[]> {
     const published = this.#differences;
     const results = new Map<string, readonly Difference[]>();
     const errors: unknown[] = [];
@@ -175,13 +179,16 @@ export class SchemaObserver implements Task {
         errors.push(error);
       }
     }
-    // Store all results together, so that the message changes only once. After a switchover, `poll`
-    // has replaced the map, so these results are discarded.
+    // Store all results together, so that the warning changes only once. If a switchover happened
+    // meanwhile, poll() has replaced `#differences`, so these results go into a map that is unused.
     for (const [pod, differences] of results) published.set(pod, differences);
     return errors;
   }
 
-  async #compare({ digests, session: own, version }: LocalSide, peer: Peer): Promise<Difference[]> {
+  async #compare(
+    { digests, session: own, version }: LocalSchemaReader,
+    peer: Peer,
+  ): Promise<Difference[]> {
     const { clock } = this.#options;
     const other = await openPeer(peer.address, this.#options);
     try {
@@ -189,20 +196,22 @@ export class SchemaObserver implements Task {
       if (member.uuid !== peer.uuid || !isOnline(member)) {
         throw new Error("the peer has left the group");
       }
-      await prepareForSchemas(other);
+      await prepareChecksumSession(other);
       const depth = member.version === version ? "definitions" : "names";
-      if (!digests.has(depth)) digests.set(depth, await readDigest(own, depth));
-      if (digests.get(depth) === await readDigest(other, depth)) return [];
-      const sideOf = (session: Session, leader: Session): Side => ({
+      if (!digests.has(depth)) digests.set(depth, await readSchemaDigest(own, depth));
+      if (digests.get(depth) === await readSchemaDigest(other, depth)) return [];
+      const asComparedMember = (session: Session, leader: Session): ComparedMember => ({
         read: (only) => readChecksums(session, depth, only),
         catchUp: () => waitForTransactions(session, leader),
       });
       return await findDifferences(
-        { own: sideOf(own, other), peer: sideOf(other, own) },
+        { own: asComparedMember(own, other), peer: asComparedMember(other, own) },
         this.#differences.get(peer.pod) ?? [],
         // A random pause, so that the rereads cannot synchronise with a periodic job.
         () =>
-          new Promise((resume) => clock.setTimer(REREAD_PAUSE_MS * (0.5 + clock.random()), resume)),
+          new Promise((resume) =>
+            clock.setTimer(AVERAGE_REREAD_DELAY_MS * (0.5 + clock.random()), resume)
+          ),
       );
     } finally {
       other.close();

@@ -11,27 +11,28 @@ import { Rounds } from "../../../base/rounds.ts";
 import type { Memory } from "../../../mysql/config/cache-sizes.ts";
 import type { Uses } from "../../context.ts";
 
-type Options = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
+type GrantedResourcesOptions = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
 export type GrantedResources = { readonly memory: Memory; readonly volumeBytes: number };
 
-const INTERVAL_MS = 60_000;
-const RETRY_MS = 10_000;
+const READ_INTERVAL_MS = 60_000;
+const RETRY_DELAY_MS = 10_000;
 /**
  * The size assumed for an emptyDir, so that log retention is not based on the node's whole disk.
  */
-const EMPTY_DIR_BYTES = 10 * 2 ** 30;
+const ASSUMED_EMPTY_DIR_BYTES = 10 * 2 ** 30;
 /**
- * Used until the API server answers. It gives the smallest caches, and no purge based on a guess.
+ * The resources assumed until the API server answers. These values select the smallest cache sizes,
+ * and prevent binary logs from being purged because of a guessed claim size.
  */
-const UNKNOWN: GrantedResources = { memory: { limit: 0 }, volumeBytes: Infinity };
+const FALLBACK_RESOURCES: GrantedResources = { memory: { limit: 0 }, volumeBytes: Infinity };
 
 export class GrantedResourcesObserver {
-  readonly #options: Options;
+  readonly #options: GrantedResourcesOptions;
   readonly #rounds: Rounds;
-  #granted = UNKNOWN;
+  #granted = FALLBACK_RESOURCES;
 
-  constructor(options: Options) {
+  constructor(options: GrantedResourcesOptions) {
     this.#options = options;
     this.#rounds = new Rounds(options.clock);
   }
@@ -45,21 +46,21 @@ export class GrantedResourcesObserver {
   async #read(): Promise<number> {
     const { client, identity: { namespace, podName: name }, log } = this.#options;
     try {
-      // The client has a timeout of its own.
+      // This signal is never aborted, because the API client applies its own timeout.
       const { signal } = new AbortController();
       const pod = await client.of(pods).get({ namespace, name }, signal);
-      if (pod === undefined) return RETRY_MS;
+      if (pod === undefined) return RETRY_DELAY_MS;
       this.#granted = { memory: memoryOf(pod), volumeBytes: await this.#volumeBytes(signal) };
-      return INTERVAL_MS;
+      return READ_INTERVAL_MS;
     } catch (error) {
       log.debug("cannot read the memory limit and the claim size", { err: describeError(error) });
-      return RETRY_MS;
+      return RETRY_DELAY_MS;
     }
   }
 
   async #volumeBytes(signal: AbortSignal): Promise<number> {
     const { client, dataClaim, identity: { namespace, podName } } = this.#options;
-    if (dataClaim === null) return EMPTY_DIR_BYTES;
+    if (dataClaim === null) return ASSUMED_EMPTY_DIR_BYTES;
     const name = dataClaimName(dataClaim, podName);
     const claim = await client.of(persistentVolumeClaims).get({ namespace, name }, signal);
     const size = claim?.status?.capacity?.["storage"] ??
@@ -69,8 +70,8 @@ export class GrantedResourcesObserver {
 }
 
 /**
- * Returns mysqld's memory limit and request. During a resize, it takes the smaller of spec and
- * status.
+ * Returns the memory limit and request of mysqld's container. During an in-place resize the Pod's
+ * spec and status differ, and the smaller value is used.
  */
 export function memoryOf({ spec, status }: Pod): Memory {
   const containers = [...spec.containers, ...status?.containerStatuses ?? []]
@@ -84,7 +85,7 @@ export function memoryOf({ spec, status }: Pod): Memory {
   return { limit: least("limits"), request: least("requests") };
 }
 
-/** Returns undefined for 0, which Kubernetes treats as no limit. */
+/** Converts a Kubernetes quantity to bytes. Returns undefined for 0, which means no limit. */
 function bytesOf(quantity: string | number | undefined): number | undefined {
   return quantityValue(quantity ?? 0) || undefined;
 }

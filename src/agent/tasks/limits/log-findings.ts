@@ -1,51 +1,58 @@
-// Builds the findings about binary log retention, each with its cause and its remedy. Pure.
+// Builds the warnings about binary log retention, each with its cause and its remedy.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
-import { ARCHIVE } from "./log-readers.ts";
+import { ARCHIVE_READER_NAME } from "./log-readers.ts";
 
-const EXPAND_VOLUME = "raise storage in spec.volumeClaimTemplate";
-const GRANT = "Run GRANT BINLOG_ADMIN ON *.* TO mysqlagent on the primary";
+const EXPAND_VOLUME_ADVICE = "raise storage in spec.volumeClaimTemplate";
+const MISSING_PRIVILEGE_MESSAGE =
+  "the agent lacks a privilege, and the password in root's Secret is refused. " +
+  "Run GRANT BINLOG_ADMIN ON *.* TO mysqlagent on the primary";
 
 /** Why a purge failed, by MySQL error number. */
 const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
-  [1045, `the agent lacks a privilege, and the password in root's Secret is refused. ${GRANT}`],
-  [1227, `the agent lacks a privilege, and the password in root's Secret is refused. ${GRANT}`],
+  [1045, MISSING_PRIVILEGE_MESSAGE],
+  [1227, MISSING_PRIVILEGE_MESSAGE],
   [4085, "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait for it, or end its connection"],
 ]);
 
 export function neededLogsPurgedFinding(reader: string): Finding {
-  const consequence = reader === ARCHIVE
-    ? "If the condition Archiving says NoBackup, the archive has a gap: create a Backup"
-    : `If no other member has them, ${reader} rejoins by cloning`;
+  const consequence = reader === ARCHIVE_READER_NAME
+    ? "If the condition Archiving has the reason NoBackup, the archive has a gap: create a Backup"
+    : `If no other member has those logs, ${reader} rejoins by cloning`;
   const message = `the volume was almost full, so binary logs were purged that ${reader} may ` +
-    `still need. ${consequence}. To keep more logs, ${EXPAND_VOLUME}`;
+    `still need. ${consequence}. To keep more logs, ${EXPAND_VOLUME_ADVICE}`;
   return { reason: "BinaryLogsPurged", message };
 }
 
-export function retainedFor(reader: string): Finding {
-  const remedy = reader === ARCHIVE ? "See the condition Archiving" : `Bring ${reader} back`;
-  return retained(
+export function retainedForReaderFinding(reader: string): Finding {
+  const remedy = reader === ARCHIVE_READER_NAME
+    ? "See the condition Archiving"
+    : `Bring ${reader} back`;
+  return logsRetainedFinding(
     `binary logs exceed their share of the volume because ${reader} still needs them. They are ` +
-      `purged when the volume is almost full. ${remedy}, or ${EXPAND_VOLUME}`,
+      `purged when the volume is almost full. ${remedy}, or ${EXPAND_VOLUME_ADVICE}`,
   );
 }
 
 export function retainedBySettingFinding(variable: string): Finding {
-  return retained(
+  return logsRetainedFinding(
     `the volume is almost full, and the agent purges no binary logs because ${variable} is set. ` +
-      `Run PURGE BINARY LOGS on this member and remove that setting, or ${EXPAND_VOLUME}`,
+      `Run PURGE BINARY LOGS on this member and remove that setting, or ${EXPAND_VOLUME_ADVICE}`,
   );
 }
 
-/** `error` is undefined if PURGE succeeded but the server kept some of the logs. */
+/**
+ * Builds the warning that binary logs cannot be purged. `error` is undefined if PURGE BINARY LOGS
+ * succeeded but the server kept some of the logs.
+ */
 export function purgeBlockedFinding(error: unknown): Finding {
   const cause = error === undefined
     ? "a replica or another client is reading the oldest one. Let it catch up, or end its connection"
     : PURGE_ERRORS.get(sqlErrno(error) ?? 0) ?? "see the agent's log on this member";
-  return retained(`binary logs cannot be purged: ${cause}`);
+  return logsRetainedFinding(`binary logs cannot be purged: ${cause}`);
 }
 
-function retained(message: string): Finding {
+function logsRetainedFinding(message: string): Finding {
   return { reason: "BinaryLogsRetained", message };
 }

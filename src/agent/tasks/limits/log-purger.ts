@@ -13,11 +13,11 @@ import {
 } from "../../../mysql/binlog/binary-logs.ts";
 import {
   decideRetention,
+  type LogConsumer,
   type LogFile,
-  type LogReader,
   type RetentionFacts,
 } from "../../../mysql/binlog/retention.ts";
-import { RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
+import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { readVariables } from "../../../mysql/config/variables.ts";
 import type { Uses } from "../../context.ts";
@@ -207,7 +207,7 @@ export class LogPurger implements Task {
    */
   async #rotateRelayLog({ member }: UpState): Promise<void> {
     const { local, volume } = this.#options;
-    if (!isOnline(member) || await volume.relayLogBytes() <= RELAY_LOG_BYTES) return;
+    if (!isOnline(member) || await volume.relayLogBytes() <= MAX_RELAY_LOG_BYTES) return;
     await local.withSession(async (session) => {
       await acquireTaskLock(session, "relay-log");
       const variables = await readVariables(session, ["max_relay_log_size"]);
@@ -224,9 +224,9 @@ async function findOldestNeededLogs(
   session: Session,
   { isInGroup, logs }: RetentionFacts,
   positions: GtidSetsByReader,
-): Promise<LogReader[]> {
+): Promise<LogConsumer[]> {
   const numbers = logs.filter(({ bytes }) => bytes > 0).map(({ number }) => number);
-  const readers: LogReader[] = [];
+  const readers: LogConsumer[] = [];
   for (const [name, has] of positions) {
     const first = has === undefined ? 0 : await findOldestNeededLog(session, numbers, has);
     // If this member is outside the group, keep all logs for such a reader. The purged transactions

@@ -6,10 +6,10 @@ import { readFile } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { type Clock, formatTime } from "../../../base/clock.ts";
 import { OUT_OF_MEMORY } from "../../init/scripts.ts";
-import type { Task, TaskRounds, TaskView } from "../task.ts";
+import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-const INTERVAL_MS = 5_000;
-const REPORTED_MS = 3_600_000;
+const CHECK_INTERVAL_MS = 5_000;
+const WARNING_DURATION_MS = 3_600_000;
 
 export class OutOfMemoryObserver implements Task {
   readonly name = "out-of-memory";
@@ -22,21 +22,24 @@ export class OutOfMemoryObserver implements Task {
     this.#clock = clock;
   }
 
-  poll(_: TaskView, rounds: TaskRounds): void {
+  poll(_: TaskInput, rounds: TaskRounds): void {
     rounds.startIfDue(async () => {
-      // The file exists only after a restart.
+      // The file "restarts" does not exist until mysqld has been restarted once.
       const restarts = await readFile(this.#file, "utf8").catch(() => "");
-      this.findings = deriveOutOfMemory(restarts, this.#clock.now());
-      return INTERVAL_MS;
+      this.findings = outOfMemoryFindings(restarts, this.#clock.now());
+      return CHECK_INTERVAL_MS;
     });
   }
 }
 
-/** Each line of `restarts` holds a time in seconds since 1970 and a cause. Pure. */
-export function deriveOutOfMemory(restarts: string, now: number): Finding[] {
+/**
+ * Returns a warning if mysqld was killed for lack of memory within the last hour. `restarts` has
+ * one line per restart of mysqld, with the Unix time in seconds and the cause.
+ */
+export function outOfMemoryFindings(restarts: string, now: number): Finding[] {
   const last = restarts.split("\n").findLast((line) => line.endsWith(` ${OUT_OF_MEMORY}`));
   const at = Number(last?.split(" ")[0]) * 1000;
-  if (!(now - at < REPORTED_MS)) return [];
+  if (!(now - at < WARNING_DURATION_MS)) return [];
   const message = `the kernel killed mysqld at ${formatTime(at)} because it was out of memory. ` +
     "Raise spec.resources.server.limits.memory, or lower innodb_buffer_pool_size or " +
     "max_connections in spec.mysqld";

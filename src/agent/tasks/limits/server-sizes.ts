@@ -4,7 +4,7 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
-import { acquireTaskLock, awaitBinaryLog } from "../../../mysql/binlog/binary-logs.ts";
+import { acquireTaskLock, waitForBinaryLogMutex } from "../../../mysql/binlog/binary-logs.ts";
 import { decideCacheSizes } from "../../../mysql/config/cache-sizes.ts";
 import { logBudget } from "../../../mysql/binlog/retention.ts";
 import type { Session } from "../../../mysql/session.ts";
@@ -110,7 +110,7 @@ export class ServerSizes implements Task {
       for (const [name, value] of changes) {
         if (name === BINLOG_SIZE_VARIABLE) {
           if (free < MIN_FREE_BYTES) continue;
-          await awaitBinaryLog(session);
+          await waitForBinaryLogMutex(session);
         }
         await setUntilRestart(session, name, value);
         log.info("server variable set", { name, value });
