@@ -1,6 +1,7 @@
-// The catalog has one small, unencrypted entry for each stored backup that can start a
-// point-in-time recovery. The agent reads the recovery window from it. Pruning uses it for backups
-// whose encryption key it does not have.
+// The backup catalog is a folder in the storage. It has one small, unencrypted entry for each
+// backup that can start a point-in-time recovery. The agent reads the catalog to compute the
+// recovery window. The pruning of archived logs reads it to learn the GTID sets of encrypted
+// backups without their keys.
 
 import {
   type CatalogEntry,
@@ -24,12 +25,13 @@ export type CatalogLocation = {
 
 export type Catalog = {
   readonly entries: readonly CatalogEntry[];
-  /** Folders of backups that have no entry and whose manifest cannot be read. */
+  /** The folders of backups that have neither a catalog entry nor a readable manifest. */
   readonly unknown: readonly string[];
 };
 
 /**
- * Adds a new backup to the catalog and to the archive, where the agents find it.
+ * Adds a new backup to the catalog. Also writes the object `backup` in the binary log archive, from
+ * which the agents learn of the backup.
  * @throws StoreError
  */
 export async function registerBackup(
@@ -45,15 +47,16 @@ export async function registerBackup(
 }
 
 /**
- * Adds the missing entries, such as those for backups of release 696730c, and removes the entries
- * of deleted backups.
+ * Adds a catalog entry for each backup that lacks one, such as a backup made by operator release
+ * 696730c. Removes the entries of deleted backups.
  * @throws StoreError
  */
 export async function syncCatalog(
   { key, root, store }: CatalogLocation,
   signal: AbortSignal,
 ): Promise<Catalog> {
-  // List the entries first, so that one that another Job adds meanwhile is not mistaken for stale.
+  // List the catalog before the backups. Otherwise an entry that another Job adds in between would
+  // be deleted as stale.
   const stale = new Set(await listKeys(store, `${catalogFolder(root)}/`, signal));
   const entries: CatalogEntry[] = [];
   const unknown: string[] = [];

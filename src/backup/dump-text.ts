@@ -1,9 +1,9 @@
 // Pure: mysqldump's options, and checks and filters for its output.
 
 /**
- * The dump is one transaction and takes no lock. It includes routines and events, which mysqldump
- * omits by default. It has no GTIDs: a group rejects foreign ones, and reading them takes a global
- * lock.
+ * The flags for mysqldump. The dump runs in one transaction and takes no lock. It includes routines
+ * and events, which mysqldump omits by default. It omits GTIDs, because a group rejects another
+ * server's GTIDs and because reading them takes a global lock.
  */
 export const DUMP_FLAGS = [
   "--single-transaction",
@@ -17,7 +17,7 @@ export const DUMP_FLAGS = [
   "--max-allowed-packet=1G",
 ];
 
-/** `end` is the last part of the output. @throws if mysqldump failed or did not finish */
+/** Throws if mysqldump failed or did not finish. `end` is the last part of its output. */
 export function assertDumpComplete(
   { code, stderr }: { readonly code: number | null; readonly stderr: string },
   end: string,
@@ -31,12 +31,15 @@ export function assertDumpComplete(
 
 /** The start of the last line that mysqldump writes. */
 export const CLOSING_LINE = "-- Dump completed";
-/** Enough for the closing line and for thousands of the statements that may follow it. */
+/**
+ * How much of a dump's end is kept: enough for the closing line and thousands of statements after
+ * it.
+ */
 const TAIL_BYTES = 1 << 20;
-const NAME = "`(?:[^`]|``)*`";
-/** Earlier versions of this operator put these after the closing line. */
+const QUOTED_IDENTIFIER = "`(?:[^`]|``)*`";
+/** Matches the statements that earlier operator versions appended after the dump's closing line. */
 const ENABLE_EVENT_STATEMENT = new RegExp(
-  `^ALTER DEFINER = ${NAME}@${NAME} EVENT ${NAME}\\.${NAME} ENABLE;$`,
+  `^ALTER DEFINER = ${QUOTED_IDENTIFIER}@${QUOTED_IDENTIFIER} EVENT ${QUOTED_IDENTIFIER}\\.${QUOTED_IDENTIFIER} ENABLE;$`,
   "gm",
 );
 
@@ -58,7 +61,8 @@ export class DumpTail {
 
   get isComplete(): boolean {
     const text = Buffer.concat(this.#chunks).toString("latin1");
-    // Line breaks in rows are escaped, so only the body of a routine can have such a line too.
+    // Find the last closing line. Row data cannot imitate it, because line breaks in rows are
+    // escaped. A routine's body can, so that case is checked below.
     const closing = text.lastIndexOf(`\n${CLOSING_LINE}`);
     if (closing < 0) return false;
     const delimiter = text.lastIndexOf("\nDELIMITER ", closing);
@@ -70,8 +74,8 @@ export class DumpTail {
 
 const NEWLINE = 10;
 const SEMICOLON = 59;
-/** The number of bytes needed to classify a line. */
-const HEAD_BYTES = 40;
+/** How many bytes at the start of a line are needed to decide whether to drop the line. */
+const LINE_PREFIX_BYTES = 40;
 
 /**
  * Removes mysqldump's GTID_PURGED and SQL_LOG_BIN statements from a dump. A group rejects another
@@ -94,8 +98,8 @@ export class GtidFilter {
       const newline = data.indexOf(NEWLINE, at);
       const end = newline < 0 ? data.length : newline + 1;
       if (!this.#isWithinLine) {
-        if (newline < 0 && end - at < HEAD_BYTES) break;
-        this.#begin(data.toString("latin1", at, Math.min(end, at + HEAD_BYTES)));
+        if (newline < 0 && end - at < LINE_PREFIX_BYTES) break;
+        this.#begin(data.toString("latin1", at, Math.min(end, at + LINE_PREFIX_BYTES)));
       }
       if (!this.#isDropping) kept.push(data.subarray(at, end));
       else this.#drop(data.subarray(at, newline < 0 ? end : newline), newline >= 0);

@@ -1,6 +1,6 @@
-// `backup dump` and `backup load`: a logical backup of selected databases as one gzip object, in
-// the format of oracle/mysql-operator. The SQL is streamed from mysqldump and into mysql, without a
-// temporary file.
+// The commands `backup dump` and `backup load`. They store and load a logical backup of selected
+// databases as one gzip object, in the format of oracle/mysql-operator. The SQL is streamed from
+// mysqldump and into mysql, without a temporary file.
 
 import { createHash } from "node:crypto";
 import { pipeline as connect, Readable } from "node:stream";
@@ -16,7 +16,7 @@ import type { Endpoint } from "../mysql/shell/request.ts";
 import { type ObjectStore, PART_BYTES, StoreError } from "../objectstore/object-store.ts";
 import { chooseDonor, choosePrimary } from "./create/donor.ts";
 import { assertDumpComplete, CLOSING_LINE, DUMP_FLAGS, DumpTail, GtidFilter } from "./dump-text.ts";
-import { findMember, type Group, withMember } from "./group.ts";
+import { findMember, type Group, withMemberSession } from "./group.ts";
 import { findSizeProblem } from "./create/read-back.ts";
 import { openStore, type StorageOptions } from "./storage.ts";
 
@@ -28,9 +28,9 @@ export type DumpOptions = StorageOptions & Group & {
   readonly optionFile: string;
 };
 
-/** The storage check fails quickly. Later requests are retried for STORAGE_RETRY_MS. */
-const CHECK_RETRY_MS = 20_000;
-const STORAGE_RETRY_MS = 600_000;
+/** How long the initial storage check retries a request. Short, so that a bad setup fails early. */
+const STORAGE_CHECK_TIMEOUT_MS = 20_000;
+const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 /**
  * Selects views whose tables or columns are gone. Such a view makes mysqldump or the load fail. A
  * valid view has the comment "VIEW".
@@ -38,9 +38,9 @@ const STORAGE_RETRY_MS = 600_000;
 const BROKEN_VIEWS_SQL =
   `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW' AND TABLE_SCHEMA IN `;
-/** Enough for mysqldump's closing line. */
-const END_BYTES = 200;
-const SLICE_BYTES = 64 * 1024;
+/** How much of the dump's end is held back: enough for mysqldump's closing line. */
+const DUMP_TAIL_BYTES = 200;
+const PROGRESS_SLICE_BYTES = 64 * 1024;
 
 /** `backup dump`: streams a dump from a member to the storage. */
 export async function dumpDatabases(
@@ -51,10 +51,10 @@ export async function dumpDatabases(
   await checkStorageReachable(options, signal);
   const { member, primary } = await findMember(options, (rows) => chooseDonor(rows));
   const readEvents = () =>
-    withMember(options, primary, (session) => readEnableEventStatements(session, databases));
+    withMemberSession(options, primary, (session) => readEnableEventStatements(session, databases));
   const before = await readEvents();
   log.info("dumping", { from: member.host, role: member.role });
-  const broken = await withMember(options, member, async (session) => {
+  const broken = await withMemberSession(options, member, async (session) => {
     const rows = await session.query(
       `${BROKEN_VIEWS_SQL} (${databases.map(() => "?").join()})`,
       databases,
@@ -71,17 +71,19 @@ export async function dumpDatabases(
   const hash = createHash("sha256");
   async function* text(): AsyncGenerator<Buffer> {
     const report = startProgress({ clock, log, activity: "dumping the databases", unit: "bytes" });
-    // Hold back the end, so that statements can be inserted before the closing line.
+    // Hold back the last bytes of the dump, so that statements can be inserted before mysqldump's
+    // closing line.
     let end: Buffer = Buffer.alloc(0);
     for await (const chunk of program.stdout as AsyncIterable<Buffer>) {
       bytes += chunk.length;
       report(bytes);
       const data = Buffer.concat([end, chunk]);
-      end = data.subarray(-END_BYTES);
-      if (data.length > END_BYTES) yield data.subarray(0, -END_BYTES);
+      end = data.subarray(-DUMP_TAIL_BYTES);
+      if (data.length > DUMP_TAIL_BYTES) yield data.subarray(0, -DUMP_TAIL_BYTES);
     }
     assertDumpComplete(await program.end, end.toString("latin1"));
-    // Enable only the events that existed both before and after the dump, so they are in it.
+    // Enable only the scheduled events that were enabled both before and after the dump. Any other
+    // event may be missing from the dump.
     const after = await readEvents();
     const events = before.filter((statement) => after.includes(statement));
     const closing = end.lastIndexOf(CLOSING_LINE);
@@ -89,10 +91,10 @@ export async function dumpDatabases(
     yield Buffer.from(events.map((statement) => `${statement};\n`).join(""));
     yield end.subarray(closing);
   }
-  const store = openStore(options, STORAGE_RETRY_MS);
+  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
-    // An error reaches putParts() through the stream, so that it can discard its upload before the
-    // store is closed.
+    // The callback ignores errors, because they reach putParts() through the stream. putParts() can
+    // then discard its upload before the store is closed.
     const packed = connect(Readable.from(text()), createGzip({ level: 1 }), () => {});
     const count = (part: Buffer): void => {
       storedBytes += part.length;
@@ -121,7 +123,7 @@ export async function dumpDatabases(
 }
 
 async function checkStorageReachable(options: DumpOptions, signal: AbortSignal): Promise<void> {
-  const store = openStore(options, CHECK_RETRY_MS);
+  const store = openStore(options, STORAGE_CHECK_TIMEOUT_MS);
   try {
     for await (const _ of store.list(options.path, signal)) break;
   } finally {
@@ -151,27 +153,33 @@ async function* splitIntoParts(
 }
 
 type LoadOptions = Omit<DumpOptions, "databases"> & {
-  /** The object's SHA-256 as its Backup recorded it; "" for a dump of an earlier release. */
+  /**
+   * The dump's SHA-256 as recorded in its Backup. "" if an earlier operator release made the dump.
+   */
   readonly sha256?: string | undefined;
 };
 
 /** `backup load`: runs the dump on the primary, replacing the tables that it contains. */
 export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<void> {
-  const store = openStore(options, STORAGE_RETRY_MS);
+  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const checked = await checkDump(options, store, signal);
-    await runDump(options, readVerifiedParts(options, { store, checked }, signal), signal);
+    await pipeDumpToPrimary(
+      options,
+      readVerifiedParts(options, { store, checked }, signal),
+      signal,
+    );
   } finally {
     await store.close();
   }
 }
 
-/** The stored object as it was checked: its size, and the SHA-256 of each part. */
+/** The size of a verified dump, and the SHA-256 of each of its downloaded parts. */
 type VerifiedDump = { readonly bytes: number; readonly hashes: readonly string[] };
 
 /**
- * Verifies the entire dump before any of it runs, because a dump drops each table before it fills
- * it.
+ * Verifies the entire dump before any of its statements run. A dump drops each table before
+ * refilling it, so loading a damaged dump would lose data.
  */
 async function checkDump(
   { clock, log, path, sha256: expected }: LoadOptions,
@@ -212,7 +220,10 @@ async function checkDump(
   return { bytes, hashes };
 }
 
-/** Downloads the parts again. @throws instead of yielding a part that changed since the check */
+/**
+ * Downloads the dump a second time, part by part.
+ * @throws if a part has changed since `checkDump` verified it
+ */
 async function* readVerifiedParts(
   { clock, log, path }: LoadOptions,
   { checked, store }: { readonly store: ObjectStore; readonly checked: VerifiedDump },
@@ -227,14 +238,14 @@ async function* readVerifiedParts(
       throw new StoreError(`the dump at ${path} changed in the storage while it was loaded`);
     }
     // Yield slices to report progress, because one part may take minutes to load.
-    for (let at = 0; at < part.length; at += SLICE_BYTES) {
+    for (let at = 0; at < part.length; at += PROGRESS_SLICE_BYTES) {
       report(from + at);
-      yield part.subarray(at, at + SLICE_BYTES);
+      yield part.subarray(at, at + PROGRESS_SLICE_BYTES);
     }
   }
 }
 
-async function runDump(
+async function pipeDumpToPrimary(
   options: LoadOptions,
   parts: AsyncIterable<Buffer>,
   signal: AbortSignal,
@@ -252,7 +263,8 @@ async function runDump(
   const { code, stderr } = await program.end;
   // Report a storage error first: mysql would only complain about a truncated statement.
   if (failure instanceof StoreError) throw failure;
-  // mysql exits at its first error, which also breaks the pipe. Its own message is the cause.
+  // The mysql client exits at its first error, which also breaks the pipe. Report the client's
+  // message, because the broken pipe is only a consequence.
   if (code !== 0) throw new Error(stderr.trim() || "mysql was killed");
   if (failure !== undefined) throw failure;
 }

@@ -5,35 +5,36 @@ import { describeError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { type Login, openSession, type Session } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
-import type { GroupRow } from "./create/donor.ts";
+import type { GroupMemberRow } from "./create/donor.ts";
 import { SESSION_TIMEOUTS } from "./scratch-server.ts";
 
 export type Group = {
-  /** The addresses to try. The first suitable one provides the group's membership. */
+  /** The addresses of the servers that are asked, in order, for the list of group members. */
   readonly members: readonly Endpoint[];
   readonly login: Login;
   readonly clock: Clock;
   readonly log: Logger;
 };
 
-const GROUP_SQL = `
+const GROUP_MEMBERS_SQL = `
   SELECT MEMBER_HOST host, MEMBER_PORT port, MEMBER_STATE state, MEMBER_ROLE role, MEMBER_VERSION version
     FROM performance_schema.replication_group_members`;
 
 /**
- * Reads the group's membership from each server in turn until `choose` returns a member instead of
- * a reason.
- * @throws with each server's reason or error
+ * Asks each server in turn for the list of group members, and passes the list to `choose`. `choose`
+ * returns a member, or a string that says why none is suitable. The first member wins.
+ * @throws if no member is chosen; the error lists the reason for each server
  */
 export async function findMember(
   group: Group,
-  choose: (rows: readonly GroupRow[]) => GroupRow | string,
-): Promise<{ member: GroupRow; primary: GroupRow }> {
+  choose: (rows: readonly GroupMemberRow[]) => GroupMemberRow | string,
+): Promise<{ member: GroupMemberRow; primary: GroupMemberRow }> {
   const reasons: string[] = [];
   for (const server of group.members) {
     try {
-      const rows = (await withMember(group, server, (session) => session.query(GROUP_SQL)))
-        .map((row): GroupRow => ({
+      const rows = (await withMemberSession(group, server, (session) =>
+        session.query(GROUP_MEMBERS_SQL)))
+        .map((row): GroupMemberRow => ({
           host: String(row.host),
           port: Number(row.port),
           state: String(row.state),
@@ -54,7 +55,7 @@ export async function findMember(
 }
 
 /** @throws SqlError */
-export async function withMember<T>(
+export async function withMemberSession<T>(
   { clock, login }: Group,
   server: Endpoint,
   work: (session: Session) => Promise<T>,

@@ -12,7 +12,7 @@ import { parseJson } from "../base/json.ts";
 import { seal, type SealKey, unseal } from "../objectstore/seal.ts";
 
 /** The version of the stored format. A backup with a newer version is rejected. */
-const FORMAT = 1;
+const FORMAT_VERSION = 1;
 
 /** A relative path that cannot escape the data directory. */
 const filePath = z.string().regex(
@@ -20,8 +20,8 @@ const filePath = z.string().regex(
   "must be a path inside the data directory",
 );
 
-const contentSchema = z.object({
-  format: z.literal(FORMAT),
+const manifestSchema = z.object({
+  format: z.literal(FORMAT_VERSION),
   /** The version of the operator that made the backup. */
   madeBy: z.string(),
   cluster: z.string(),
@@ -30,13 +30,13 @@ const contentSchema = z.object({
   instance: z.string(),
   serverVersion: z.string(),
   /**
-   * These two are fixed when a data directory is initialised, and a server with other values cannot
-   * open it. Older manifests lack both.
+   * lower_case_table_names and innodb_page_size are fixed when a data directory is initialised. A
+   * server with other values cannot open the directory. Older manifests lack both fields.
    */
   lowerCaseTableNames: z.int().optional(),
   innodbPageSize: z.int().optional(),
   gtidExecuted: z.string(),
-  /** The epoch of the binary log archive that continues this backup. */
+  /** The archive folder (epoch) that holds the binary logs written after this backup. */
   epoch: z.string().optional(),
   /** When the clone ended. The copy has no later write. */
   copiedAt: z.string(),
@@ -50,64 +50,71 @@ const contentSchema = z.object({
   chunks: z.array(z.object({ bytes: z.int().nonnegative(), sha256: z.string() })),
 });
 
-export type Manifest = z.infer<typeof contentSchema>;
+export type Manifest = z.infer<typeof manifestSchema>;
 
 /**
- * The time that a restore reaches without binary logs. Release 696730c recorded only the end of the
- * clone.
+ * Returns the point in time that the backup restores to without binary logs. Backups of operator
+ * release 696730c lack `completeUntil`, so the end of their clone is used.
  */
 export function timeOfBackup(manifest: Pick<Manifest, "completeUntil" | "copiedAt">): string {
   return manifest.completeUntil ?? manifest.copiedAt;
 }
 
-const sealedSchema = z.object({ format: z.literal(FORMAT), key: z.string(), sealed: z.string() });
+const encryptedManifestSchema = z.object({
+  format: z.literal(FORMAT_VERSION),
+  key: z.string(),
+  sealed: z.string(),
+});
 
 export const manifestKey = (folder: string): string => `${folder}/manifest.json`;
 
-/** A chunk's key relative to the backup's folder. Its encryption is bound to this name. */
+/** A chunk's object key, relative to the backup's folder. Decryption also needs this name. */
 export const chunkName = (number: number): string => `data/${String(number).padStart(6, "0")}`;
 
 export async function writeManifest(manifest: Manifest, key?: SealKey): Promise<Buffer> {
   const text = Buffer.from(JSON.stringify(manifest));
   if (key === undefined) return text;
   const sealed = (await seal(text, "manifest", key)).toString("base64");
-  return Buffer.from(JSON.stringify({ format: FORMAT, key: key.id, sealed }));
+  return Buffer.from(JSON.stringify({ format: FORMAT_VERSION, key: key.id, sealed }));
 }
 
 /** @throws an error that explains why the manifest cannot be used */
 export async function readManifest(data: Buffer, key?: SealKey): Promise<Manifest> {
   const outer = JSON.parse(data.toString()) as unknown;
   const { format } = z.looseObject({ format: z.int() }).parse(outer);
-  if (format > FORMAT) {
+  if (format > FORMAT_VERSION) {
     throw new Error(
-      `it was made by a newer version (its format is ${format}, this operator reads ${FORMAT}): use a newer operator`,
+      `it was made by a newer version (its format is ${format}, this operator reads ${FORMAT_VERSION}): use a newer operator`,
     );
   }
-  const sealed = sealedSchema.safeParse(outer);
-  if (!sealed.success) return contentSchema.parse(outer);
+  const sealed = encryptedManifestSchema.safeParse(outer);
+  if (!sealed.success) return manifestSchema.parse(outer);
   if (key === undefined) {
     throw new Error("it is encrypted: name the Secret with its key as encryptionKeySecret");
   }
   if (key.id !== sealed.data.key) {
     throw new Error(
-      "it is encrypted with a key that encryptionKeySecret lacks: add it there, under any name",
+      "it is encrypted with a key that encryptionKeySecret lacks: add it to that Secret, under any name",
     );
   }
   const text = await unseal(Buffer.from(sealed.data.sealed, "base64"), "manifest", key);
-  return contentSchema.parse(JSON.parse(text.toString()));
+  return manifestSchema.parse(JSON.parse(text.toString()));
 }
 
 /** Finds the key with which the stored manifest is encrypted. */
-export function keyOfManifest(data: Buffer, keys: readonly SealKey[]): SealKey | undefined {
+export function findManifestEncryptionKey(
+  data: Buffer,
+  keys: readonly SealKey[],
+): SealKey | undefined {
   const outer: { key?: unknown } = Object(parseJson(data.toString()));
   return keys.find(({ id }) => id === outer.key);
 }
 
 export type FilePiece = {
   readonly path: string;
-  /** The offset in the file. */
+  /** Where the piece starts in the file. */
   readonly position: number;
-  /** The offset in the chunk. */
+  /** Where the piece starts in the chunk. */
   readonly offset: number;
   readonly length: number;
 };

@@ -1,6 +1,6 @@
 // Uploads the data directory of a stopped server to the storage, and downloads it again. Two chunks
-// are in flight at once: one is compressed while the other is sent. Their buffers are reused,
-// because waiting for the garbage collector would double the memory use.
+// are processed at once, so that one is compressed while the other is sent. The chunk buffers are
+// reused, because leaving them to the garbage collector would double the memory use.
 
 import { mkdir, open, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -28,8 +28,9 @@ export type PackedFiles = Pick<Manifest, "chunkBytes" | "folders" | "files" | "c
 const CHUNK_BYTES = 8 << 20;
 const PARALLEL_CHUNKS = 2;
 /**
- * Files that a server recreates or that belong to one server only: its identity, certificates and
- * logs. A tablespace is kept even if its name looks like a log's.
+ * Files that are left out of a backup, because a server recreates them or because they belong to
+ * one server only (its identity, certificates and logs). A tablespace file is never left out, even
+ * if it is named like a log.
  */
 const EXCLUDED_FILES =
   /^(auto\.cnf|mysqld-auto\.cnf|[^/]*\.pem|ib_buffer_pool|(binlog\.|relay-bin)[^/]*(?<!\.ib[du])|#innodb_temp\/.*|#clone(\/.*)?)$/;
@@ -63,7 +64,7 @@ export async function pack(
   return { ...content, chunks };
 }
 
-/** Recreates `directory` and downloads all files into it. They are synced to disk on return. */
+/** Recreates `directory`, downloads all files of the backup into it, and syncs them to disk. */
 export async function unpack(
   directory: string,
   manifest: Manifest,
@@ -109,7 +110,7 @@ export async function unpack(
   for (const path of ["", ...manifest.folders]) await syncFolder(join(directory, path));
 }
 
-/** Returns a function that takes the size of each finished chunk. */
+/** Starts logging progress. Call the returned function with the size of each finished chunk. */
 function startByteProgress(
   { clock = systemClock, log = silentLogger }: BackupLocation,
   activity: string,

@@ -18,23 +18,30 @@ import type { BackupLocation } from "./pack.ts";
 
 /** The server that is going to run on the restored data. */
 export type TargetServer = {
-  /** `spec.version`, which may be only a series. */
+  /** The Cluster's `spec.version`: a full version, or a release series such as "8.4". */
   readonly version: string;
-  /** The text of its my.cnf. */
+  /** The text of the server's my.cnf. */
   readonly optionFile: string;
 };
 
 type SourceServer = Pick<Manifest, "serverVersion" | "lowerCaseTableNames" | "innodbPageSize">;
 
 const SERIES: readonly string[] = SUPPORTED_SERIES;
-const DEFAULT_PAGE_SIZE = 16_384;
+const DEFAULT_INNODB_PAGE_SIZE = 16_384;
 
-/** Pure: why the server cannot open the backup, with the remedy. Unknown values are skipped. */
-export function describeMismatch(source: SourceServer, target: TargetServer): string | undefined {
-  return versionMismatch(source.serverVersion, target.version) ?? settingMismatch(source, target);
+/**
+ * Pure: returns why the target server cannot open the backup, with the remedy, or undefined if it
+ * can. Values that the manifest does not record are not checked.
+ */
+export function describeIncompatibility(
+  source: SourceServer,
+  target: TargetServer,
+): string | undefined {
+  return describeVersionMismatch(source.serverVersion, target.version) ??
+    describeSettingMismatch(source, target);
 }
 
-function versionMismatch(source: string, target: string): string | undefined {
+function describeVersionMismatch(source: string, target: string): string | undefined {
   const from = parseVersion(source.split("-")[0] ?? "");
   const to = parseVersion(target);
   if (from === undefined || to === undefined) return undefined;
@@ -50,7 +57,10 @@ function versionMismatch(source: string, target: string): string | undefined {
   }`;
 }
 
-function settingMismatch(source: SourceServer, { optionFile }: TargetServer): string | undefined {
+function describeSettingMismatch(
+  source: SourceServer,
+  { optionFile }: TargetServer,
+): string | undefined {
   const { options } = parseOptionFile(optionFile, "");
   const valueOf = (variable: string, fallback: number): number => {
     const option = options.findLast(({ name }) => canonicalVariableName(name) === variable);
@@ -65,7 +75,7 @@ function settingMismatch(source: SourceServer, { optionFile }: TargetServer): st
   }, {
     name: "innodb_page_size",
     stored: source.innodbPageSize,
-    wanted: valueOf("innodb_page_size", DEFAULT_PAGE_SIZE),
+    wanted: valueOf("innodb_page_size", DEFAULT_INNODB_PAGE_SIZE),
     error: "",
   }];
   for (const { name, stored, wanted, error } of settings) {
@@ -101,7 +111,7 @@ export async function verifyChunks(
   }
 }
 
-/** Bytes that deleting the directory frees. */
+/** Returns how many bytes of disk space the directory's content uses. */
 export async function diskUsage(directory: string): Promise<number> {
   let bytes = 0;
   for (const path of await readdir(directory, { recursive: true })) {

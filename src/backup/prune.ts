@@ -11,16 +11,17 @@ import { listEpochs, readLogRecords } from "./point-in-time/archive-index.ts";
 import { type CatalogLocation, syncCatalog } from "./catalog.ts";
 
 type PruneCandidate = Pick<ArchivedLog, "isClosed"> & {
-  /** Whether every backup contains all that the log's server had executed at the end of the log. */
+  /** Whether every stored backup already has all transactions up to the end of this log. */
   readonly isContained: boolean;
 };
 
 /**
- * Pure: selects the logs to remove from a list in upload order. The newest closed log is kept,
- * because the next primary continues from it. An open log of a former primary is removed together
- * with a later closed log, which overlaps it.
+ * Pure: selects the archived logs to remove. `logs` must be in upload order. The newest closed
+ * (completely uploaded) log is kept, because the next primary continues archiving from it. A log
+ * that a former primary never closed is removed together with a later closed log, which has the
+ * same transactions.
  */
-export function findUnneeded<T extends PruneCandidate>(logs: readonly T[]): T[] {
+export function findUnneededLogs<T extends PruneCandidate>(logs: readonly T[]): T[] {
   const newest = logs.findLastIndex(({ isClosed }) => isClosed);
   const last = logs.findLastIndex(({ isContained }, index) => isContained && index < newest);
   return logs.filter(({ isClosed, isContained }, index) =>
@@ -29,7 +30,8 @@ export function findUnneeded<T extends PruneCandidate>(logs: readonly T[]): T[] 
 }
 
 /**
- * Returns how many logs it removed. It removes none while any backup is unreadable.
+ * Removes the archived logs that no backup needs, and returns their number. Removes nothing while
+ * any backup is unreadable.
  * @throws StoreError
  */
 export async function pruneLogs(
@@ -40,7 +42,10 @@ export async function pruneLogs(
   const epochs = await listEpochs(store, root, signal);
   const { entries, unknown } = await syncCatalog(location, signal);
   if (unknown.length > 0) {
-    log.warn("archived logs are kept: the key of these backups is missing", { backups: unknown });
+    log.warn(
+      "no archived logs are removed, because the encryption key of these backups is missing",
+      { backups: unknown },
+    );
     return 0;
   }
   let count = 0;
@@ -48,7 +53,8 @@ export async function pruneLogs(
     const backups = entries.filter((one) => one.epoch === epoch)
       .map(({ gtids }) => new GtidSet(gtids));
     if (backups.length === 0) {
-      // The newest epoch may still get its first backup. An older one cannot.
+      // No backup uses this archive folder (epoch). Keep it only if it is the newest one, which may
+      // still get its first backup.
       if (epoch === epochs.at(-1)?.epoch) continue;
       await deleteKeys(store, { keys, first: "/alive" }, signal);
       count += logs.length;
@@ -58,17 +64,17 @@ export async function pruneLogs(
       ...one,
       isContained: backups.every((set) => one.end && set.contains(new GtidSet(one.end.after))),
     }));
-    const unneeded = findUnneeded(candidates);
+    const unneeded = findUnneededLogs(candidates);
     const gtids = unneeded.at(-1)?.end?.after;
     if (gtids !== undefined) {
-      // Record what is pruned, so that a slow backup that completes later cannot widen the recovery
-      // window.
+      // Record the GTID set of the pruned logs. A slow backup that completes later may need those
+      // logs, and must then not count towards the recovery window.
       const record = { until: formatTime(clock.now()), gtids };
       await putRecord(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
     }
     for (const { chunks, folder } of unneeded) {
-      // Delete end.json last: it shows a restore, or a retry of this Job, that the log is not
-      // needed.
+      // Delete the file `end.json` last. It tells a restore, or a retry of this Job, that the
+      // partly deleted log is not needed.
       const logKeys = [
         `${folder}/begin.json`,
         ...chunks.map(({ key }) => key),

@@ -1,6 +1,6 @@
-// `backup remove`: deletes everything that the attempts of one Backup have stored, and the archived
-// logs that only it needed. The manifests are deleted first, so that a partly removed backup is
-// never mistaken for a complete one.
+// `backup remove`: deletes all stored objects of one Backup, including those of failed attempts. It
+// also deletes the archived logs that no remaining backup needs. The manifests are deleted first,
+// so that a partly removed backup is never mistaken for a complete one.
 
 import { rootOf } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
@@ -9,17 +9,17 @@ import { pruneLogs } from "./prune.ts";
 import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
 
 export type RemoveOptions = StorageOptions & {
-  /** The prefix of every attempt's folder, or the object key of a dump. */
+  /** The Backup's path in the storage: the prefix of its folders, or the object key of a dump. */
   readonly path: string;
   readonly log: Logger;
 };
 
-const STORAGE_RETRY_MS = 60_000;
+const STORAGE_RETRY_TIMEOUT_MS = 60_000;
 
 /** Succeeds even if part of the backup is already gone. @throws StoreError */
 export async function removeBackup(options: RemoveOptions, signal: AbortSignal): Promise<void> {
   const { clock, log, path } = options;
-  const store = openStore(options, STORAGE_RETRY_MS);
+  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const keys = await listKeys(store, `${path}-`, signal);
     await deleteKeys(store, { keys, first: "/manifest.json" }, signal);
@@ -27,7 +27,7 @@ export async function removeBackup(options: RemoveOptions, signal: AbortSignal):
     await store.delete(path, signal);
     const root = rootOf(path);
     const isDump = path.endsWith(".sql.gz") || root === path;
-    const key = await readSealKey(options).catch(() => undefined); // its Secret may be gone
+    const key = await readSealKey(options).catch(() => undefined); // the Secret may be gone
     const location = { root, store, key, clock, log };
     const logs = isDump ? 0 : await pruneLogs(location, signal);
     log.info("removed", { path, objects: keys.length, logs });

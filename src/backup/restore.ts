@@ -1,15 +1,15 @@
-// `backup restore`: downloads a backup to the volume of a Cluster's first member. Only when the
-// files are complete is their directory renamed to the name that `backup replay`, or the member's
-// `initialize` container (src/agent/init/scripts.ts), expects.
+// `backup restore`: downloads a backup into a temporary directory on the volume of a Cluster's
+// first member. When all files are complete, the directory is renamed for the next step. That step
+// is `backup replay` or the member's `initialize` container (src/agent/init/scripts.ts).
 //
-// Existing data is deleted only with `previousData: Delete`, only if the volume is too small for
-// both, and only after every check that needs no server has passed.
+// Existing data is deleted only with `previousData: Delete`, and only if the volume cannot hold
+// both that data and the backup. Every check that needs no server must pass first.
 
 import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import {
   dataDirectoryOn,
   replayingDirectory,
-  RESTORE_REQUEST,
+  RESTORE_REQUEST_FILE,
   RESTORED_FILE,
   restoredDirectory,
   unpackingDirectory,
@@ -23,14 +23,19 @@ import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { SealKey } from "../objectstore/seal.ts";
 import {
   computeChunkLayout,
-  keyOfManifest,
+  findManifestEncryptionKey,
   type Manifest,
   manifestKey,
   readManifest,
   timeOfBackup,
 } from "./manifest.ts";
 import { type BackupLocation, readFreeBytes, unpack } from "./pack.ts";
-import { describeMismatch, diskUsage, type TargetServer, verifyChunks } from "./preflight.ts";
+import {
+  describeIncompatibility,
+  diskUsage,
+  type TargetServer,
+  verifyChunks,
+} from "./preflight.ts";
 import { checkRecoveryTarget } from "./point-in-time/open-recovery.ts";
 import { openStore, readKeys, readSealKey, type StorageOptions } from "./storage.ts";
 
@@ -41,20 +46,27 @@ export type RestoreOptions = StorageOptions & {
   readonly until: string;
   readonly volumeDirectory: string;
   readonly archiveKeyDirectory?: string;
-  /** Identifies the Restore if this is an in-place restore beside existing data; otherwise "". */
+  /**
+   * For an in-place restore, which downloads next to the existing data: the Restore's ID. Else "".
+   */
   readonly beside?: string;
   readonly previousData?: PreviousData;
-  /** If set, `backup replay` follows even without `until`, and starts this server on the data. */
+  /**
+   * The server that will run on the restored data. If set, `backup replay` runs next even when
+   * `until` is "".
+   */
   readonly target?: TargetServer | undefined;
-  /** Called before the previous data is deleted, and by later attempts that find it gone. */
+  /**
+   * Called before the volume's previous data is deleted, and again by retries that find it gone.
+   */
   readonly reportDeletion?: () => Promise<void>;
-  /** The free bytes of a volume. Default: what its file system reports. */
+  /** Returns the free bytes of a volume. By default the file system is asked. */
   readonly freeSpace?: (volume: string) => Promise<number>;
   readonly log: Logger;
 };
 
-const STORAGE_RETRY_MS = 600_000;
-const MANIFEST_RETRY_MS = 20_000;
+const STORAGE_RETRY_TIMEOUT_MS = 600_000;
+const MANIFEST_RETRY_TIMEOUT_MS = 20_000;
 /** Space for the redo log and the temporary tablespaces of the server that starts on the data. */
 const SERVER_OVERHEAD_BYTES = 128 << 20;
 
@@ -67,7 +79,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   const mayDelete = beside !== "" && options.previousData === "Delete";
   if (mayDelete && !hasData) await options.reportDeletion?.();
   const request = { folder, until, beside };
-  const isRepeated = sameJson(await readRequest(volume), request);
+  const isRepeated = sameJson(await readLastRestoreRequest(volume), request);
   if (beside === "" && hasData) {
     if (isRepeated) return log.info("the backup is already restored and in use");
     throw new TerminalError(
@@ -83,7 +95,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   const { key, manifest } = await fetchManifest(options, signal);
   const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
   log.info("restoring", { backup, cluster, completedAt, serverVersion });
-  const mismatch = target && describeMismatch(manifest, target);
+  const mismatch = target && describeIncompatibility(manifest, target);
   if (mismatch !== undefined) throw new TerminalError(mismatch);
 
   // Remove the leftovers of earlier attempts, so that they do not count as used space.
@@ -92,7 +104,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     await remove(path);
   }
   await mkdir(unpacking, { recursive: true });
-  const location = { store: openStore(options, STORAGE_RETRY_MS), folder, key, clock, log };
+  const location = { store: openStore(options, STORAGE_RETRY_TIMEOUT_MS), folder, key, clock, log };
   try {
     if (mayDelete && hasData) await deletePreviousDataIfNeeded(options, manifest, location, signal);
     await unpack(unpacking, manifest, location, signal);
@@ -100,8 +112,8 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     await location.store.close();
   }
   const time = timeOfBackup(manifest);
-  await writeRecord(`${volume}/${RESTORED_FILE}`, { folder, gtidExecuted, time, beside });
-  await writeRecord(`${volume}/${RESTORE_REQUEST}`, request);
+  await writeJsonFile(`${volume}/${RESTORED_FILE}`, { folder, gtidExecuted, time, beside });
+  await writeJsonFile(`${volume}/${RESTORE_REQUEST_FILE}`, request);
   const isFinal = until === "" && target === undefined;
   await rename(unpacking, isFinal ? restoredDirectory(volume) : replayingDirectory(volume));
   await syncFolder(volume);
@@ -113,14 +125,14 @@ async function fetchManifest(
 ): Promise<{ key: SealKey | undefined; manifest: Manifest }> {
   const { encryptionDirectory, path } = options;
   const current = await readSealKey(options);
-  const store = openStore(options, MANIFEST_RETRY_MS);
+  const store = openStore(options, MANIFEST_RETRY_TIMEOUT_MS);
   const data = await store.get(manifestKey(path), signal).finally(() => store.close());
   if (data === undefined) {
     throw new TerminalError(
       `there is no backup at ${path}: set the path to the folder that contains manifest.json`,
     );
   }
-  const key = keyOfManifest(data, await readKeys(encryptionDirectory)) ?? current;
+  const key = findManifestEncryptionKey(data, await readKeys(encryptionDirectory)) ?? current;
   const manifest = await readManifest(data, key).catch((cause: unknown) => {
     throw new TerminalError(`cannot use the backup at ${path}`, { cause });
   });
@@ -153,10 +165,11 @@ async function deletePreviousDataIfNeeded(
   const activity = "verifying the backup";
   const progress = startProgress({ clock, log, activity, unit: "bytes", total });
   await verifyChunks(manifest, location, progress, signal);
-  log.info("deleting the previous data, because the volume is too small for both");
+  log.info("deleting the previous data, because the volume cannot hold it and the backup");
   await options.reportDeletion?.();
-  // The rename is atomic, and unpack() then empties the directory. A member that has started
-  // meanwhile has removed that directory, so the rename fails and the member keeps its data.
+  // Move the previous data atomically into the download directory, which unpack() then empties. If
+  // a member has started meanwhile, it has removed the download directory. The rename then fails,
+  // and the member keeps its data.
   await rename(data, `${unpackingDirectory(volume)}/previous`).catch((error: unknown) => {
     throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
   });
@@ -164,14 +177,14 @@ async function deletePreviousDataIfNeeded(
 }
 
 /**
- * Reads the request of the last download to this volume. Undefined if there was none, or if an
- * older release made it.
+ * Reads the parameters of the last restore to this volume. Returns undefined if there was no
+ * restore, or if an older operator release ran it.
  */
-async function readRequest(volume: string): Promise<unknown> {
-  return parseJson(await readFile(`${volume}/${RESTORE_REQUEST}`, "utf8").catch(() => ""));
+async function readLastRestoreRequest(volume: string): Promise<unknown> {
+  return parseJson(await readFile(`${volume}/${RESTORE_REQUEST_FILE}`, "utf8").catch(() => ""));
 }
 
-async function writeRecord(file: string, record: object): Promise<void> {
+async function writeJsonFile(file: string, record: object): Promise<void> {
   await rm(file, { force: true });
   await writeFile(file, `${JSON.stringify(record)}\n`, { flush: true });
 }

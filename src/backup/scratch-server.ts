@@ -21,7 +21,7 @@ export type ScratchServer = {
 
 /** Long enough for the crash recovery of a large database. */
 const START_STOP_TIMEOUT_MS = 3_600_000;
-const POLL_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 export const SESSION_TIMEOUTS = { connectTimeoutMs: 10_000, queryTimeoutMs: 60_000 };
 
 /** Waits until the server accepts a session. @throws if it exits or rejects the login */
@@ -45,7 +45,7 @@ export async function waitForScratchServer(
         `the Job's temporary mysqld exited with code ${code}: see the log of its container`,
       );
     }
-    await clock.sleep(POLL_MS, signal);
+    await clock.sleep(POLL_INTERVAL_MS, signal);
   }
 }
 
@@ -60,7 +60,7 @@ export async function stopScratchServer(
   const deadline = clock.monotonic() + START_STOP_TIMEOUT_MS;
   let code = await exitCode();
   while (code === undefined && clock.monotonic() < deadline) {
-    await clock.sleep(POLL_MS, signal);
+    await clock.sleep(POLL_INTERVAL_MS, signal);
     code = await exitCode();
   }
   if (code !== "0") {
@@ -71,12 +71,13 @@ export async function stopScratchServer(
 }
 
 /**
- * Drops the old group's metadata, recovery accounts and replication channels, which a restored
- * server must not have. The statements get no GTIDs.
+ * Drops the AdminAPI metadata, recovery accounts and replication channels of the group that the
+ * data came from. A restored server must not have them. The statements are not written to the
+ * binary log, so they get no GTIDs.
  */
 export async function removeGroupState(session: Session): Promise<void> {
   await session.query("SET SESSION sql_log_bin = 0");
-  for (const { name } of await session.query(METADATA_SQL)) {
+  for (const { name } of await session.query(METADATA_SCHEMAS_SQL)) {
     await session.query(`DROP SCHEMA \`${name}\``);
   }
   const accounts = await session.query(RECOVERY_ACCOUNTS_SQL);
@@ -86,7 +87,7 @@ export async function removeGroupState(session: Session): Promise<void> {
   await session.query("RESET REPLICA ALL");
 }
 
-const METADATA_SQL = `SELECT SCHEMA_NAME name FROM information_schema.SCHEMATA
+const METADATA_SCHEMAS_SQL = `SELECT SCHEMA_NAME name FROM information_schema.SCHEMATA
   WHERE SCHEMA_NAME LIKE 'mysql\\_innodb\\_cluster\\_metadata%' ORDER BY name`;
 const RECOVERY_ACCOUNTS_SQL =
   "SELECT user, host FROM mysql.user WHERE user LIKE 'mysql\\_innodb\\_cluster\\_%'";

@@ -7,32 +7,36 @@ import { quoteName } from "../mysql/quote.ts";
 import { type Session, sqlErrno } from "../mysql/session.ts";
 
 export type ServerFile = {
-  /** Absolute. */
+  /** The file's absolute path. */
   readonly path: string;
-  /** A tablespace keeps its path in a copy. The other kinds follow the recipient's settings. */
+  /**
+   * CLONE copies a "tablespace" file to the same path as on the donor. It places the other kinds
+   * according to the recipient's settings.
+   */
   readonly kind: "tablespace" | "system tablespace" | "undo tablespace" | "redo log";
 };
 
 export type ServerFiles = { readonly dataDirectory: string; readonly files: readonly ServerFile[] };
 
-/** Dictionary queries open every tablespace, and there may be a hundred thousand. */
+/** Long, because a data dictionary query opens every tablespace, and there may be 100,000. */
 const DICTIONARY_TIMEOUT_MS = 3_600_000;
-const SETTINGS_SQL =
+const DIRECTORY_SETTINGS_SQL =
   `SELECT @@datadir data, @@innodb_data_home_dir home, @@innodb_data_file_path systemFiles,
   @@innodb_undo_directory undoDirectory, @@innodb_log_group_home_dir redoDirectory`;
 /**
- * The view ignores innodb_data_home_dir for the system tablespace. A discarded tablespace has no
- * file.
+ * Selects the InnoDB files. The system tablespace is left out, because information_schema.FILES
+ * ignores innodb_data_home_dir in its path. The result includes discarded tablespaces, which have
+ * no file.
  */
 const FILES_SQL =
   `SELECT FILE_NAME name, FILE_TYPE type, TABLESPACE_NAME tablespace FROM information_schema.FILES
   WHERE ENGINE = 'InnoDB' AND TABLESPACE_NAME NOT IN ('innodb_system', 'innodb_temporary')`;
-const DISCARDED_SQL =
+const DISCARDED_TABLESPACES_SQL =
   "SELECT NAME name FROM information_schema.INNODB_TABLESPACES WHERE STATE = 'discarded'";
 
 /** Every InnoDB file that the server needs to start with its data. @throws SqlError */
 export async function readServerFiles(session: Session): Promise<ServerFiles> {
-  const [settings = {}] = await session.query(SETTINGS_SQL);
+  const [settings = {}] = await session.query(DIRECTORY_SETTINGS_SQL);
   const dataDirectory = resolve(String(settings.data));
   const pathIn = (directory: unknown, name: string): string =>
     resolve(dataDirectory, String(directory ?? ""), name);
@@ -42,13 +46,16 @@ export async function readServerFiles(session: Session): Promise<ServerFiles> {
   }));
   const rows = await session.query(FILES_SQL, [], DICTIONARY_TIMEOUT_MS);
   const discarded = rows.some(({ type }) => type === null)
-    ? (await session.query(DISCARDED_SQL, [], DICTIONARY_TIMEOUT_MS)).map(({ name }) => name)
+    ? (await session.query(DISCARDED_TABLESPACES_SQL, [], DICTIONARY_TIMEOUT_MS)).map(({ name }) =>
+      name
+    )
     : [];
   const others = rows.filter(({ tablespace }) => !discarded.includes(tablespace))
     .map((row): ServerFile => {
       const name = String(row.name);
       if (row.type !== "UNDO LOG") return { path: pathIn("", name), kind: "tablespace" };
-      // The view shows "./NAME" for an undo file that was named without a directory.
+      // information_schema.FILES shows "./NAME" for an undo file that was created without a
+      // directory. Such a file is in innodb_undo_directory.
       const directory = name === `./${basename(name)}` ? settings.undoDirectory : "";
       return { path: pathIn(directory, name), kind: "undo tablespace" };
     });
@@ -56,7 +63,7 @@ export async function readServerFiles(session: Session): Promise<ServerFiles> {
   return { dataDirectory, files: [...system, ...others, redo] };
 }
 
-const REMEDIES: Readonly<Record<ServerFile["kind"], string>> = {
+const REMEDY_BY_FILE_KIND: Readonly<Record<ServerFile["kind"], string>> = {
   "tablespace":
     "recreate such tables without DATA DIRECTORY, and drop general tablespaces that lie elsewhere",
   "system tablespace":
@@ -71,7 +78,7 @@ export function pathsInDataDirectory({ dataDirectory, files }: ServerFiles): str
   const inside = ({ path }: ServerFile): string => relative(dataDirectory, path);
   const outside = files.filter((file) => /^\.\.(\/|$)/.test(inside(file)));
   if (outside.length === 0) return files.filter(({ kind }) => kind !== "redo log").map(inside);
-  const remedies = new Set(outside.map(({ kind }) => REMEDIES[kind]));
+  const remedies = new Set(outside.map(({ kind }) => REMEDY_BY_FILE_KIND[kind]));
   throw new Error(
     `a physical backup holds only the data directory, and these files lie outside of it: ${
       formatNames(outside.map(({ kind, path }) => `${path} (${kind})`))
@@ -79,29 +86,35 @@ export function pathsInDataDirectory({ dataDirectory, files }: ServerFiles): str
   );
 }
 
-/** Excludes the server's two log tables, and engines that keep no rows on this server's disk. */
-const OTHER_ENGINES_SQL =
+/**
+ * Selects the tables that do not use InnoDB. Leaves out the server's two log tables, and engines
+ * that keep no rows on this server's disk.
+ */
+const NON_INNODB_TABLES_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, ENGINE engine FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'BASE TABLE'
     AND ENGINE NOT IN ('InnoDB', 'PERFORMANCE_SCHEMA', 'MEMORY', 'BLACKHOLE', 'FEDERATED')
     AND NOT (TABLE_SCHEMA = 'mysql' AND TABLE_NAME IN ('general_log', 'slow_log'))
   ORDER BY 1, 2`;
-/** CLONE creates these tables empty. For a table of any other engine it creates no file at all. */
-const CREATED_EMPTY = new Set(["MyISAM", "CSV"]);
-const NO_SUCH_TABLE = 1146;
+/**
+ * CLONE copies the tables of these engines without their rows. For the other non-InnoDB engines it
+ * creates no file at all.
+ */
+const ENGINES_CLONED_EMPTY = new Set(["MyISAM", "CSV"]);
+const ER_NO_SUCH_TABLE = 1146;
 
 /** @throws if CLONE would lose rows or files of a table on this server */
 export async function assertClonableTables(session: Session, host: string): Promise<void> {
   const lost: string[] = [];
   for (
     const { engine, name, schema } of await session.query(
-      OTHER_ENGINES_SQL,
+      NON_INNODB_TABLES_SQL,
       [],
       DICTIONARY_TIMEOUT_MS,
     )
   ) {
     const table = quoteName(schema, name);
-    if (!CREATED_EMPTY.has(String(engine)) || await hasRows(session, table)) {
+    if (!ENGINES_CLONED_EMPTY.has(String(engine)) || await hasRows(session, table)) {
       lost.push(`${table} (${engine})`);
     }
   }
@@ -117,7 +130,7 @@ async function hasRows(session: Session, table: string): Promise<boolean> {
   try {
     return (await session.query(`SELECT 1 FROM ${table} LIMIT 1`)).length > 0;
   } catch (cause) {
-    if (sqlErrno(cause) === NO_SUCH_TABLE) return false; // it was dropped meanwhile
+    if (sqlErrno(cause) === ER_NO_SUCH_TABLE) return false; // the table was dropped meanwhile
     throw new Error(`cannot tell whether ${table} has rows`, { cause });
   }
 }
@@ -137,7 +150,9 @@ export function assertAllStored(
   );
 }
 
-/** Limits the names in a message, which must fit into a container's termination message. */
+/**
+ * The most names that an error lists. The error must fit into a container's termination message.
+ */
 const MAX_LISTED_NAMES = 6;
 
 function formatNames(names: readonly string[]): string {

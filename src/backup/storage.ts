@@ -37,7 +37,7 @@ export function openStore(options: StorageOptions, retryMs: number): ObjectStore
   }
 }
 
-/** Returns the provider field that is set. A new field needs a case in `openStore` to compile. */
+/** Returns the name of the storage provider's field that is set, such as "s3". */
 function storageKind(storage: StorageProvider): keyof StorageProvider {
   const kinds = Object.keys(storage) as (keyof StorageProvider)[];
   const kind = kinds.find((name) => storage[name] !== undefined);
@@ -58,8 +58,8 @@ function openS3Store(
       bucket,
       forcePathStyle,
       region,
-      endpoint: endpointOf(s3.endpoint),
-      ca: s3.caBundle === undefined ? undefined : pemOf(s3.caBundle),
+      endpoint: withDefaultScheme(s3.endpoint),
+      ca: s3.caBundle === undefined ? undefined : decodeCaBundle(s3.caBundle),
       headers: encryptionHeaders(s3.serverSideEncryption),
     },
     keys: credentialsProvider({ directory, region, env, clock }),
@@ -69,12 +69,12 @@ function openS3Store(
   });
 }
 
-/** Defaults to https, because oracle/mysql-operator accepted an endpoint without a scheme. */
-function endpointOf(endpoint: string | undefined): string | undefined {
+/** Adds "https://" to an endpoint without a scheme, which oracle/mysql-operator also accepted. */
+function withDefaultScheme(endpoint: string | undefined): string | undefined {
   return endpoint === undefined || /^https?:/.test(endpoint) ? endpoint : `https://${endpoint}`;
 }
 
-function pemOf(bundle: string): string {
+function decodeCaBundle(bundle: string): string {
   return bundle.includes("-----BEGIN") ? bundle : Buffer.from(bundle, "base64").toString();
 }
 
@@ -96,13 +96,13 @@ export async function readSealKey(
 }
 
 /**
- * Reads every entry of a mounted Secret that is long enough to be a key, so that a Secret can keep
- * former keys together with the current one.
+ * Reads all encryption keys from a mounted Secret. Every file that is long enough counts as an
+ * encryption key, so one Secret can hold the current key and former ones.
  */
 export async function readKeys(directory: string | undefined): Promise<SealKey[]> {
   const names = directory === undefined ? [] : await readdir(directory).catch(ignoreNotFound) ?? [];
   const keys: SealKey[] = [];
-  // The kubelet's own entries start with two dots.
+  // Skip the kubelet's internal entries in a Secret volume, whose names start with "..".
   for (const name of names.filter((one) => !one.startsWith(".."))) {
     const text = (await readFile(`${directory}/${name}`, "utf8")).trim();
     if (text.length >= MIN_KEY_LENGTH) keys.push(sealKey(text));

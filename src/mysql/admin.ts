@@ -1,6 +1,7 @@
 // Uses `mysqladmin ping` to distinguish a server that is down from one that rejects the agent's
-// login. It costs a process, so it runs only while there is no SQL session. It gives no information
-// about the group, and fails during crash recovery and while a clone restarts the server.
+// login. Each ping starts a process, so the agent pings only while it has no SQL session. A ping
+// says nothing about the group. It fails during crash recovery, and while a clone restarts the
+// server.
 
 import type { Exec, ExecRequest, ExecResult } from "./exec.ts";
 import type { Endpoint } from "./shell/request.ts";
@@ -31,8 +32,9 @@ export function pingRequest(
 }
 
 /**
- * Pure: exit code 0 means that the server answered, even with an error. Otherwise the client's
- * error number decides.
+ * Pure: interprets the result of `mysqladmin ping`. Exit code 0 means that the server answered,
+ * even if with an error. For other exit codes, the client's error number shows whether the server
+ * is down.
  */
 export function parsePing(result: ExecResult): Ping {
   if (result.code === 0) return { state: "alive" };

@@ -1,13 +1,16 @@
-// Pure: client fencing that rejects everyone but administrators even while offline_mode is off.
-// MySQL Shell turns offline_mode off before it starts a member, and turning it on again at that
-// moment would kill threads of Group Replication.
+// Pure: SQL that makes a server reject all clients except administrators, even while offline_mode
+// is off. offline_mode alone is not enough, because MySQL Shell turns it off before starting a
+// member. Turning it on again at that moment would kill threads of Group Replication.
 //
-// The server runs `init_connect` for each client without CONNECTION_ADMIN. If it fails, the server
-// rejects the client's first statement and closes the connection. Existing connections and the
-// server's threads are not affected. So the agent fences a server by putting an invalid statement,
-// the fence marker, in front of the user's `init_connect`.
+// The server runs `init_connect` for each client without CONNECTION_ADMIN. If `init_connect` fails,
+// the server rejects the client's first statement and closes the connection. Existing connections
+// and the server's threads are not affected. So the agent fences a server by putting an invalid
+// statement, the fence marker, in front of the user's `init_connect`.
 
-/** Deliberately invalid SQL. It has no quotes, so it fits into both quoted and unquoted values. */
+/**
+ * A deliberately invalid statement that makes `init_connect` fail. It contains no quotes, so it can
+ * be inserted into both quoted and unquoted option values.
+ */
 export const FENCE_MARKER = "CLOSED_BY_THE_AGENT;";
 
 /** An SQL expression that is true while `init_connect` starts with the fence marker. */
@@ -16,7 +19,7 @@ export const IS_FENCED_SQL =
 
 const USER_INIT_CONNECT = `REPLACE(@@global.init_connect, '${FENCE_MARKER}', '')`;
 
-/** Idempotent assignments for a SET statement. */
+/** Assignments for a SET statement that add or remove the fence marker. Both are idempotent. */
 export const ADD_FENCE_MARKER =
   `GLOBAL init_connect = CONCAT('${FENCE_MARKER}', ${USER_INIT_CONNECT})`;
 export const REMOVE_FENCE_MARKER = `GLOBAL init_connect = ${USER_INIT_CONNECT}`;

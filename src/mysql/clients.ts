@@ -10,11 +10,13 @@ export type Client = {
   readonly user: string;
   /** Kind of the running statement, such as "ALTER TABLE"; undefined if the connection is idle. */
   readonly statement?: string | undefined;
-  /** The age of the statement, counted in full-second ticks of the server's clock. */
+  /** How long the statement has been running, as PROCESSLIST_TIME reports it in seconds. */
   readonly seconds: number;
-  /** The statement changes data or definitions, so the server cannot become read-only. */
+  /**
+   * True if the statement changes data or schema, which keeps the server from becoming read-only.
+   */
   readonly writes?: boolean;
-  /** A lock that outlasts statements. */
+  /** The explicit lock that the connection holds between statements, if any. */
   readonly lock?: "LOCK TABLES" | "FLUSH TABLES WITH READ LOCK" | undefined;
   /** Rows changed by the open transaction. Set only by `withRowsModified`. */
   readonly rowsModified?: number;
@@ -36,7 +38,7 @@ const LOCKS_SQL = `
    WHERE OBJECT_TYPE = 'GLOBAL' OR OBJECT_TYPE = 'TABLE' AND LOCK_STATUS = 'GRANTED'
      AND LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE')`;
 
-/** The innermost statement of a stored program comes last. */
+/** Selects the running statements. Within a stored program, the innermost statement comes last. */
 const STATEMENTS_SQL = `
   SELECT THREAD_ID thread, EVENT_NAME name FROM performance_schema.events_statements_current
    WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'statement/sql/%' ORDER BY EVENT_ID`;
@@ -45,20 +47,26 @@ const STATEMENTS_SQL = `
 const WRITE_STATEMENT =
   /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE)/;
 
-/** Lists all connections except those of the agents and the group, by id. @throws SqlError */
+/**
+ * Lists the client connections, sorted by ID. Leaves out those of the agents and of Group
+ * Replication.
+ * @throws SqlError
+ */
 export async function readClients(session: Session, agentUser: string): Promise<Client[]> {
   const threads = await session.query(THREADS_SQL, [agentUser]);
   if (threads.length === 0) return [];
   const locks = await session.query(LOCKS_SQL);
   const held = new Set(locks.map(({ thread, type }) => `${thread} ${type}`));
   const statements = await session.query(STATEMENTS_SQL);
-  const kinds = new Map(statements.map(({ thread, name }) => [thread, kindOf(String(name))]));
+  const kinds = new Map(
+    statements.map(({ thread, name }) => [thread, statementKindOf(String(name))]),
+  );
   return threads.map(({ command, id, seconds, thread, user }) => {
     const holds = (type: string): boolean => held.has(`${thread} ${type}`);
     const statement = command === "Sleep" ? undefined : kinds.get(thread) ?? "statement";
     const writes = statement !== undefined &&
       (holds("INTENTION_EXCLUSIVE") || WRITE_STATEMENT.test(statement));
-    // ALTER TABLE takes the same table locks for a moment.
+    // ALTER TABLE briefly takes the same metadata locks as LOCK TABLES, so it is excluded.
     const locksTables = (holds("SHARED_READ_ONLY") || holds("SHARED_NO_READ_WRITE")) &&
       !statement?.startsWith("ALTER");
     const globalLock = holds("SHARED") ? "FLUSH TABLES WITH READ LOCK" : undefined;
@@ -74,13 +82,17 @@ export async function readClients(session: Session, agentUser: string): Promise<
   });
 }
 
-/** "ALTER TABLE" for statement/sql/alter_table. */
-function kindOf(eventName: string): string {
+/** Converts an instrument name such as "statement/sql/alter_table" to "ALTER TABLE". */
+function statementKindOf(eventName: string): string {
   const kind = eventName.slice("statement/sql/".length).toUpperCase().replaceAll("_", " ");
   return kind === "LOAD" ? "LOAD DATA" : kind;
 }
 
-/** Adds the sizes of open transactions. Refused during a switchover. @throws SqlError */
+/**
+ * Adds to each client the number of rows that its open transaction has changed. The server refuses
+ * this query during a switchover.
+ * @throws SqlError
+ */
 export async function withRowsModified(
   session: Session,
   clients: readonly Client[],
@@ -93,14 +105,14 @@ export async function withRowsModified(
   return clients.map((client) => ({ ...client, rowsModified: sizes.get(client.id) ?? 0 }));
 }
 
-const NO_SUCH_CONNECTION = 1094;
+const ER_NO_SUCH_THREAD = 1094;
 /** The error for killing a connection that has SYSTEM_USER from a session that lacks it. */
-export const KILL_DENIED = 1095;
+export const ER_KILL_DENIED = 1095;
 
 /** Kills a connection. The server rolls back its transaction afterwards. @throws SqlError */
 export async function killConnection(session: Session, id: number): Promise<void> {
   await session.query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
-    if (sqlErrno(error) !== NO_SUCH_CONNECTION) throw error;
+    if (sqlErrno(error) !== ER_NO_SUCH_THREAD) throw error;
   });
 }
 

@@ -3,7 +3,7 @@
 // would commit an errant transaction.
 
 import type { Session } from "./session.ts";
-import { IS_SET_BY_SELF } from "./config/variables.ts";
+import { IS_SET_BY_CURRENT_USER_SQL } from "./config/variables.ts";
 
 /** The scheduler stays off until `resumeEventScheduler` or a restart of mysqld. @throws SqlError */
 export async function suspendEventScheduler(session: Session): Promise<void> {
@@ -15,7 +15,7 @@ export async function suspendEventScheduler(session: Session): Promise<void> {
 export async function resumeEventScheduler(session: Session): Promise<void> {
   const suspended = await session.query(
     `SELECT 1 FROM performance_schema.variables_info
-      WHERE VARIABLE_NAME = 'event_scheduler' AND @@event_scheduler = 'OFF' AND ${IS_SET_BY_SELF}`,
+      WHERE VARIABLE_NAME = 'event_scheduler' AND @@event_scheduler = 'OFF' AND ${IS_SET_BY_CURRENT_USER_SQL}`,
   );
   if (suspended.length > 0) await session.query("SET GLOBAL event_scheduler = ON");
 }

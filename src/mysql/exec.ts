@@ -64,8 +64,9 @@ export class BoundedText {
 }
 
 /**
- * Replaces child.kill(). On Deno, that treats the process as exited once a signal is sent. No
- * SIGKILL could follow a handled SIGINT, and the exit code would be lost.
+ * Sends a signal without child.kill(). On Deno, child.kill() treats the process as exited as soon
+ * as a signal is sent. It could then not send SIGKILL after SIGINT, and the exit code would be
+ * lost.
  */
 function sendSignal(child: ChildProcess, name: "SIGINT" | "SIGKILL"): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -118,8 +119,9 @@ export function createExec(clock: Clock): Exec {
 const MAX_LOG_BYTES = 1 << 20;
 
 /**
- * Deletes the log file before a run if it has grown too large. MySQL Shell's log grows with every
- * failure, and shares a memory volume with mysqld's socket. The agent's log has the same messages.
+ * Wraps `exec` so that the log file `file` is deleted before a run if it has grown too large. MySQL
+ * Shell's log grows with every failure, and shares a memory-backed volume with mysqld's socket.
+ * Nothing is lost, because the agent logs the same messages.
  */
 export function withLogSizeLimit(exec: Exec, file: string): Exec {
   return async (request, signal) => {

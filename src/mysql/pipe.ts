@@ -10,11 +10,16 @@ export type ProgramExit = { readonly code: number | null; readonly stderr: strin
 export type PipedProgram = {
   readonly stdin: Writable;
   readonly stdout: Readable;
-  /** Never rejects. `code` is null if the program was killed or could not be started. */
+  /**
+   * Resolves when the program exits, and never rejects. `code` is null if the program was killed or
+   * could not be started.
+   */
   readonly end: Promise<ProgramExit>;
 };
 
-/** Nothing in `args` or `env` may be secret. The program is killed when `signal` is aborted. */
+/**
+ * Starts a program, and kills it when `signal` is aborted. Never put secrets in `args` or `env`.
+ */
 export function startPiped(
   { args, env, file }: Pick<ExecRequest, "args" | "env" | "file">,
   signal: AbortSignal,

@@ -4,7 +4,7 @@
 // The columns read here are the same from MySQL 8.0 to 9.7.
 
 import { Secret } from "../base/secret.ts";
-import { CONFLICT_SQL } from "./replication/applier.ts";
+import { DATA_CONFLICT_ERROR_SQL } from "./replication/applier.ts";
 import { IS_FENCED_SQL } from "./client-fencing.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
@@ -31,29 +31,39 @@ export type MemberFacts = {
   readonly offlineMode: boolean;
   /** True if `init_connect` rejects clients, regardless of offline_mode (client-fencing.ts). */
   readonly refusing: boolean;
-  /** Changes whenever a member joins or leaves; empty outside a group. */
+  /**
+   * The Group Replication view ID, which changes when a member joins or leaves. "" outside a group.
+   */
   readonly viewId: string;
-  /** Empty when Group Replication never ran since the server started. */
+  /**
+   * The group's members as this server sees them. Empty if Group Replication has not run since the
+   * server started.
+   */
   readonly members: readonly ViewMember[];
   /**
-   * The ID of the view that expelled this server, as reported by a peer. The server itself does not
-   * know of it yet.
+   * The ID of the Group Replication view that expelled this server, as reported by another member.
+   * The server itself has not noticed the expulsion yet.
    */
   readonly expelledIn?: string | undefined;
 };
 
-/** The facts about a server's data that decisions need. Reading them takes several queries. */
+/**
+ * A server's GTID sets, group settings and AdminAPI metadata. Reading them takes several queries.
+ */
 export type DataFacts = {
   readonly executed: string;
   readonly purged: string;
-  /** Received from the group and perhaps not yet applied. */
+  /** The GTID set that the server has received from the group, whether applied or not. */
   readonly received: string;
-  /** False until Group Replication has created its applier channel, and after that was reset. */
+  /**
+   * Whether the channel group_replication_applier exists. It does not before Group Replication
+   * first starts, or after RESET REPLICA ALL.
+   */
   readonly hasApplier: boolean;
   readonly groupName: string;
   /**
-   * group_replication_view_change_uuid, under which servers before 8.3 log view changes. Empty if
-   * they use the group name.
+   * The value of group_replication_view_change_uuid. Servers before MySQL 8.3 use it in the GTIDs
+   * of view changes. Empty if the server uses the group name instead.
    */
   readonly viewUuid: string;
   /** Whether Group Replication is starting at boot, or auto-rejoining after an expulsion. */
@@ -61,7 +71,10 @@ export type DataFacts = {
   readonly userSchemas: number;
   /** The applier error that shows that this server's data differs from the group's, or empty. */
   readonly conflict: string;
-  /** True if an interrupted create-cluster has left its marker channel behind. */
+  /**
+   * True if an interrupted `dba.createCluster()` has left behind the replication channel with which
+   * MySQL Shell marks a creation in progress.
+   */
   readonly creating: boolean;
   /** True if the password of the session's account has a limited lifetime. */
   readonly expires: boolean;
@@ -73,9 +86,9 @@ export type MetadataFacts = {
   readonly clusters: readonly { readonly name: string; readonly groupName: string }[];
   readonly instances: readonly {
     readonly uuid: string;
-    /** `host:port`. */
+    /** The instance's address as `host:port`. */
     readonly address: string;
-    /** The name by which `cluster status` shows it. */
+    /** The name under which MySQL Shell's `cluster status` shows the instance. */
     readonly label: string;
   }[];
 };
@@ -92,15 +105,20 @@ const MEMBER_SQL = `
     LEFT JOIN performance_schema.replication_group_member_stats s
       ON s.MEMBER_ID = m.MEMBER_ID AND s.CHANNEL_NAME = 'group_replication_applier'`;
 
-/** Reads the server's identity and its view of the group. Runs on every tick. @throws SqlError */
+/**
+ * Reads the server's identity and its view of the group. The agent calls this in every iteration of
+ * its main loop.
+ * @throws SqlError
+ */
 export async function readMember(session: Session, attempts = 3): Promise<MemberFacts> {
   const rows = await session.query(MEMBER_SQL);
   const first = rows[0] ?? {};
   const uuid = text(first.uuid);
-  const members = rows.filter((row) => row.memberId !== null).map(viewMember);
+  const members = rows.filter((row) => row.memberId !== null).map(toViewMember);
   const localRow = rows.find((row) => row.memberId === uuid);
-  // The server reads the membership table by position. If a member leaves during the read, the next
-  // one is skipped; if a member joins, one appears twice. Such a result is read again.
+  // Repeat the query if the membership changed while it ran. The server scans the member table by
+  // row position. So a member that leaves makes it skip a row, and a member that joins makes it
+  // return a row twice.
   const isInconsistent = localRow === undefined && members.length > 0 ||
     new Set(members.map((one) => one.uuid)).size < members.length;
   if (isInconsistent && attempts > 1) return await readMember(session, attempts - 1);
@@ -116,7 +134,7 @@ export async function readMember(session: Session, attempts = 3): Promise<Member
   };
 }
 
-function viewMember(row: Row): ViewMember {
+function toViewMember(row: Row): ViewMember {
   return {
     uuid: text(row.memberId),
     host: text(row.host),
@@ -128,7 +146,7 @@ function viewMember(row: Row): ViewMember {
 }
 
 const METADATA_SCHEMA = "mysql_innodb_cluster_metadata";
-export const CREATING_CHANNEL = "__mysql_innodb_cluster_creating_cluster__";
+export const CREATE_CLUSTER_MARKER_CHANNEL = "__mysql_innodb_cluster_creating_cluster__";
 
 const DATA_SQL = `
   SELECT @@global.gtid_executed executed, @@global.gtid_purged purged,
@@ -144,9 +162,9 @@ const DATA_SQL = `
     ) threads,
     (SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN
       ('mysql', 'sys', 'information_schema', 'performance_schema', '${METADATA_SCHEMA}')) userSchemas,
-    (${CONFLICT_SQL}) conflict,
+    (${DATA_CONFLICT_ERROR_SQL}) conflict,
     (SELECT COUNT(*) FROM performance_schema.replication_connection_configuration
-      WHERE CHANNEL_NAME = '${CREATING_CHANNEL}') creating,
+      WHERE CHANNEL_NAME = '${CREATE_CLUSTER_MARKER_CHANNEL}') creating,
     (SELECT COUNT(*) FROM mysql.user WHERE CONCAT(User, '@', Host) = CURRENT_USER()
         AND COALESCE(password_lifetime, @@global.default_password_lifetime) > 0) expires`;
 
@@ -174,8 +192,9 @@ export async function readData(session: Session): Promise<DataFacts> {
   };
 }
 
-// Unknown schema, unknown table or invalid view: the server has no metadata. Any other error, such
-// as a missing privilege, must never be mistaken for missing metadata.
+// The MySQL errors that mean that the server has no AdminAPI metadata: unknown schema, unknown
+// table and invalid view. Any other error, such as a missing privilege, must never be mistaken for
+// missing metadata.
 const NO_METADATA_ERRORS = [1049, 1146, 1356];
 
 const CLUSTERS_SQL =
@@ -246,7 +265,11 @@ export async function* binaryLogEvents(
   }
 }
 
-/** Element `[i][j]` of the result is `sets[i]` minus `held[j]`. @throws SqlError */
+/**
+ * Subtracts each GTID set in `held` from each set in `sets`. Element `[i][j]` of the result is
+ * `sets[i]` minus `held[j]`.
+ * @throws SqlError
+ */
 export async function compareGtids(
   session: Session,
   sets: readonly string[],
@@ -262,9 +285,10 @@ export async function compareGtids(
 }
 
 /**
- * Reads the credentials that this server uses for distributed recovery; undefined if it has none.
- * Each add or rejoin gives all members new passwords. A member that missed the change cannot start
- * by itself: its peers reject it for a minute before the start fails.
+ * Reads the credentials that this server uses for distributed recovery, or undefined if it has
+ * none. MySQL Shell gives all members new recovery passwords whenever it adds or rejoins an
+ * instance. A member that missed the change cannot start Group Replication by itself. The other
+ * members reject its login for a minute, and then the start fails.
  * @throws SqlError
  */
 export async function readRecoveryLogin(session: Session): Promise<Login | undefined> {

@@ -1,7 +1,7 @@
 // Keeps the users' scheduled events (CREATE EVENT) running after a change of primary. A replica
-// stores every event as REPLICA_SIDE_DISABLED, whether or not it is enabled on the primary. So the
-// primary records the disabled events in a cluster tag of the AdminAPI's metadata, which is
-// replicated and cloned with the data.
+// stores every event as REPLICA_SIDE_DISABLED, whether or not the event is enabled on the primary.
+// So the primary's agent lists the disabled events in a cluster tag in the AdminAPI's metadata.
+// That metadata is replicated and cloned with the data.
 
 import { applyEventChanges, type EventChange, type EventName } from "./binlog/logged-statements.ts";
 import { quoteName } from "./quote.ts";
@@ -12,18 +12,18 @@ const EVENTS_SQL = `
   SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, EVENT_SCHEMA \`schema\`, EVENT_NAME name, DEFINER definer, STATUS status,
       UNIX_TIMESTAMP(IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, @@SESSION.time_zone), EXECUTE_AT)) * 1000 executeAt
     FROM information_schema.EVENTS ORDER BY id`;
-const RECORD_SQL =
+const DISABLED_EVENTS_SQL =
   `SELECT attributes->>'$.tags.${DISABLED_EVENTS_TAG}' record FROM mysql_innodb_cluster_metadata.clusters`;
 
 /**
- * Enables the events that ran on the previous primary, updates the record of disabled events, and
- * returns the names of the events that it enabled. Without a record it enables nothing. Needs EVENT
- * and the privilege to set any definer.
+ * Enables the scheduled events that were enabled on the previous primary, and returns their names.
+ * Also updates the metadata tag that lists the disabled events. If that tag does not exist yet, no
+ * event is enabled. Needs the EVENT privilege and the privilege to set any definer.
  * @throws SqlError
  */
 export async function syncScheduledEvents(session: Session): Promise<string[]> {
   const events = await readEvents(session);
-  const text = (await session.query(RECORD_SQL))[0]?.record;
+  const text = (await session.query(DISABLED_EVENTS_SQL))[0]?.record;
   const record = typeof text === "string" ? JSON.parse(text) as string[] : undefined;
   const toEnable = record === undefined
     ? []
@@ -31,11 +31,15 @@ export async function syncScheduledEvents(session: Session): Promise<string[]> {
   for (const event of toEnable) await enable(session, event);
   const disabled = events.filter((event) => event.status !== "ENABLED" && !toEnable.includes(event))
     .map(({ id }) => id);
-  if (JSON.stringify(disabled) !== JSON.stringify(record)) await writeRecord(session, disabled);
+  if (JSON.stringify(disabled) !== JSON.stringify(record)) {
+    await writeDisabledEventsTag(session, disabled);
+  }
   return toEnable.map(({ id }) => id);
 }
 
-/** Enables these events on a copy of a replica. @throws SqlError */
+/**
+ * Enables the scheduled events `ids` on a server that was cloned from a replica. @throws SqlError
+ */
 export async function enableEvents(session: Session, ids: readonly string[]): Promise<void> {
   for (const event of await readEvents(session)) {
     if (isReplicaSideDisabled(event) && ids.includes(event.id)) await enable(session, event);
@@ -43,8 +47,9 @@ export async function enableEvents(session: Session, ids: readonly string[]): Pr
 }
 
 /**
- * Returns statements that enable the events that are enabled on this server in these databases. A
- * dump of a replica needs them, because it has every event disabled.
+ * Returns an ALTER EVENT ... ENABLE statement for each scheduled event in `databases` that is
+ * enabled on this server. A dump taken from a replica needs these statements, because all events in
+ * such a dump are disabled.
  * @throws SqlError
  */
 export async function readEnableEventStatements(
@@ -66,8 +71,9 @@ export async function readEventStates(session: Session): Promise<EventStates> {
 }
 
 /**
- * After a replay, gives each event the status that it had on the source at `time`. Returns the
- * names of the events whose status the logged statements did not show; they stay disabled.
+ * After binary logs were replayed, gives each scheduled event the status that it had in the
+ * original cluster at `time`. Returns the names of the events whose status is unknown. Those events
+ * stay disabled.
  * @throws SqlError
  */
 export async function restoreEventStates(
@@ -86,7 +92,8 @@ export async function restoreEventStates(
   const unknown: string[] = [];
   for (const event of await readEvents(session)) {
     const enabled = states.get(keyOf({ schema: event.schema, name: event.plainName }));
-    // A one-time event whose time has passed has run on the source, but no statement records that.
+    // Disable a one-time event whose time has passed. It has already run in the original cluster,
+    // but the binary log has no statement that disables it.
     const runs = enabled === true && (event.executeAt ?? Infinity) > time;
     if (enabled === undefined) unknown.push(event.id);
     else if (event.status !== (runs ? "ENABLED" : "DISABLED")) {
@@ -99,7 +106,7 @@ export async function restoreEventStates(
 type UserEvent = {
   readonly id: string;
   readonly schema: string;
-  /** Quoted, with its schema. */
+  /** The event's name, quoted for SQL and qualified with its schema. */
   readonly name: string;
   readonly plainName: string;
   /** When a one-time event runs, in milliseconds since 1970. */
@@ -133,7 +140,10 @@ const alterEventStatement = ({ definer, name }: UserEvent, status: "ENABLE" | "D
 
 const enableEventStatement = (event: UserEvent): string => alterEventStatement(event, "ENABLE");
 
-async function writeRecord(session: Session, disabled: readonly string[]): Promise<void> {
+async function writeDisabledEventsTag(
+  session: Session,
+  disabled: readonly string[],
+): Promise<void> {
   const tags = JSON.stringify({ tags: { [DISABLED_EVENTS_TAG]: disabled } });
   await session.query(
     "UPDATE mysql_innodb_cluster_metadata.clusters SET attributes = JSON_MERGE_PATCH(attributes, ?)",

@@ -12,19 +12,20 @@ export type SchemaObject = {
   readonly name: string;
 };
 
-/** Each object's checksum, by `keyOf`. */
+/** The checksum of each schema object. The map's keys identify the objects; see `keyOf`. */
 export type Checksums = Map<string, string>;
 
 /**
- * `definitions` adds columns and indexes. Servers of different versions may spell those
- * differently.
+ * What a checksum covers. "names" covers only the names and types of objects. "definitions" also
+ * covers columns and indexes, which different MySQL versions may describe differently.
  */
 export type ChecksumDepth = "names" | "definitions";
 
 const QUERY_TIMEOUT_MS = 120_000;
-const WAIT_SECONDS = 60;
+const CATCH_UP_TIMEOUT_SECONDS = 60;
 
-const SETUP_SQL = `SET SESSION max_execution_time = ${QUERY_TIMEOUT_MS}, sql_big_selects = ON,
+const SESSION_SETUP_SQL =
+  `SET SESSION max_execution_time = ${QUERY_TIMEOUT_MS}, sql_big_selects = ON,
   sql_select_limit = 18446744073709551615, show_gipk_in_create_table_and_information_schema = ON`;
 const SYSTEM_SCHEMAS = "'mysql', 'sys', 'information_schema', 'performance_schema', " +
   ["", "_bkp", "_previous"].map((end) => `'mysql_innodb_cluster_metadata${end}'`).join(", ");
@@ -39,13 +40,13 @@ type DictionaryView = {
 };
 
 const TABLE = { kind: "'table'", schema: "TABLE_SCHEMA", name: "TABLE_NAME" };
-const NAME_VIEWS: readonly DictionaryView[] = [
+const VIEWS_FOR_NAMES: readonly DictionaryView[] = [
   { view: "SCHEMATA", kind: "'database'", schema: "SCHEMA_NAME" },
   { ...TABLE, view: "TABLES", detail: "TABLE_TYPE" },
   { view: "ROUTINES", kind: "LOWER(ROUTINE_TYPE)", schema: "ROUTINE_SCHEMA", name: "ROUTINE_NAME" },
 ];
-const DEFINITION_VIEWS: readonly DictionaryView[] = [
-  ...NAME_VIEWS,
+const VIEWS_FOR_DEFINITIONS: readonly DictionaryView[] = [
+  ...VIEWS_FOR_NAMES,
   // Skip the column types of views: each server version may derive them differently.
   {
     ...TABLE,
@@ -56,9 +57,12 @@ const DEFINITION_VIEWS: readonly DictionaryView[] = [
   { ...TABLE, view: "STATISTICS", detail: "INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE" },
 ];
 
-/** Overrides the server's global query limits for this session. Call it first. @throws SqlError */
-export async function prepareForSchemas(session: Session): Promise<void> {
-  await session.query(SETUP_SQL);
+/**
+ * Overrides the server's global query limits for this session. Call it before reading checksums.
+ * @throws SqlError
+ */
+export async function prepareChecksumSession(session: Session): Promise<void> {
+  await session.query(SESSION_SETUP_SQL);
 }
 
 /** A counter that changes whenever the server has run or applied DDL. @throws SqlError */
@@ -71,8 +75,8 @@ export async function readDdlCount(session: Session): Promise<number> {
 }
 
 /** Reads a single checksum over all objects. @throws SqlError */
-export async function readDigest(session: Session, depth: ChecksumDepth): Promise<string> {
-  const { sql } = partsSql(depth);
+export async function readSchemaDigest(session: Session, depth: ChecksumDepth): Promise<string> {
+  const { sql } = checksumRowsSql(depth);
   const [row] = await session.query(
     `SELECT COUNT(*) objects, SUM(crc) digest FROM (${sql}) parts`,
     [],
@@ -81,13 +85,17 @@ export async function readDigest(session: Session, depth: ChecksumDepth): Promis
   return `${row?.objects} ${row?.digest}`;
 }
 
-/** Reads each object's checksum. With `only`, other objects may be left out. @throws SqlError */
+/**
+ * Reads the checksum of each schema object. If `only` is given, the result has those objects and
+ * may omit the others.
+ * @throws SqlError
+ */
 export async function readChecksums(
   session: Session,
   depth: ChecksumDepth,
   only?: readonly SchemaObject[],
 ): Promise<Checksums> {
-  const { sql, values } = partsSql(depth, only);
+  const { sql, values } = checksumRowsSql(depth, only);
   const rows = await session.query(
     `SELECT kind, db, name, SUM(crc) crc FROM (${sql}) parts GROUP BY kind, db, name`,
     values,
@@ -106,25 +114,29 @@ export async function readChecksums(
 export async function waitForTransactions(follower: Session, leader: Session): Promise<void> {
   const [row] = await leader.query("SELECT @@global.gtid_executed gtids");
   const [result] = await follower.query(
-    `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${WAIT_SECONDS}) late`,
+    `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_TIMEOUT_SECONDS}) late`,
     [normaliseGtidSet(String(row?.gtids))],
     QUERY_TIMEOUT_MS,
   );
-  if (Number(result?.late) !== 0) throw new Error(`a member lags by over ${WAIT_SECONDS} s`);
+  if (Number(result?.late) !== 0) {
+    throw new Error(`a member lags by over ${CATCH_UP_TIMEOUT_SECONDS} s`);
+  }
 }
 
-/** A key that sorts by database, with each database before its objects. */
+/**
+ * Returns an object's map key. The keys sort by database, with each database before its objects.
+ */
 export function keyOf({ kind, name, schema }: SchemaObject): string {
   return [schema, name, kind].join("\0");
 }
 
-export function objectOf(key: string): SchemaObject {
+export function parseObjectKey(key: string): SchemaObject {
   const [schema = "", name = "", kind = ""] = key.split("\0");
   return { kind, schema, name };
 }
 
-/** Selects one row for each object, column and index part. */
-function partsSql(
+/** Builds a query that returns one row with a CRC for each object, column and index column. */
+function checksumRowsSql(
   depth: ChecksumDepth,
   only?: readonly SchemaObject[],
 ): { sql: string; values: SqlValue[] } {
@@ -134,7 +146,7 @@ function partsSql(
     return ` AND ${column} IN (${names.map(() => "?").join(", ")})`;
   };
   const exact = (text: string) => `CONVERT(${text} USING utf8mb4) COLLATE utf8mb4_0900_bin`;
-  const selects = (depth === "names" ? NAME_VIEWS : DEFINITION_VIEWS).map((source) => {
+  const selects = (depth === "names" ? VIEWS_FOR_NAMES : VIEWS_FOR_DEFINITIONS).map((source) => {
     const { detail = "''", kind, name = "''", schema, view } = source;
     let filter = `${schema} NOT IN (${SYSTEM_SCHEMAS})`;
     if (only !== undefined) filter += inList(schema, only.map((one) => one.schema));

@@ -65,19 +65,23 @@ export function sqlErrno(error: unknown): number | undefined {
   return error instanceof SqlError ? error.errno : undefined;
 }
 
-const SETUP_STATEMENTS = [
+const SESSION_SETUP_STATEMENTS = [
   "SET SESSION autocommit = 1, sql_mode = '', lock_wait_timeout = 3, group_concat_max_len = 1048576",
-  // Reads must not wait for the group; the variable exists only with the plugin.
+  // The session's reads must not wait for the group. This variable exists only if the Group
+  // Replication plugin is loaded.
   "SET SESSION group_replication_consistency = 'EVENTUAL'",
 ];
-const UNKNOWN_VARIABLE = 1193;
+const ER_UNKNOWN_SYSTEM_VARIABLE = 1193;
 export const ACCESS_DENIED = 1045;
 export const ACCOUNT_LOCKED = 3118;
-/** max_connections is reached. */
+/** The MySQL error for a server that has reached max_connections. */
 export const TOO_MANY_CONNECTIONS = 1040;
-/** max_user_connections is reached. */
+/** The MySQL error for an account that has reached max_user_connections. */
 export const TOO_MANY_USER_CONNECTIONS = 1203;
-/** During a switchover the old primary refuses statements on tables outside performance_schema. */
+/**
+ * The MySQL error with which the old primary refuses statements during a switchover. Statements
+ * that read only performance_schema still work.
+ */
 export const PRIMARY_IS_CHANGING = 4094;
 
 /** Whether the error number means that a connection limit is reached. */
@@ -91,14 +95,16 @@ export class Session {
   readonly #options: SessionOptions;
   #broken = false;
   /**
-   * Rejects the pending statements: mysql2 never calls them back after the connection is destroyed.
+   * One function for each pending statement, which rejects its promise. They are needed because
+   * mysql2 never runs a statement's callback after the connection is destroyed.
    */
   readonly #abandon = new Set<() => void>();
 
   constructor(connection: Connection, options: SessionOptions) {
     this.#connection = connection;
     this.#options = options;
-    // The listener also keeps an error between two statements from crashing the process.
+    // Without an "error" listener, a connection error between two statements would crash the
+    // process.
     connection.on("error", () => this.#break());
     connection.on("end", () => this.#break());
   }
@@ -176,9 +182,9 @@ async function logIn(options: SessionOptions): Promise<Session> {
       reject(toSqlError(error));
     });
   });
-  for (const statement of SETUP_STATEMENTS) {
+  for (const statement of SESSION_SETUP_STATEMENTS) {
     await session.query(statement).catch((error: unknown) => {
-      if (sqlErrno(error) === UNKNOWN_VARIABLE) return;
+      if (sqlErrno(error) === ER_UNKNOWN_SYSTEM_VARIABLE) return;
       session.close();
       throw error;
     });
@@ -187,10 +193,10 @@ async function logIn(options: SessionOptions): Promise<Session> {
 }
 
 /**
- * A shared object, so that mysql2 creates only one TLS context. The empty CA list keeps the runtime
- * from loading its built-in CAs.
+ * TLS options that accept any server certificate. All sessions share this object, so that mysql2
+ * creates only one TLS context. The empty CA list keeps the runtime from loading its built-in CAs.
  */
-const ANY_CERTIFICATE = { rejectUnauthorized: false, ca: [] };
+const TLS_WITHOUT_VERIFICATION = { rejectUnauthorized: false, ca: [] };
 
 function connectionOptions(options: SessionOptions): ConnectionOptions {
   const { server, login } = options;
@@ -202,21 +208,21 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
     connectTimeout: options.connectTimeoutMs,
     // Only the CA is verified, because the certificates need not contain the Pods' names.
     ssl: login.ca === undefined
-      ? ANY_CERTIFICATE
+      ? TLS_WITHOUT_VERIFICATION
       : { ca: login.ca, rejectUnauthorized: true, verifyIdentity: false },
     dateStrings: true,
     supportBigNumbers: true,
     enableKeepAlive: true,
     multipleStatements: false,
-    // No statement is prepared. The default cache takes half a megabyte per session, which only a
-    // full garbage collection frees.
+    // Shrink mysql2's cache of prepared statements, which is never used. At its default size the
+    // cache takes half a megabyte per session, which only a full garbage collection frees.
     maxPreparedStatements: 1,
   };
 }
 
 function toSqlError(error: QueryError): SqlError {
-  // Driver and network errors have no sqlState. Neither has the "too many connections" error that a
-  // server sends before the handshake.
+  // Keep `errno` only for errors from the server. Those have an sqlState, unlike driver and network
+  // errors. The exception is "too many connections", which the server sends before the handshake.
   const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
   const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
   return new SqlError(error.message || error.code, {

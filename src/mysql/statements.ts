@@ -1,13 +1,15 @@
-// The statements with which the agent changes its local server without MySQL Shell: fencing,
-// starting and stopping Group Replication, killing client connections, and undoing an unrecorded
-// group creation. Nothing here connects to another member.
+// The statements with which the agent changes its local server without MySQL Shell. They fence the
+// server, start and stop Group Replication, kill client connections, and undo an interrupted group
+// creation. Nothing here connects to another member.
 
 import { randomInt } from "node:crypto";
 import { ADD_FENCE_MARKER, REMOVE_FENCE_MARKER } from "./client-fencing.ts";
-import { CREATING_CHANNEL } from "./queries.ts";
+import { CREATE_CLUSTER_MARKER_CHANNEL } from "./queries.ts";
 import { type Session, sqlErrno } from "./session.ts";
 
-/** START GROUP_REPLICATION can take a minute, when the peers reject the recovery login. */
+/**
+ * Long, because START GROUP_REPLICATION takes a minute if other members reject the recovery login.
+ */
 const START_TIMEOUT_MS = 180_000;
 const STOP_TIMEOUT_MS = 120_000;
 const CATCH_UP_TIMEOUT_MS = 24 * 60 * 60_000;
@@ -39,8 +41,8 @@ export async function refuseClients(session: Session): Promise<void> {
 
 /**
  * Waits until the server has applied every transaction that the group has agreed on so far. A
- * member reports ONLINE slightly before that. The server must be in the majority, and the wait
- * grows with its applier queue.
+ * member reports ONLINE slightly before it has done so. The server must be part of the group's
+ * majority. The longer its applier queue, the longer the wait.
  * @throws SqlError
  */
 export async function catchUp(session: Session): Promise<void> {
@@ -49,7 +51,7 @@ export async function catchUp(session: Session): Promise<void> {
       CATCH_UP_TIMEOUT_MS / 1000
     }`,
   );
-  // BEFORE consistency delays only statements that read a table.
+  // Read any table, because consistency level BEFORE makes only such statements wait.
   await session.query(
     "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.clusters",
     [],
@@ -57,12 +59,16 @@ export async function catchUp(session: Session): Promise<void> {
   );
 }
 
-/** Only the agent sets this weight, so a restarted agent knows that it may reset it. */
-const LOWEST_WEIGHT = 1;
+/**
+ * The group_replication_member_weight that makes a member the last choice for primary. Only the
+ * agent uses this value. So a restarted agent that finds the value knows that the user did not set
+ * it, and may restore the normal weight.
+ */
+const LOWERED_ELECTION_WEIGHT = 1;
 
 /** Makes the group prefer any other member in a primary election. @throws SqlError */
 export async function lowerElectionWeight(session: Session): Promise<void> {
-  await session.query(`SET GLOBAL group_replication_member_weight = ${LOWEST_WEIGHT}`);
+  await session.query(`SET GLOBAL group_replication_member_weight = ${LOWERED_ELECTION_WEIGHT}`);
 }
 
 /** Undoes `lowerElectionWeight`: restores the persisted weight, or the default. @throws SqlError */
@@ -72,7 +78,7 @@ export async function restoreElectionWeight(session: Session): Promise<void> {
       (SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables
         WHERE VARIABLE_NAME = 'group_replication_member_weight') persisted`,
   );
-  if (Number(row?.weight) !== LOWEST_WEIGHT) return;
+  if (Number(row?.weight) !== LOWERED_ELECTION_WEIGHT) return;
   const weight = row?.persisted === null ? "DEFAULT" : Number(row?.persisted);
   await session.query(`SET GLOBAL group_replication_member_weight = ${weight}`);
 }
@@ -86,10 +92,10 @@ export async function startGroupReplication(session: Session): Promise<void> {
 }
 
 /**
- * Starts Group Replication on a member that the group has expelled. Its peers keep retrying its old
- * address, each time a second later, and writes would stall for that long when it joins. They treat
- * an address in different letter case as new, and connect at once. The changed address is not
- * persisted.
+ * Starts Group Replication on an expelled member, with the letter case of its address changed. The
+ * other members keep retrying the old address, with a delay that grows by a second each time.
+ * Writes would stall for that delay when the member joins. They treat an address in different
+ * letter case as new, and connect to it at once. The changed address is not persisted.
  * @throws SqlError
  */
 export async function startUnderNewAddress(session: Session): Promise<void> {
@@ -147,7 +153,7 @@ export async function startApplier(session: Session): Promise<void> {
   await session.query(sql, [], START_TIMEOUT_MS);
 }
 
-/** Stops what `startApplier` started. @throws SqlError */
+/** Stops the applier thread that `startApplier` started. @throws SqlError */
 export async function stopApplier(session: Session): Promise<void> {
   const sql = "STOP REPLICA SQL_THREAD FOR CHANNEL 'group_replication_applier'";
   await session.query(sql, [], STOP_TIMEOUT_MS);
@@ -164,12 +170,12 @@ export async function discardRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Undoes an interrupted create-cluster, so that it can run again. The server is then empty, or has
- * exactly the `restored` GTID set of its backup. Use it only for a group whose creation was never
- * recorded, because no client was ever routed to such a group.
+ * Undoes an interrupted `dba.createCluster()`, so that it can run again. Afterwards gtid_executed
+ * is empty or, on a server restored from a backup, equals `restored`. Use this only if the group's
+ * creation was never recorded. Only then is it certain that no client was routed to the group.
  * @throws SqlError
  */
-export async function undoCreate(
+export async function undoCreateCluster(
   session: Session,
   server: { serverId: number; version: string },
   restored?: string,
@@ -183,7 +189,7 @@ export async function undoCreate(
       "SET GLOBAL read_only = OFF",
       "DROP SCHEMA IF EXISTS mysql_innodb_cluster_metadata",
       `DROP USER IF EXISTS 'mysql_innodb_cluster_${server.serverId}'@'%'`,
-      `RESET REPLICA ALL FOR CHANNEL '${CREATING_CHANNEL}'`,
+      `RESET REPLICA ALL FOR CHANNEL '${CREATE_CLUSTER_MARKER_CHANNEL}'`,
       RESET_APPLIER_SQL,
       "RESET REPLICA ALL FOR CHANNEL 'group_replication_recovery'",
       before82 ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS",
@@ -193,19 +199,19 @@ export async function undoCreate(
     ]
   ) {
     await session.query(statement, [], STOP_TIMEOUT_MS).catch((error: unknown) => {
-      if (sqlErrno(error) !== NO_SUCH_CHANNEL) throw error;
+      if (sqlErrno(error) !== ER_REPLICA_CHANNEL_DOES_NOT_EXIST) throw error;
     });
   }
 }
 
-const NO_SUCH_CHANNEL = 3074;
-const NO_SUCH_CONNECTION = 1094; // the connection has already closed
+const ER_REPLICA_CHANNEL_DOES_NOT_EXIST = 3074;
+const ER_NO_SUCH_THREAD = 1094; // the connection has already closed
 const KILL_DENIED_ERRORS = [1095, 1227]; // the connection has SYSTEM_USER
 
 /**
- * Kills the applications' connections, and returns how many. It spares those of the server, the
- * group, the agent and administrators such as root. It also spares connections that are still
- * logging in, which may be the agent's or MySQL Shell's.
+ * Kills the applications' connections, and returns their number. Spares the connections of the
+ * server itself, Group Replication, the agent and administrators such as root. Also spares
+ * connections that are still logging in, which may belong to the agent or to MySQL Shell.
  * @throws SqlError
  */
 export async function killClientConnections(session: Session, agentUser: string): Promise<number> {
@@ -224,7 +230,7 @@ export async function killClientConnections(session: Session, agentUser: string)
       await session.query(`KILL CONNECTION ${Number(id)}`);
       killed++;
     } catch (error) {
-      if (![NO_SUCH_CONNECTION, ...KILL_DENIED_ERRORS].includes(sqlErrno(error) ?? 0)) throw error;
+      if (![ER_NO_SUCH_THREAD, ...KILL_DENIED_ERRORS].includes(sqlErrno(error) ?? 0)) throw error;
     }
   }
   return killed;

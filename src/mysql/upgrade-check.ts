@@ -5,16 +5,20 @@ import { formatNames, MAX_LISTED_NAMES } from "./shell/reboot-check.ts";
 import type { Session } from "./session.ts";
 
 /** A query that selects the names of affected objects, and the message that reports them. */
-type Check = { readonly sql: string; readonly describe: (names: readonly string[]) => string };
+type UpgradeCheck = {
+  readonly sql: string;
+  readonly describe: (names: readonly string[]) => string;
+};
 
-/** The queries are slow on servers with many thousands of tables. */
+/** The timeout is long, because the queries are slow on servers with many thousands of tables. */
 const QUERY_TIMEOUT_MS = 60_000;
 
 const accountsSql = (condition: string): string =>
   `SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) name FROM mysql.user WHERE ${condition}`;
 
-// controllers/cluster/operations/upgrade-mysql.ts recognises this sentence by its beginning.
-const NATIVE_PASSWORDS: Check = {
+// Keep the start of this check's message unchanged, because
+// controllers/cluster/operations/upgrade-mysql.ts matches it.
+const NATIVE_PASSWORD_CHECK: UpgradeCheck = {
   sql: accountsSql("plugin = 'mysql_native_password'"),
   describe: (accounts) =>
     "accounts that log in with mysql_native_password, which 8.4 disables and 9.x removes: " +
@@ -22,8 +26,8 @@ const NATIVE_PASSWORDS: Check = {
     `ALTER USER ${accounts[0]} IDENTIFIED WITH caching_sha2_password BY '...'`,
 };
 
-/** Features of MySQL 8.0 that 8.4 has removed. */
-const BEFORE_8_4: readonly Check[] = [{
+/** Checks for uses of MySQL 8.0 features that 8.4 has removed. */
+const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
   sql:
     `SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) name FROM information_schema.COLUMNS
          WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%auto_increment%'`,
@@ -64,10 +68,16 @@ const BEFORE_8_4: readonly Check[] = [{
     "component, then stop loading the plugin",
 }];
 
-/** Returns one message per obstacle, with its remedy. @throws SqlError */
+/**
+ * Returns a message, with a remedy, for each problem that would block the upgrade.
+ * @throws SqlError
+ */
 export async function readUpgradeObstacles(session: Session): Promise<string[]> {
   const { version } = await readMember(session);
-  const checks = [NATIVE_PASSWORDS, ...version.startsWith("8.0.") ? BEFORE_8_4 : []];
+  const checks = [
+    NATIVE_PASSWORD_CHECK,
+    ...version.startsWith("8.0.") ? REMOVED_IN_8_4_CHECKS : [],
+  ];
   const obstacles: string[] = [];
   for (const { describe, sql } of checks) {
     const rows = await session.query(

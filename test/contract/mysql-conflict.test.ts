@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { applyReceived } from "../../src/agent/act/apply-received.ts";
-import { CONFLICT_SQL, readJoinProgress } from "../../src/mysql/replication/applier.ts";
+import { DATA_CONFLICT_ERROR_SQL, readJoinProgress } from "../../src/mysql/replication/applier.ts";
 import { discardRelayLog } from "../../src/mysql/statements.ts";
 import { dataOf, withSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
@@ -70,7 +70,7 @@ await t.test("every error of other rows, tables or accounts is known as one", as
     "CREATE USER u",
   ];
   for (const statement of there) await server.query(statement);
-  const known = new Set(CONFLICT_SQL.match(/\d+/g)?.map(Number));
+  const known = new Set(DATA_CONFLICT_ERROR_SQL.match(/\d+/g)?.map(Number));
   for (const statement of OTHERWISE) {
     const errno = await server.query(statement).then(() => 0, (error) => error.errno);
     t.ok(known.has(errno), `${errno}: ${statement}`);

@@ -6,7 +6,7 @@ import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import {
   catchesUp,
-  KILL_DENIED,
+  ER_KILL_DENIED,
   killConnection,
   readClients,
   refusesTransactions,
@@ -118,7 +118,7 @@ export class Blockers {
       } catch (error) {
         // Retry as root. If the primary has an older agent, the agent's account may lack the
         // privilege to kill root's connections.
-        if (sqlErrno(error) !== KILL_DENIED) throw error;
+        if (sqlErrno(error) !== ER_KILL_DENIED) throw error;
         await killConnection(await this.#session(this.#primary, rootAccount.login), blocker.id);
       }
       this.#killed.add(blocker.id);

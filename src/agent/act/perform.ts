@@ -15,7 +15,7 @@ import {
   startGroupReplication,
   startUnderNewAddress,
   stopGroupReplication,
-  undoCreate,
+  undoCreateCluster,
 } from "../../mysql/statements.ts";
 import type { AgentAction } from "../decide/actions.ts";
 import { mustStopFirst } from "../decide/join.ts";
@@ -125,7 +125,7 @@ async function createCluster(
   }, context.permit.signal);
   assertLeaseHeld(context.permit);
   const { restored } = facts;
-  if (startOver) await local.withSession((session) => undoCreate(session, server, restored));
+  if (startOver) await local.withSession((session) => undoCreateCluster(session, server, restored));
   const name = identity.clusterName;
   const endpoint = ownEndpoint(identity);
   const { groupReplication } = facts.cluster ?? {};

@@ -2,14 +2,14 @@
 
 import type { Logger } from "../../base/log.ts";
 import { startProgress } from "../../base/progress.ts";
-import { withMember } from "../group.ts";
+import { withMemberSession } from "../group.ts";
 import type { ScratchServer } from "../scratch-server.ts";
 
-const POLL_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 const PROGRESS_SQL =
   "SELECT SUM(ESTIMATE) total, SUM(DATA) done FROM performance_schema.clone_progress";
 
-/** Resolves when aborted, and never rejects. */
+/** Logs the clone's progress periodically until `signal` is aborted. Never rejects. */
 export async function logCloneProgress(
   options: ScratchServer & { readonly log: Logger },
   signal: AbortSignal,
@@ -19,8 +19,8 @@ export async function logCloneProgress(
   let report: ((done: number) => void) | undefined;
   while (!signal.aborted) {
     try {
-      await clock.sleep(POLL_MS, signal);
-      const [row] = await withMember(
+      await clock.sleep(POLL_INTERVAL_MS, signal);
+      const [row] = await withMemberSession(
         { ...options, members: [] },
         server,
         (session) => session.query(PROGRESS_SQL),
@@ -35,7 +35,8 @@ export async function logCloneProgress(
           total,
         });
       }
-      // The estimate grows by the pages and the redo log that change during the copy.
+      // Cap the progress at the first estimate. The clone also copies pages and redo log that
+      // change meanwhile, so it can exceed that estimate.
       report?.(Math.min(Number(row?.done), total));
     } catch (error) {
       // Expected at the end of the clone, when the server restarts.

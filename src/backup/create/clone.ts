@@ -1,6 +1,7 @@
-// Copies a member's data into the scratch server with CLONE, which takes no lock that applications
-// notice. The scratch server then restarts on the copy, which proves that the copy is usable, and
-// its group state is removed before anything is stored.
+// Copies a member's data into the scratch server, the temporary mysqld in the backup Job's Pod. It
+// uses CLONE, which takes no lock that applications notice. The scratch server then restarts on the
+// copy, which proves that the copy is usable. The group's metadata, recovery accounts and channels
+// are removed from the copy before it is uploaded.
 
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -10,9 +11,9 @@ import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteName } from "../../mysql/quote.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { logCloneProgress } from "./clone-progress.ts";
-import { decideRunningEvents, type EventVersion, readEventVersions } from "./copied-events.ts";
-import { chooseDonor, choosePrimary, type GroupRow } from "./donor.ts";
-import { findMember, type Group, withMember } from "../group.ts";
+import { decideEnabledEvents, type EventVersion, readEventVersions } from "./copied-events.ts";
+import { chooseDonor, choosePrimary, type GroupMemberRow } from "./donor.ts";
+import { findMember, type Group, withMemberSession } from "../group.ts";
 import {
   removeGroupState,
   type ScratchServer,
@@ -21,7 +22,7 @@ import {
 } from "../scratch-server.ts";
 import { assertClonableTables, pathsInDataDirectory, readServerFiles } from "../server-files.ts";
 
-/** `login` is root's, on the members and on the scratch server. */
+/** `login` holds root's credentials, which are valid on the members and on the scratch server. */
 export type CloneOptions = ScratchServer & Pick<Group, "members"> & {
   /** Whether to run CHECK TABLE on every table of the copy. */
   readonly checkTables: boolean;
@@ -38,22 +39,22 @@ export type CloneResult = {
   readonly at: string;
   /** The copy has every write that was acknowledged up to this time. */
   readonly completeUntil: string;
-  /** The files that its data dictionary names, relative to the data directory. */
+  /** The files that the copy's data dictionary lists, relative to the data directory. */
   readonly files: readonly string[];
 };
 
 const CLONE_TIMEOUT_MS = 86_400_000;
 /**
- * How long the donor may be unreachable. The recipient alone would retry for five minutes, and then
- * restart the clone.
+ * How long the donor may be unreachable before the clone fails. Without this timeout, the recipient
+ * would retry for five minutes and then restart the clone.
  */
 const DONOR_TIMEOUT_MS = 30_000;
-const POLL_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 const ELECTION_TIMEOUT_MS = 120_000;
-const CATCH_UP_SECONDS = 50; // below the query timeout
-const RESULT_SQL =
+const CATCH_UP_TIMEOUT_SECONDS = 50; // must be shorter than the query timeout
+const CLONE_STATUS_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
-const IDENTITY_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
+const SERVER_INFO_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
   @@GLOBAL.lower_case_table_names lowerCase, @@GLOBAL.innodb_page_size pageSize`;
 
 /** Clones a member, checks the copy and shuts the scratch server down. */
@@ -63,14 +64,14 @@ export async function cloneMember(
 ): Promise<CloneResult> {
   const { clock, log, login } = options;
   let session = await waitForScratchServer(options, signal);
-  const [{ version = "" } = {}] = await session.query(IDENTITY_SQL);
+  const [{ version = "" } = {}] = await session.query(SERVER_INFO_SQL);
   const { member: donor, primary } = await findMember(
     options,
     (rows) => chooseDonor(rows, String(version)),
   );
   const completeUntil = formatTime(await waitForDonorCatchUp(options, donor, primary));
   await assertCopyable(options, session, { donor, primary });
-  const before = await withMember(options, primary, readEventVersions);
+  const before = await withMemberSession(options, primary, readEventVersions);
   log.info("copying", { from: donor.host, role: donor.role });
   const address = `${donor.host}:${donor.port}`;
   await session.query("SET GLOBAL clone_valid_donor_list = ?", [address]);
@@ -78,7 +79,7 @@ export async function cloneMember(
   const values = [login.user, donor.host, donor.port, login.password.reveal()];
   // A successful CLONE restarts the server, so the statement gets no answer.
   const cloned = session.query(statement, values, CLONE_TIMEOUT_MS).catch((error: unknown) => {
-    if (sqlErrno(error) === undefined || sqlErrno(error) === RESTART_FAILED) return;
+    if (sqlErrno(error) === undefined || sqlErrno(error) === ER_RESTART_SERVER_FAILED) return;
     throw new Error(`the clone of ${address} was interrupted`, { cause: error });
   });
   const finished = new AbortController();
@@ -92,21 +93,21 @@ export async function cloneMember(
     session.close();
   }
   const at = formatTime(clock.now() + 1000); // rounded up to a second
-  const after = await readPrimaryEvents(options, primary, signal);
+  const after = await readScheduledEventsFromPrimary(options, primary, signal);
   session = await waitForScratchServer(options, signal);
-  const [result] = await session.query(RESULT_SQL);
+  const [result] = await session.query(CLONE_STATUS_SQL);
   if (result?.state !== "Completed") {
     const why = result === undefined ? "it never started" : `${result.errno} ${result.message}`;
     throw new Error(`the clone of ${address} is incomplete: ${why}`);
   }
   await removeGroupState(session);
   const copy = await readEventVersions(session);
-  await enableEvents(session, decideRunningEvents({ before, after, copy }));
+  await enableEvents(session, decideEnabledEvents({ before, after, copy }));
   // Check again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
   const files = pathsInDataDirectory(await readServerFiles(session));
   if (options.checkTables) await checkTables(session, options);
-  const [identity] = await session.query(IDENTITY_SQL);
+  const [identity] = await session.query(SERVER_INFO_SQL);
   await stopScratchServer(session, options, signal);
   return {
     at,
@@ -120,32 +121,37 @@ export async function cloneMember(
   };
 }
 
-/** Fails before hours are spent on a copy that would lack data. */
+/** Throws if a clone would miss files or rows. Runs before the clone, which can take hours. */
 async function assertCopyable(
   options: CloneOptions,
   scratch: Session,
-  { donor, primary }: { readonly donor: GroupRow; readonly primary: GroupRow },
+  { donor, primary }: { readonly donor: GroupMemberRow; readonly primary: GroupMemberRow },
 ): Promise<void> {
   pathsInDataDirectory(await readServerFiles(scratch));
-  const { dataDirectory, files } = await withMember(options, donor, readServerFiles);
+  const { dataDirectory, files } = await withMemberSession(options, donor, readServerFiles);
   pathsInDataDirectory({ dataDirectory, files: files.filter(({ kind }) => kind === "tablespace") });
   // The group replicates only InnoDB rows, so the primary may have rows that the donor lacks.
   for (const member of new Set([primary, donor])) {
-    await withMember(options, member, (session) => assertClonableTables(session, member.host));
+    await withMemberSession(
+      options,
+      member,
+      (session) => assertClonableTables(session, member.host),
+    );
   }
 }
 
 /**
- * Reads the scheduled events from `earlier` if it is still a primary, otherwise from the new one.
- * It waits for an election, which is cheaper than repeating the clone.
+ * Reads the scheduled events from the primary. `earlier` is the primary from before the clone, and
+ * is used if it still has that role. If there is no primary, this waits for an election, which is
+ * cheaper than repeating the clone.
  */
-async function readPrimaryEvents(
+async function readScheduledEventsFromPrimary(
   options: CloneOptions,
-  earlier: GroupRow,
+  earlier: GroupMemberRow,
   signal: AbortSignal,
 ): Promise<EventVersion[]> {
   const { clock, log } = options;
-  const isEarlier = ({ host, port, role, state }: GroupRow): boolean =>
+  const isEarlier = ({ host, port, role, state }: GroupMemberRow): boolean =>
     host === earlier.host && port === earlier.port && role === "PRIMARY" && state === "ONLINE";
   const end = clock.monotonic() + ELECTION_TIMEOUT_MS;
   for (;;) {
@@ -154,18 +160,18 @@ async function readPrimaryEvents(
         options,
         (rows) => rows.find(isEarlier) ?? choosePrimary(rows),
       );
-      return await withMember(options, member, readEventVersions);
+      return await withMemberSession(options, member, readEventVersions);
     } catch (cause) {
       if (clock.monotonic() > end) {
         throw new Error("cannot read the status of scheduled events from the primary", { cause });
       }
       log.warn("waiting for a primary, to read the status of scheduled events", { err: cause });
     }
-    await clock.sleep(POLL_MS, signal);
+    await clock.sleep(POLL_INTERVAL_MS, signal);
   }
 }
 
-const APPLIED_UNTIL_SQL = `
+const LAST_APPLIED_TIME_SQL = `
   SELECT IFNULL(MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP)), 0) seconds
     FROM performance_schema.replication_applier_status_by_worker`;
 
@@ -175,64 +181,71 @@ const APPLIED_UNTIL_SQL = `
  */
 async function waitForDonorCatchUp(
   options: CloneOptions,
-  donor: GroupRow,
-  primary: GroupRow,
+  donor: GroupMemberRow,
+  primary: GroupMemberRow,
 ): Promise<number> {
   const startedAt = options.clock.now();
-  const [{ gtids } = {}] = await withMember(
+  const [{ gtids } = {}] = await withMemberSession(
     options,
     primary,
-    (session) => session.query(IDENTITY_SQL),
+    (session) => session.query(SERVER_INFO_SQL),
   );
-  const [{ late } = {}] = await withMember(
+  const [{ late } = {}] = await withMemberSession(
     options,
     donor,
     (session) =>
       session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [
         String(gtids),
-        CATCH_UP_SECONDS,
+        CATCH_UP_TIMEOUT_SECONDS,
       ]),
   );
   if (Number(late) === 0) return startedAt;
-  // An older backup is better than none.
+  // Clone the lagging donor anyway, because a backup of older data is better than no backup.
   options.log.warn("cloning a member that lags behind the primary", { from: donor.host });
-  const [row] = await withMember(options, donor, (session) => session.query(APPLIED_UNTIL_SQL));
+  const [row] = await withMemberSession(
+    options,
+    donor,
+    (session) => session.query(LAST_APPLIED_TIME_SQL),
+  );
   return Number(row?.seconds) * 1000;
 }
 
-/** Resolves when aborted. @throws if the donor stays unreachable for DONOR_TIMEOUT_MS */
+/**
+ * Polls the donor until `signal` is aborted.
+ * @throws if the donor stays unreachable for DONOR_TIMEOUT_MS
+ */
 async function watchDonor(
   options: CloneOptions,
-  donor: GroupRow,
+  donor: GroupMemberRow,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock } = options;
   let seenAt = clock.monotonic();
   while (!signal.aborted) {
-    await withMember(options, donor, (session) => session.query("DO 0")).then(
+    await withMemberSession(options, donor, (session) => session.query("DO 0")).then(
       () => seenAt = clock.monotonic(),
-      () => {}, // it may answer the next poll
+      () => {}, // the donor may answer the next poll
     );
     if (clock.monotonic() - seenAt > DONOR_TIMEOUT_MS) {
       throw new Error(
         `the clone of ${donor.host}:${donor.port} was interrupted: the donor stopped responding`,
       );
     }
-    await clock.sleep(POLL_MS, signal).catch(() => {}); // aborted: the clone has ended
+    await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {}); // aborted: the clone has ended
   }
 }
 
-/** CLONE has finished, but the server has no supervisor to restart it. */
-const RESTART_FAILED = 3707;
+/** The MySQL error for a CLONE that finished, but could not restart the server by itself. */
+const ER_RESTART_SERVER_FAILED = 3707;
 
-const TABLES_SQL =
+const USER_TABLES_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, DATA_LENGTH + INDEX_LENGTH bytes
   FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'BASE TABLE' AND ENGINE = 'InnoDB'
     AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`;
 
 async function checkTables(session: Session, { clock, log }: CloneOptions): Promise<void> {
-  const tables = await session.query(TABLES_SQL, [], CLONE_TIMEOUT_MS);
+  const tables = await session.query(USER_TABLES_SQL, [], CLONE_TIMEOUT_MS);
   const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
   const report = startProgress({ clock, log, activity: "checking tables", unit: "bytes", total });
   let done = 0;

@@ -1,15 +1,15 @@
-// Decides which scheduled events must be enabled in a cloned copy. A secondary has every event as
-// REPLICA_SIDE_DISABLED, so only the primary knows their status, and that may change during the
-// clone. The primary is therefore read before and after the clone. LAST_ALTERED, which is
-// replicated, shows which of the two readings matches the copy's version of an event.
+// Decides which scheduled events (CREATE EVENT) must be enabled in a cloned copy. A secondary shows
+// every event as REPLICA_SIDE_DISABLED, so only the primary knows which events are enabled. That
+// can change during the clone, so the primary's events are read both before and after the clone.
+// The replicated column LAST_ALTERED shows which of the two readings matches the event in the copy.
 
 import type { Session } from "../../mysql/session.ts";
 
 export type EventVersion = {
-  /** SCHEMA.NAME */
+  /** The event's qualified name, `SCHEMA.NAME`. */
   readonly id: string;
   readonly status: string;
-  /** Seconds since 1970. */
+  /** The event's LAST_ALTERED, in seconds since 1970. */
   readonly alteredAt: number;
 };
 
@@ -19,21 +19,22 @@ export type EventReadings = {
   readonly copy: readonly EventVersion[];
 };
 
-const STATES_SQL = `SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, STATUS status,
+const EVENT_VERSIONS_SQL = `SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, STATUS status,
   UNIX_TIMESTAMP(LAST_ALTERED) alteredAt FROM information_schema.EVENTS`;
 
 /** @throws SqlError */
 export async function readEventVersions(session: Session): Promise<EventVersion[]> {
-  return (await session.query(STATES_SQL)).map((row) => ({
+  return (await session.query(EVENT_VERSIONS_SQL)).map((row) => ({
     id: String(row.id),
     status: String(row.status),
     alteredAt: Number(row.alteredAt),
   }));
 }
 
-/** Pure: the ids of the copy's events that were enabled on the primary when it was cloned. */
-export function decideRunningEvents({ after, before, copy }: EventReadings): string[] {
-  // Ignore the replica-side status: a new primary shows it until it has enabled its events.
+/** Pure: returns the IDs of the copy's events that were enabled on the primary during the clone. */
+export function decideEnabledEvents({ after, before, copy }: EventReadings): string[] {
+  // Ignore the status REPLICA_SIDE_DISABLED. A newly elected primary still shows that status until
+  // its agent has enabled the events.
   const known = [...after, ...before].filter(({ status }) => !status.endsWith("SIDE_DISABLED"));
   const byId = Map.groupBy(known, ({ id }) => id);
   const runs = ({ alteredAt, id }: EventVersion): boolean => {

@@ -1,9 +1,10 @@
-// `backup check` and `backup create`: one attempt of a physical Backup, in a Pod with a scratch
-// server. The steps are: check the storage, clone a member, upload the copy, write the manifest.
+// The commands `backup check` and `backup create`. Together they make one attempt at a physical
+// Backup, in a Pod with a temporary mysqld (the scratch server). The steps are: check the storage,
+// clone a member, upload the copy, write the manifest.
 //
-// Each attempt has its own folder. An attempt that dies before writing the manifest leaves nothing
-// that looks like a backup. One that dies afterwards leaves a complete backup, which the next
-// attempt finds and reports.
+// Each attempt uploads to its own folder. An attempt that dies before writing the manifest leaves
+// nothing that looks like a backup. An attempt that dies after writing it leaves a complete backup,
+// which the next attempt finds and reports.
 
 import { type BackupResult } from "../../api/backup/backup.ts";
 import { formatTime } from "../../base/clock.ts";
@@ -24,7 +25,7 @@ import type { SealKey } from "../../objectstore/seal.ts";
 import { openStore, readSealKey, type StorageOptions } from "../storage.ts";
 
 export type CreateOptions = StorageOptions & CloneOptions & {
-  /** The Backup's path in the storage. Each attempt's folder has it as its prefix. */
+  /** The Backup's path in the storage. Each attempt uploads to the folder `PATH-ATTEMPT`. */
   readonly path: string;
   /** The unique suffix of this attempt's folder. */
   readonly attempt: string;
@@ -34,26 +35,27 @@ export type CreateOptions = StorageOptions & CloneOptions & {
   /** The scratch server's data directory. */
   readonly dataDirectory: string;
   readonly madeBy: string;
-  /** The current epoch of the binary log archive, or "" if there is none. */
+  /** The archive folder (epoch) that currently receives the binary logs, or "" if there is none. */
   readonly epoch: string;
 };
 
-/** The storage check fails quickly. Later requests are retried for STORAGE_RETRY_MS. */
-const CHECK_RETRY_MS = 20_000;
-const STORAGE_RETRY_MS = 600_000;
+/** How long the initial storage check retries a request. Short, so that a bad setup fails early. */
+const STORAGE_CHECK_TIMEOUT_MS = 20_000;
+const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 
-type Attempt = StorageOptions & Pick<CreateOptions, "attempt" | "path">;
-const folderOf = ({ attempt, path }: Attempt): string => `${path}-${attempt}`;
+type BackupAttempt = StorageOptions & Pick<CreateOptions, "attempt" | "path">;
+const attemptFolder = ({ attempt, path }: BackupAttempt): string => `${path}-${attempt}`;
 
 /**
  * `backup check`: verifies that an object can be written, read and listed, before the scratch
  * server is initialised.
  */
-export async function checkStorage(options: Attempt, signal: AbortSignal): Promise<void> {
+export async function checkStorage(options: BackupAttempt, signal: AbortSignal): Promise<void> {
   await readSealKey(options);
-  const store = openStore(options, CHECK_RETRY_MS);
+  const store = openStore(options, STORAGE_CHECK_TIMEOUT_MS);
   try {
-    // List first, so that nothing is written to an endpoint that has the bucket in its path.
+    // List before writing. If the endpoint URL wrongly includes the bucket, the listing fails
+    // before anything is written to the wrong place.
     for await (const _ of store.list(`${options.path}-`, signal)) break;
     const marker = await writeStartMarker(store, options, signal);
     const problem = await findSizeProblem(store, marker, signal);
@@ -71,10 +73,10 @@ const startMarkerKey = (folder: string): string => `${folder}/begun`;
 
 async function writeStartMarker(
   store: ObjectStore,
-  options: Attempt,
+  options: BackupAttempt,
   signal: AbortSignal,
 ): Promise<StoredObject> {
-  const key = startMarkerKey(folderOf(options));
+  const key = startMarkerKey(attemptFolder(options));
   const data = Buffer.from(JSON.stringify({ at: formatTime(options.clock.now()) }));
   await putAndReadBack(store, { key, data }, signal);
   return { key, bytes: data.length };
@@ -87,13 +89,13 @@ export async function createBackup(
 ): Promise<BackupResult> {
   const { path } = options;
   const key = await readSealKey(options);
-  const store = openStore(options, STORAGE_RETRY_MS);
+  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const { folder, manifest } = await findCompleteBackup(store, options, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
     await removeOtherAttempts(store, { path, folder }, signal);
     await registerBackup({ store, key }, { folder, manifest }, signal);
-    return resultOf(folder, manifest);
+    return toBackupResult(folder, manifest);
   } finally {
     await store.close();
   }
@@ -106,7 +108,7 @@ async function copyAndStore(
   { key, store }: { readonly store: ObjectStore; readonly key: SealKey | undefined },
   signal: AbortSignal,
 ): Promise<StoredBackup> {
-  const folder = folderOf(options);
+  const folder = attemptFolder(options);
   await writeStartMarker(store, options, signal);
   const copy = await cloneMember(options, signal);
   options.log.info("storing", { folder });
@@ -144,8 +146,8 @@ async function copyAndStore(
 }
 
 /**
- * Deletes what other attempts have stored. An attempt that is still running, on a lost node, fails
- * when it finds its `begun` marker gone.
+ * Deletes the objects that other attempts at this Backup have stored. Such an attempt may still be
+ * running on an unreachable node. It fails when it finds that its marker object `begun` is gone.
  */
 async function removeOtherAttempts(
   store: ObjectStore,
@@ -174,7 +176,7 @@ async function findCompleteBackup(
   return undefined;
 }
 
-function resultOf(location: string, manifest: Manifest): BackupResult {
+function toBackupResult(location: string, manifest: Manifest): BackupResult {
   const sum = (parts: readonly { bytes: number }[]) =>
     parts.reduce((total, { bytes }) => total + bytes, 0);
   const { completedAt, gtidExecuted, instance, serverVersion: version } = manifest;

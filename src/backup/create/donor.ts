@@ -1,6 +1,6 @@
 // Pure: chooses the member to clone or dump, and the member to load a dump into.
 
-export type GroupRow = {
+export type GroupMemberRow = {
   readonly host: string;
   readonly port: number;
   readonly state: string;
@@ -9,11 +9,14 @@ export type GroupRow = {
 };
 
 /**
- * Chooses a donor from one server's view of the group, or returns why there is none. It prefers a
- * secondary, to keep load off the primary. CLONE needs a donor of the same `version`; a dump can
- * use any.
+ * Chooses a donor from the members that one server lists, or returns why none is suitable. Prefers
+ * a secondary, to keep load off the primary. Pass `version` for CLONE, which needs a donor of the
+ * recipient's MySQL version. A dump can use any version.
  */
-export function chooseDonor(rows: readonly GroupRow[], version?: string): GroupRow | string {
+export function chooseDonor(
+  rows: readonly GroupMemberRow[],
+  version?: string,
+): GroupMemberRow | string {
   const online = onlineMembers(rows);
   if (typeof online === "string") return online;
   const same = online.filter((row) => version === undefined || isSameVersion(row.version, version));
@@ -23,13 +26,13 @@ export function chooseDonor(rows: readonly GroupRow[], version?: string): GroupR
 }
 
 /** Returns a member that accepts writes, or why there is none. */
-export function choosePrimary(rows: readonly GroupRow[]): GroupRow | string {
+export function choosePrimary(rows: readonly GroupMemberRow[]): GroupMemberRow | string {
   const online = onlineMembers(rows);
   if (typeof online === "string") return online;
   return online.find(({ role }) => role === "PRIMARY") ?? "sees no primary";
 }
 
-function onlineMembers(rows: readonly GroupRow[]): GroupRow[] | string {
+function onlineMembers(rows: readonly GroupMemberRow[]): GroupMemberRow[] | string {
   const online = rows.filter(({ state }) => state === "ONLINE");
   if (online.length === 0) return "is in no group";
   return online.length <= rows.length / 2 ? "sees no majority of its group" : online;

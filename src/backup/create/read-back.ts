@@ -9,7 +9,7 @@ import {
 } from "../../objectstore/object-store.ts";
 import { chunkName, type Manifest } from "../manifest.ts";
 
-/** Stores a small object and compares what the storage then returns. @throws StoreError */
+/** Stores a small object, reads it back and compares the content. @throws StoreError */
 export async function putAndReadBack(
   store: ObjectStore,
   { data, key }: { readonly key: string; readonly data: Buffer },
@@ -24,7 +24,10 @@ export async function putAndReadBack(
   );
 }
 
-/** Returns a problem unless the storage lists the object with the right size. @throws StoreError */
+/**
+ * Describes the problem if the storage does not list the object with the expected size.
+ * @throws StoreError
+ */
 export function findSizeProblem(
   store: ObjectStore,
   object: StoredObject,

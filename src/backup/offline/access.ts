@@ -31,10 +31,13 @@ export type OfflineStorageOptions = {
 
 export type OfflineStorage = { readonly store: ObjectStore; readonly keys: readonly SealKey[] };
 
-/** How long one request is retried. A user is waiting, and sees a warning for each retry. */
-const RETRY_MS = 60_000;
+/** How long one request is retried. Short, because a user is waiting at the terminal. */
+const STORAGE_RETRY_TIMEOUT_MS = 60_000;
 
-/** The caller closes the store. @throws an error that names the flag whose file is unusable */
+/**
+ * Opens the storage and reads the encryption keys. The caller must close the store.
+ * @throws if a file is unusable; the error names the flag that gave the file
+ */
 export async function openOfflineStorage(options: OfflineStorageOptions): Promise<OfflineStorage> {
   const keys: SealKey[] = [];
   for (const file of options.keyFiles) {
@@ -55,13 +58,13 @@ async function openStorage(options: OfflineStorageOptions): Promise<ObjectStore>
   return new S3Store({
     place: { bucket, ca, endpoint, forcePathStyle, region },
     keys: () => Promise.resolve(keys),
-    retryMs: RETRY_MS,
+    retryMs: STORAGE_RETRY_TIMEOUT_MS,
     clock,
     log,
   });
 }
 
-/** Returns an absolute path. It expands `~`, because a shell does not after `=` or a comma. */
+/** Returns an absolute path. Expands `~`, which a shell leaves as is after `=` or a comma. */
 export const localPath = (path: string): string =>
   resolve(path.replace(/^~(?=\/|$)/, () => homedir()));
 
@@ -73,7 +76,8 @@ async function readFlagFile<T>(
   try {
     return await read(localPath(path));
   } catch (error) {
-    // Do not print a missing path: it may be the key itself, passed by mistake.
+    // Do not print a --key-file path that does not exist. The user may have passed the encryption
+    // key itself by mistake.
     const isMissing = error instanceof Error && "code" in error &&
       (error.code === "ENOENT" || error.code === "ENAMETOOLONG");
     if (isMissing && flag === "key-file") {
@@ -102,7 +106,8 @@ async function readCertificates(path: string): Promise<string> {
 }
 
 /**
- * A multi-line key is tried with both LF and its original line ends: the Secret may have had CRLF.
+ * Reads an encryption key file. A key with CRLF line ends is returned both as is and with LF,
+ * because the Secret that encrypted the backup may have had either form.
  */
 async function readEncryptionKeys(path: string): Promise<SealKey[]> {
   const text = await readText(path);
@@ -116,7 +121,11 @@ async function readCredentials(path: string, profile: string): Promise<S3Keys> {
       if (error.code === "ENOENT") return "";
       throw error;
     });
-  const keys = toKeys(await read("accessKey"), await read("secretKey"), await read("sessionToken"));
+  const keys = toS3Keys(
+    await read("accessKey"),
+    await read("secretKey"),
+    await read("sessionToken"),
+  );
   if (keys === undefined) throw new Error("the folder needs the files accessKey and secretKey");
   return keys;
 }
@@ -141,7 +150,7 @@ export function parseCredentials(text: string, profile: string): S3Keys {
     throw new Error(`it has no section [${profile}]: ${remedy}`);
   }
   const get = (name: string): string => values.get(`aws_${name}`) ?? "";
-  const keys = toKeys(get("access_key_id"), get("secret_access_key"), get("session_token"));
+  const keys = toS3Keys(get("access_key_id"), get("secret_access_key"), get("session_token"));
   if (keys !== undefined) return keys;
   throw new Error(
     `the profile ${profile} needs aws_access_key_id and aws_secret_access_key; ` +
@@ -149,7 +158,7 @@ export function parseCredentials(text: string, profile: string): S3Keys {
   );
 }
 
-function toKeys(accessKey: string, secretKey: string, token: string): S3Keys | undefined {
+function toS3Keys(accessKey: string, secretKey: string, token: string): S3Keys | undefined {
   if (accessKey === "" || secretKey === "") return undefined;
   const sessionToken = token === "" ? undefined : new Secret(token);
   return { accessKey, secretKey: new Secret(secretKey), sessionToken };

@@ -39,12 +39,16 @@ import { renderReplayFiles } from "./replay-sql.ts";
 
 export type ExtractOptions = OfflineStorage & {
   readonly location: string;
-  /** Prepended to `location` unless that already starts with it. */
+  /**
+   * A path prefix in the storage. It is prepended to `location` unless `location` already has it.
+   */
   readonly prefix: string;
   readonly output: string;
-  /** A time, a GTID, "latest", or "" for the backup alone. */
+  /**
+   * The recovery target: a time, a GTID or "latest". "" extracts the backup without binary logs.
+   */
   readonly until: string;
-  /** The options of a mysqld that replays logs. */
+  /** Extra options for the mysqld that will replay the binary logs. */
   readonly replaySettings: readonly string[];
   readonly clock: Clock;
   readonly log: Logger;
@@ -52,7 +56,7 @@ export type ExtractOptions = OfflineStorage & {
 
 type StagedExtraction = ExtractOptions & { readonly staging: string };
 
-const STAGING = "incomplete";
+const STAGING_FOLDER = "incomplete";
 /** Entries that a file system or a file manager creates in an otherwise empty folder. */
 const IGNORED_ENTRIES = ["lost+found", ".DS_Store"];
 
@@ -65,7 +69,7 @@ export async function extractBackup(
   const hasPrefix = prefix === "" || options.location.startsWith(`${prefix}/`);
   const location = hasPrefix ? options.location : `${prefix}/${options.location}`;
   const output = localPath(options.output);
-  const staging = join(output, STAGING);
+  const staging = join(output, STAGING_FOLDER);
   await mkdir(output, { recursive: true, mode: 0o700 });
   const [existing] = (await readdir(output)).filter((name) => !IGNORED_ENTRIES.includes(name));
   if (existing !== undefined) {
@@ -77,16 +81,16 @@ export async function extractBackup(
   try {
     const extract = location.endsWith(DUMP_SUFFIX) ? extractDump : extractPhysical;
     const extraction = await extract({ ...options, location, output, staging }, signal);
-    await publish(staging, output);
+    await moveToOutput(staging, output);
     return extraction;
   } catch (error) {
-    // A download that was in flight may still be writing.
+    // Retry the removal, because an unfinished download may still be writing files.
     await rm(staging, { recursive: true, force: true, maxRetries: 5 });
     throw error;
   }
 }
 
-async function publish(staging: string, output: string): Promise<void> {
+async function moveToOutput(staging: string, output: string): Promise<void> {
   const names = await readdir(staging);
   const taken = (await readdir(output)).find((name) => names.includes(name));
   if (taken !== undefined) {
@@ -131,7 +135,7 @@ async function extractPhysical(job: StagedExtraction, signal: AbortSignal): Prom
     logs,
     commands: serverCommands(output, { hasLogs: logs > 0 }),
   };
-  // The prefix satisfies every policy of validate_password.
+  // The prefix "Aa1-" makes the random password satisfy every validate_password policy.
   const password = `Aa1-${randomBytes(18).toString("hex")}`;
   const files = {
     ...renderServerFiles(manifest, { password, replaySettings }),

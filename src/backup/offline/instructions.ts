@@ -1,4 +1,4 @@
-// Pure: the commands that follow `backup extract`, and the option files that they use.
+// Pure: renders the commands that the user runs after `backup extract`, and their option files.
 
 import type { Manifest } from "../manifest.ts";
 import { EVENTS_FILE, REPLAY_FILE } from "./replay-sql.ts";
@@ -6,7 +6,7 @@ import { EVENTS_FILE, REPLAY_FILE } from "./replay-sql.ts";
 export type Extraction =
   & {
     readonly location: string;
-    /** Absolute. */
+    /** The absolute path of the output folder. */
     readonly output: string;
     /** The commands for the user to run, in this order and in one POSIX shell. */
     readonly commands: readonly string[];
@@ -20,15 +20,18 @@ export type Extraction =
     readonly logs: number;
   });
 
-/** Names in the output folder. */
+/** The names of the folders and files that are created in the output folder. */
 export const DATA_FOLDER = "data";
 export const LOGS_FOLDER = "binlogs";
 export const DUMP_FILE = "dump.sql";
 
-/** An extra account, because the Cluster's passwords may have been lost with Kubernetes. */
-const USER = "mysql_extract";
-const ACCOUNT = `${USER}@localhost`;
-const CLIENT = "mysql --defaults-file=client.cnf";
+/**
+ * The user of an extra administrator account on the extracted server. It is needed because the
+ * Cluster's passwords may have been lost together with the Kubernetes cluster.
+ */
+const RECOVERY_USER = "mysql_extract";
+const RECOVERY_ACCOUNT = `${RECOVERY_USER}@localhost`;
+const CLIENT_COMMAND = "mysql --defaults-file=client.cnf";
 
 const quoteForShell = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 const lines = (...all: readonly (string | false)[]): string =>
@@ -48,17 +51,19 @@ export function serverCommands(output: string, { hasLogs }: { hasLogs: boolean }
   if (!hasLogs) return [enter, start];
   return [
     enter,
-    // The server deletes each log that it has applied.
+    // Copy the logs instead of moving them, because the server deletes each log that it has
+    // applied.
     `cp -R ${LOGS_FOLDER}/. ${DATA_FOLDER}`,
     start,
-    `${CLIENT} --skip-column-names --unbuffered < ${REPLAY_FILE}`,
-    `${CLIENT} --skip-column-names --raw < ${EVENTS_FILE} | ${CLIENT} --binary-mode`,
+    `${CLIENT_COMMAND} --skip-column-names --unbuffered < ${REPLAY_FILE}`,
+    `${CLIENT_COMMAND} --skip-column-names --raw < ${EVENTS_FILE} | ${CLIENT_COMMAND} --binary-mode`,
   ];
 }
 
 /**
- * Returns the contents by file name. The paths in them are relative, so that the folder can move
- * and the socket's path stays short.
+ * Renders the option files and the init file for the extracted server, keyed by file name. The
+ * paths in the files are relative, so that the folder can be moved and the socket's path stays
+ * short.
  */
 export function renderServerFiles(
   { innodbPageSize, lowerCaseTableNames }: Pick<Manifest, "innodbPageSize" | "lowerCaseTableNames">,
@@ -87,14 +92,14 @@ export function renderServerFiles(
       ...replaySettings.map((setting) => setting.replace(/^--/, "")),
     ),
     "account.sql": lines(
-      `DROP USER IF EXISTS ${ACCOUNT};`,
-      `CREATE USER ${ACCOUNT} IDENTIFIED BY '${password}';`,
-      `GRANT ALL ON *.* TO ${ACCOUNT} WITH GRANT OPTION;`,
+      `DROP USER IF EXISTS ${RECOVERY_ACCOUNT};`,
+      `CREATE USER ${RECOVERY_ACCOUNT} IDENTIFIED BY '${password}';`,
+      `GRANT ALL ON *.* TO ${RECOVERY_ACCOUNT} WITH GRANT OPTION;`,
     ),
     "client.cnf": lines(
       "[client]",
       `socket=${DATA_FOLDER}/mysqld.sock`,
-      `user=${USER}`,
+      `user=${RECOVERY_USER}`,
       `password=${password}`,
       "default-character-set=utf8mb4",
     ),
@@ -121,8 +126,8 @@ export function renderExtraction(extraction: Extraction): string {
     "",
     ...indented,
     "",
-    `Then connect from that folder with: ${CLIENT}`,
+    `Then connect from that folder with: ${CLIENT_COMMAND}`,
     "Before the data goes into production, set the passwords that you need, run",
-    `DROP USER ${ACCOUNT} and SHUTDOWN, and start mysqld with your own options.`,
+    `DROP USER ${RECOVERY_ACCOUNT} and SHUTDOWN, and start mysqld with your own options.`,
   ].join("\n");
 }

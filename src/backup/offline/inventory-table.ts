@@ -3,8 +3,8 @@
 import type { Inventory, ListedBackup, ListedCluster, ListedDump } from "./inventory.ts";
 import type { BackupWindow } from "./recovery-window.ts";
 
-const NONE = "-";
-const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
+const EMPTY_CELL = "-";
+const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 const WINDOW_LIMIT_NOTES: Readonly<Record<NonNullable<BackupWindow["limit"]>, string | undefined>> =
   {
     noArchive: undefined,
@@ -23,17 +23,17 @@ export function renderInventory({ clusters, dumps }: Inventory): string {
 function renderCluster({ backups, name, namespace, uid }: ListedCluster): string {
   const title = `Cluster ${namespace}/${name} (UID ${uid})`;
   if (backups.length === 0) return `${title}\nIt has archived binary logs, but no backup.`;
-  // Backups with the same note share its number.
-  const notes = [...new Set(backups.flatMap(notesOf))];
+  // Backups with the same footnote text share one footnote number.
+  const notes = [...new Set(backups.flatMap(footnotesOf))];
   const rows = backups.map((backup) => [
     backup.location,
-    backup.time ?? NONE,
+    backup.time ?? EMPTY_CELL,
     formatBytes(backup.storedBytes),
-    backup.serverVersion ?? NONE,
-    backup.encrypted === undefined ? NONE : backup.encrypted ? "yes" : "no",
+    backup.serverVersion ?? EMPTY_CELL,
+    backup.encrypted === undefined ? EMPTY_CELL : backup.encrypted ? "yes" : "no",
     backup.state,
-    backup.window?.latest ?? NONE,
-    notesOf(backup).map((note) => `[${notes.indexOf(note) + 1}]`).join(" "),
+    backup.window?.latest ?? EMPTY_CELL,
+    footnotesOf(backup).map((note) => `[${notes.indexOf(note) + 1}]`).join(" "),
   ]);
   const head = [
     "LOCATION",
@@ -49,9 +49,9 @@ function renderCluster({ backups, name, namespace, uid }: ListedCluster): string
   return [title, ...alignColumns([head, ...rows]), ...footer].join("\n");
 }
 
-function notesOf({ problem, window }: ListedBackup): string[] {
+function footnotesOf({ problem, window }: ListedBackup): string[] {
   const unconfirmed = window?.unconfirmedLatest &&
-    `logs of release 696730c may reach ${window.unconfirmedLatest}; backup extract --until checks it`;
+    `logs archived by operator release 696730c may allow a restore up to ${window.unconfirmedLatest}; run backup extract --until to check`;
   return [problem, unconfirmed, window?.limit && WINDOW_LIMIT_NOTES[window.limit]]
     .filter((note) => note !== undefined);
 }
@@ -59,7 +59,7 @@ function notesOf({ problem, window }: ListedBackup): string[] {
 function renderDumps(dumps: readonly ListedDump[]): string {
   const rows = dumps.map((
     { location, storedBytes, time },
-  ) => [location, time ?? NONE, formatBytes(storedBytes), "no"]);
+  ) => [location, time ?? EMPTY_CELL, formatBytes(storedBytes), "no"]);
   return ["Dumps", ...alignColumns([["LOCATION", "TIME", "STORED", "ENCRYPTED"], ...rows])]
     .join("\n");
 }
@@ -74,6 +74,6 @@ function alignColumns(rows: readonly (readonly string[])[]): string[] {
 }
 
 function formatBytes(bytes: number): string {
-  const unit = UNITS.findLastIndex((_, power) => bytes >= 1024 ** power);
-  return unit <= 0 ? `${bytes} B` : `${(bytes / 1024 ** unit).toFixed(1)} ${UNITS[unit]}`;
+  const unit = SIZE_UNITS.findLastIndex((_, power) => bytes >= 1024 ** power);
+  return unit <= 0 ? `${bytes} B` : `${(bytes / 1024 ** unit).toFixed(1)} ${SIZE_UNITS[unit]}`;
 }

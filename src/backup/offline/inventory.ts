@@ -1,5 +1,5 @@
 // `backup list`: lists the backups in a storage. It reads object listings, manifests and the
-// archive's records, but downloads no backup data, logs or dumps.
+// metadata of the binary log archive. It downloads no backup data, logs or dumps.
 
 import { catalogKey, parseCatalogEntry, rootOf } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -11,23 +11,25 @@ import { getText } from "../../objectstore/records.ts";
 import { type ArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
 import { chunkName, computeChunkLayout, type Manifest, manifestKey } from "../manifest.ts";
 import {
-  namePrefixOf,
+  markIfSuperseded,
   readSameNameEpochs,
+  rootWithoutUid,
   type SameNameEpoch,
-  withSuccessors,
 } from "../point-in-time/recreated-clusters.ts";
-import type { ChainStart } from "../point-in-time/recovery-chain.ts";
+import type { BackupStartPoint } from "../point-in-time/recovery-chain.ts";
 import type { OfflineStorage } from "./access.ts";
 import { openManifest } from "./open-manifest.ts";
-import { type BackupWindow, deriveWindow } from "./recovery-window.ts";
+import { type BackupWindow, deriveRecoveryWindow } from "./recovery-window.ts";
 
 export type ListedBackup = {
   /** The value for `backup extract --location` and for `initFrom.location.path`. */
   readonly location: string;
-  /** `locked`: encrypted with a key that was not given, so its chunks cannot be counted. */
+  /**
+   * "locked" means that the backup's encryption key was not given, so its completeness is unknown.
+   */
   readonly state: "complete" | "locked" | "incomplete" | "unusable";
   readonly problem?: string;
-  /** The time of the data. Without a manifest or catalog entry, the Backup's creation time. */
+  /** When the data was copied. Without a manifest or catalog entry, when the Backup was created. */
   readonly time?: string | undefined;
   readonly storedBytes: number;
   readonly encrypted?: boolean;
@@ -61,22 +63,22 @@ export type Inventory = {
 };
 
 type InventoryOptions = OfflineStorage & {
-  /** "" or a path without a slash at its end. */
+  /** The folder of the storage to list, without a trailing slash. "" lists the entire storage. */
   readonly prefix: string;
   readonly clock: Clock;
   readonly log: Logger;
 };
 
 /** The size of each object of one backup, by its name in the backup's folder. */
-type Sizes = Map<string, number>;
-type RecoveryBase = ChainStart & { readonly epoch?: string | undefined };
-type FindWindow = (location: string, source: RecoveryBase) => Promise<Partial<ListedBackup>>;
+type ObjectSizes = Map<string, number>;
+type BaseBackup = BackupStartPoint & { readonly epoch?: string | undefined };
+type FindRecoveryWindow = (location: string, source: BaseBackup) => Promise<Partial<ListedBackup>>;
 
 export const DUMP_SUFFIX = ".sql.gz";
-const NAME = "[\\w-][\\w.-]*";
-const ROOT = `(?:${NAME}/)*([a-z\\d-]+)\\.([a-z\\d-]+)\\.([\\w-]+)`;
-const CLUSTER_OBJECT = new RegExp(
-  `^(${ROOT})/(?:backups/(${NAME})/(begun|manifest\\.json|data/\\d+)|logs/${NAME}/alive)$`,
+const PATH_SEGMENT_PATTERN = "[\\w-][\\w.-]*";
+const CLUSTER_ROOT_PATTERN = `(?:${PATH_SEGMENT_PATTERN}/)*([a-z\\d-]+)\\.([a-z\\d-]+)\\.([\\w-]+)`;
+const CLUSTER_OBJECT_KEY = new RegExp(
+  `^(${CLUSTER_ROOT_PATTERN})/(?:backups/(${PATH_SEGMENT_PATTERN})/(begun|manifest\\.json|data/\\d+)|logs/${PATH_SEGMENT_PATTERN}/alive)$`,
 );
 
 /** @throws StoreError */
@@ -85,18 +87,21 @@ export async function readInventory(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const { clock, log, prefix, store } = options;
-  const roots = new Map<string, Omit<ListedCluster, "backups"> & { folders: Map<string, Sizes> }>();
+  const roots = new Map<
+    string,
+    Omit<ListedCluster, "backups"> & { folders: Map<string, ObjectSizes> }
+  >();
   const dumps: ListedDump[] = [];
   const report = startProgress({ clock, log, activity: "listing the storage", unit: "bytes" });
   let listed = 0;
   for await (const { bytes, key } of store.list(prefix && `${prefix}/`, signal)) {
     report(listed += bytes);
     if (key.endsWith(DUMP_SUFFIX)) {
-      const time = timeOf(/\.(\d{14})\.sql\.gz$/.exec(key)?.[1]);
+      const time = parseTimeFromName(/\.(\d{14})\.sql\.gz$/.exec(key)?.[1]);
       dumps.push({ location: key, time, storedBytes: bytes, encrypted: false });
     }
     const [, root, namespace = "", name = "", uid = "", folder, object = ""] =
-      CLUSTER_OBJECT.exec(key) ?? [];
+      CLUSTER_OBJECT_KEY.exec(key) ?? [];
     if (root === undefined) continue;
     const cluster = roots.get(root) ?? { namespace, name, uid, root, folders: new Map() };
     roots.set(root, cluster);
@@ -108,11 +113,11 @@ export async function readInventory(
   const epochsByClusterName = new Map<string, SameNameEpoch[]>();
   for (const { folders, ...cluster } of roots.values()) {
     log.info("reading manifests and archive records", { cluster: cluster.root });
-    const name = namePrefixOf(cluster.root);
+    const name = rootWithoutUid(cluster.root);
     const sameNameEpochs = epochsByClusterName.get(name) ??
       await readSameNameEpochs(store, cluster.root, signal);
     epochsByClusterName.set(name, sameNameEpochs);
-    const findWindow = windowFinder(options, sameNameEpochs, signal);
+    const findWindow = createWindowFinder(options, sameNameEpochs, signal);
     const backups: ListedBackup[] = [];
     for (const [location, sizes] of folders) {
       backups.push(await readBackup(options, { location, sizes, findWindow }, signal));
@@ -122,12 +127,12 @@ export async function readInventory(
   return { clusters: clusters.sort((a, b) => a.root < b.root ? -1 : 1), dumps: dumps.sort(byTime) };
 }
 
-type Dated = Pick<ListedBackup, "location" | "time">;
-const byTime = (a: Dated, b: Dated): number =>
+type TimedLocation = Pick<ListedBackup, "location" | "time">;
+const byTime = (a: TimedLocation, b: TimedLocation): number =>
   `${a.time} ${a.location}` < `${b.time} ${b.location}` ? -1 : 1;
 
 /** Parses the time from a name that starts with 20260102T030405Z or 20260102030405. */
-function timeOf(name: string | undefined): string | undefined {
+function parseTimeFromName(name: string | undefined): string | undefined {
   const [, year, month, day, hour, minute, second] =
     /^(\d{4})(\d\d)(\d\d)T?(\d\d)(\d\d)(\d\d)/.exec(name ?? "") ?? [];
   return year && `${year}-${month}-${day}T${hour}:${minute}:${second}Z`;
@@ -135,11 +140,15 @@ function timeOf(name: string | undefined): string | undefined {
 
 async function readBackup(
   { keys, store }: OfflineStorage,
-  { findWindow, location, sizes }: { location: string; sizes: Sizes; findWindow: FindWindow },
+  { findWindow, location, sizes }: {
+    location: string;
+    sizes: ObjectSizes;
+    findWindow: FindRecoveryWindow;
+  },
   signal: AbortSignal,
 ): Promise<ListedBackup> {
   const storedBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
-  const listed = { location, time: timeOf(location.split("/").at(-1)), storedBytes };
+  const listed = { location, time: parseTimeFromName(location.split("/").at(-1)), storedBytes };
   const data = await store.get(manifestKey(location), signal);
   if (data === undefined) {
     const problem = "it has no manifest: it is still running, has failed, or is being removed";
@@ -173,7 +182,7 @@ async function readBackup(
   return { ...described, state: "complete", ...await findWindow(location, manifest) };
 }
 
-function findChunkProblem({ chunks }: Manifest, sizes: Sizes): string | undefined {
+function findChunkProblem({ chunks }: Manifest, sizes: ObjectSizes): string | undefined {
   const number = chunks.findIndex(({ bytes }, at) => sizes.get(chunkName(at)) !== bytes);
   if (number < 0) return undefined;
   const name = chunkName(number);
@@ -181,13 +190,14 @@ function findChunkProblem({ chunks }: Manifest, sizes: Sizes): string | undefine
 }
 
 /**
- * Returns a function that finds recovery windows for one Cluster. It reads each epoch only once.
+ * Returns a function that finds the recovery window of each backup of one Cluster. That function
+ * caches the index of each archive folder (epoch).
  */
-function windowFinder(
+function createWindowFinder(
   { store }: OfflineStorage,
   sameNameEpochs: readonly SameNameEpoch[],
   signal: AbortSignal,
-): FindWindow {
+): FindRecoveryWindow {
   const indexes = new Map<string, Promise<ArchiveIndex>>();
   return async (location, source) => {
     const { epoch = "none" } = source;
@@ -195,10 +205,10 @@ function windowFinder(
     const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal);
     indexes.set(epoch, index);
     try {
-      const history = withSuccessors(await index, sameNameEpochs, { ...source, root });
-      return { window: deriveWindow(history, source) };
+      const history = markIfSuperseded(await index, sameNameEpochs, { ...source, root });
+      return { window: deriveRecoveryWindow(history, source) };
     } catch (error) {
-      // An archive that cannot be understood must not hide the backups.
+      // List the backup even if its binary log archive cannot be parsed.
       if (error instanceof StoreError || signal.aborted) throw error;
       return { problem: `its recovery window is unknown: ${describeError(error)}` };
     }

@@ -1,8 +1,8 @@
-// Reads a manifest with whichever of several keys fits it.
+// Reads a backup's manifest, and decrypts it with the matching one of several encryption keys.
 
 import { parseJson } from "../../base/json.ts";
 import type { SealKey } from "../../objectstore/seal.ts";
-import { keyOfManifest, type Manifest, readManifest } from "../manifest.ts";
+import { findManifestEncryptionKey, type Manifest, readManifest } from "../manifest.ts";
 
 export type OpenedManifest =
   /** `key` is undefined if the backup is not encrypted. */
@@ -16,7 +16,7 @@ export async function openManifest(
 ): Promise<OpenedManifest> {
   const outer: { key?: unknown; format?: unknown } = Object(parseJson(data.toString()));
   const isEncrypted = typeof outer.key === "string";
-  const key = keyOfManifest(data, keys);
+  const key = findManifestEncryptionKey(data, keys);
   if (isEncrypted && key === undefined) return { state: "locked" };
   try {
     return { state: "open", manifest: await readManifest(data, key), key };

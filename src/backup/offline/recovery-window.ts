@@ -1,34 +1,38 @@
-// Pure: derives a backup's recovery window from the archive's records and chunk names. It follows
-// the rules of point-in-time/recovery-chain.ts without reading the logs, so the window may be
-// shorter than what a restore can reach, but never longer.
+// Pure: computes a backup's recovery window, the range of times that it can be restored to. It
+// follows the rules of point-in-time/recovery-chain.ts, but uses only the archive's metadata and
+// chunk names, not the content of the logs. So the window may be shorter than what a restore can
+// reach, but is never longer.
 
 import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { ArchiveIndex, IndexedLog } from "../point-in-time/archive-index.ts";
-import type { ChainStart } from "../point-in-time/recovery-chain.ts";
+import type { BackupStartPoint } from "../point-in-time/recovery-chain.ts";
 import { formatExactTime } from "../point-in-time/target.ts";
 
 export type BackupWindow = {
   /** The time of the backup. */
   readonly earliest: string;
-  /** Absent if the records prove no restorable time at or after `earliest`. */
+  /** The last restorable time. Absent if the archive's metadata proves none from `earliest` on. */
   readonly latest?: string;
-  /** A later time that only the content of logs of release 696730c can confirm. */
+  /**
+   * A time after `latest` that may be restorable. It depends on logs archived by operator release
+   * 696730c, which must be downloaded to confirm it.
+   */
   readonly unconfirmedLatest?: string;
   /** Why the window does not reach the Cluster's last archived write. */
   readonly limit?: "noArchive" | "gap" | "superseded";
 };
 
-type LogRecord = Pick<Checkpoint, "bytes" | "gtids">;
+type GtidsAtOffset = Pick<Checkpoint, "bytes" | "gtids">;
 type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
 
-export function deriveWindow(index: ArchiveIndex, backup: ChainStart): BackupWindow {
+export function deriveRecoveryWindow(index: ArchiveIndex, backup: BackupStartPoint): BackupWindow {
   const start = Date.parse(backup.copiedAt);
   const earliest = formatExactTime(start);
   if (index.logs.length === 0) return { earliest, limit: "noArchive" };
-  const proven = followLogs(index, backup, { trustsUnanchored: false });
-  const possible = followLogs(index, backup, { trustsUnanchored: true });
+  const proven = findReachableTime(index, backup, { trustsUnanchored: false });
+  const possible = findReachableTime(index, backup, { trustsUnanchored: true });
   const limit = !possible.isAtEnd ? "gap" : index.isSuperseded ? "superseded" : undefined;
   const isUnconfirmed = possible.time > proven.time && possible.time >= start;
   return {
@@ -39,9 +43,9 @@ export function deriveWindow(index: ArchiveIndex, backup: ChainStart): BackupWin
   };
 }
 
-function followLogs(
+function findReachableTime(
   { checkpoints, head, logs }: ArchiveIndex,
-  backup: ChainStart,
+  backup: BackupStartPoint,
   { trustsUnanchored }: { readonly trustsUnanchored: boolean },
 ): ReachedTime {
   const recovered = new GtidSet(backup.gtidExecuted);
@@ -55,11 +59,11 @@ function followLogs(
   let isIntact = true;
   for (let log = next(); log !== undefined; log = next()) {
     unread.delete(log);
-    const records: LogRecord[] = [...checkpointsOf.get(logId(log.folder)) ?? []];
+    const records: GtidsAtOffset[] = [...checkpointsOf.get(logId(log.folder)) ?? []];
     if (log.end !== undefined) records.push({ gtids: log.end.after, bytes: log.end.bytes });
     const stored = contiguousBytes(log);
     const covered = records.filter(({ bytes }) => bytes <= stored);
-    const isUsable = trustsUnanchored || isAnchored(log, covered, recovered);
+    const isUsable = trustsUnanchored || isKnownGapFree(log, covered, recovered);
     for (const { gtids } of isUsable ? covered : []) recovered.addAll(new GtidSet(gtids));
     const hasHole = log.chunks.some(({ to }) => to > stored);
     isIntact &&= isUsable && !hasHole && covered.length === records.length;
@@ -72,7 +76,8 @@ function followLogs(
   }
   if (head === undefined || firstMissed >= 0) return { time, isAtEnd: false };
   if ("gtids" in head) return { time, isAtEnd: true };
-  // Release 696730c recorded only a time, which is valid if every log can be read to its end.
+  // Operator release 696730c recorded the archive's end as a time without a GTID set. That time is
+  // restorable only if every log can be read to its end.
   const isAtEnd = isIntact && unread.size === 0 && logs.at(-1)?.begin?.log === undefined;
   return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd };
 }
@@ -82,13 +87,14 @@ function contiguousBytes({ chunks }: IndexedLog): number {
 }
 
 /**
- * Release 696730c wrote an empty `previous` set even for a cloned server, which can hide a gap. A
+ * Whether the log is known to follow the `recovered` transactions without a gap. Operator release
+ * 696730c wrote an empty `previous` GTID set even for a cloned server, which can hide a gap. A
  * restore uses such a log only if it already has the log's first transaction. That transaction
- * starts one of the GTID intervals in the log's records.
+ * starts one of the GTID intervals in `covered`.
  */
-function isAnchored(
+function isKnownGapFree(
   { begin, end }: IndexedLog,
-  covered: readonly LogRecord[],
+  covered: readonly GtidsAtOffset[],
   recovered: GtidSet,
 ): boolean {
   if (begin?.log !== undefined || begin?.previous !== "" || end?.after === "") return true;

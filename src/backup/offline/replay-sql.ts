@@ -10,7 +10,10 @@ import type { RecoveryPlan } from "../point-in-time/recovery-chain.ts";
 export const REPLAY_FILE = "replay.sql";
 export const EVENTS_FILE = "events.sql";
 
-/** The schema for the helper table and procedures. The binary log is off, so they get no GTIDs. */
+/**
+ * The schema for the helper table and procedures. Creating them adds no GTIDs, because the binary
+ * log is off.
+ */
 const WORK_SCHEMA = "mysql_extract_replay";
 const CHANNEL = "'restore'";
 const NAME_TYPE = "VARCHAR(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
@@ -18,14 +21,17 @@ const NAME_TYPE = "VARCHAR(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
 /** Encodes user text as a literal that no SQL mode and no client command can misread. */
 const literal = (text: string): string => `_utf8mb4 X'${Buffer.from(text).toString("hex")}'`;
 
-/** These fold the case of names as the server does. Their arguments are SQL expressions. */
+/**
+ * `schemaKey` and `eventKey` return SQL that normalises the letter case of a name as the server
+ * does. Their arguments are SQL expressions.
+ */
 const schemaKey = (name: string): string =>
   `IF(@@lower_case_table_names = 0, ${name}, LOWER(${name}))`;
 const eventKey = (name: string): string => `LOWER(${name})`;
 const utf8 = (column: string): string => `CONVERT(${column} USING utf8mb4)`;
 const quoted = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`;
 
-/** Returns the contents by file name. */
+/** Renders the two SQL files of a replay, keyed by file name. */
 export function renderReplayFiles(plan: RecoveryPlan): Record<string, string> {
   return { [REPLAY_FILE]: renderReplay(plan), [EVENTS_FILE]: renderEvents(plan) };
 }
@@ -87,7 +93,7 @@ function renderEvents({ eventChanges, time }: RecoveryPlan): string {
   const end = new Date(time).toISOString().replace("T", " ").replace("Z", "");
   return `-- Prints the statements that give each event the status that it had on the source.
 USE ${WORK_SCHEMA};
-${eventChanges.flatMap(renderChange).map((statement) => `${statement};\n`).join("")}
+${eventChanges.flatMap(renderEventChange).map((statement) => `${statement};\n`).join("")}
 -- The source has run a one-time event whose time has passed, and no statement records that.
 SELECT CONCAT('ALTER DEFINER = ', ${quoted(utf8(user))}, '@',
     ${quoted(utf8(host))},
@@ -103,23 +109,26 @@ SELECT 'DROP SCHEMA ${WORK_SCHEMA};';
 `;
 }
 
-/** Applies the rules of applyEventChanges() to the `states` table. */
-function renderChange(change: EventChange): string[] {
+/**
+ * Renders one change to a scheduled event as statements on the helper table `states`. Follows the
+ * same rules as applyEventChanges().
+ */
+function renderEventChange(change: EventChange): string[] {
   if (change.type === "dropSchema") {
     return [`DELETE FROM states WHERE db = ${schemaKey(literal(change.schema))}`];
   }
-  const { db, name } = keysOf(change.event);
+  const { db, name } = eventKeyExpressions(change.event);
   const where = `WHERE db = ${db} AND name = ${name}`;
   if (change.type === "dropEvent") return [`DELETE FROM states ${where}`];
   const { enabled, renamedTo } = change;
   const row = `states VALUES (${db}, ${name}, ${enabled ?? true})`;
   if (change.type === "createEvent") return [`INSERT IGNORE INTO ${row}`];
   const statements = enabled === undefined ? [] : [`REPLACE INTO ${row}`];
-  const to = renamedTo && keysOf(renamedTo);
+  const to = renamedTo && eventKeyExpressions(renamedTo);
   if (to) statements.push(`UPDATE states SET db = ${to.db}, name = ${to.name} ${where}`);
   return statements;
 }
 
-function keysOf({ name, schema }: EventName): { db: string; name: string } {
+function eventKeyExpressions({ name, schema }: EventName): { db: string; name: string } {
   return { db: schemaKey(literal(schema)), name: eventKey(literal(name)) };
 }

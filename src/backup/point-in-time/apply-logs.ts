@@ -13,13 +13,14 @@ import type { Session } from "../../mysql/session.ts";
 import type { FetchedLogs } from "./download-logs.ts";
 
 const CHANNEL = "restore";
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /** How long the replay may make no progress while a transaction is being applied. */
-const BUSY_TIMEOUT_MS = 3_600_000;
+const BUSY_APPLIER_TIMEOUT_MS = 3_600_000;
 /**
- * How long it may make no progress otherwise. The server must read the transactions that it skips.
+ * How long the replay may make no progress while no transaction is being applied. The server needs
+ * this time to read past the transactions that it already has.
  */
-const IDLE_TIMEOUT_MS = 600_000;
+const IDLE_APPLIER_TIMEOUT_MS = 600_000;
 
 export const relayLogName = (number: number): string =>
   `relay-bin-${CHANNEL}.${String(number).padStart(6, "0")}`;
@@ -48,14 +49,14 @@ export async function applyLogs(
   );
   await session.query(`START REPLICA SQL_THREAD FOR CHANNEL '${CHANNEL}'`);
   await waitForTarget(session, target, options, signal);
-  await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_TIMEOUT_MS);
+  await session.query(`STOP REPLICA FOR CHANNEL '${CHANNEL}'`, [], BUSY_APPLIER_TIMEOUT_MS);
 }
 
 /**
- * The first failed worker has the cause. The coordinator's error and the other workers' error 3030
- * only refer to it.
+ * Selects whether the applier is busy, and the error of the worker that failed first. The
+ * coordinator's error and error 3030 of the other workers are only consequences of that failure.
  */
-const STATE_SQL = `
+const APPLIER_STATE_SQL = `
   SELECT MAX(APPLYING_TRANSACTION <> '') isBusy, MAX(NULLIF(LAST_ERROR_NUMBER, 3030)) errno,
     COALESCE(NULLIF(MAX(IF(LAST_ERROR_NUMBER = 3030, '', LAST_ERROR_MESSAGE)), ''),
     (SELECT MAX(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_coordinator
@@ -75,15 +76,15 @@ async function waitForTarget(
   const total = missing.size;
   const report = startProgress({ clock, log, activity: "replaying", unit: "transactions", total });
   while (missing.size > 0) {
-    const [{ errno, error, isBusy } = {}] = await session.query(STATE_SQL);
+    const [{ errno, error, isBusy } = {}] = await session.query(APPLIER_STATE_SQL);
     if (error) throw applierError(Number(errno), String(error));
-    const timeoutMs = Number(isBusy) === 1 ? BUSY_TIMEOUT_MS : IDLE_TIMEOUT_MS;
+    const timeoutMs = Number(isBusy) === 1 ? BUSY_APPLIER_TIMEOUT_MS : IDLE_APPLIER_TIMEOUT_MS;
     if (clock.monotonic() - progressAt > timeoutMs) {
       throw new Error(
         `the replay has stalled before the transactions ${describeGtidSet(String(missing))}`,
       );
     }
-    await clock.sleep(POLL_MS, signal);
+    await clock.sleep(POLL_INTERVAL_MS, signal);
     const before = missing.size;
     missing = await readMissing();
     if (missing.size < before) progressAt = clock.monotonic();
@@ -91,7 +92,9 @@ async function waitForTarget(
   }
 }
 
-/** An unknown database, table or account: every retry would fail in the same way. */
+/**
+ * The MySQL errors for an unknown database, table or account. A retry would fail in the same way.
+ */
 const PERMANENT_ERRORS = [1049, 1146, 1396];
 
 function applierError(errno: number, text: string): Error {

@@ -1,38 +1,46 @@
-// Reads the archive's metadata: its list of logs, their records and its checkpoints. It downloads
-// no log content.
+// Reads the metadata of the binary log archive: the list of logs, each log's files `begin.json` and
+// `end.json`, and the checkpoints. A checkpoint pairs a time with the GTID set executed by then. No
+// log content is downloaded.
 
 import {
   type ArchivedLog,
   type Checkpoint,
+  groupKeysIntoLogs,
   type LogBegin,
   type LogEnd,
   logId,
   logsFolder,
-  parseBegin,
   parseCheckpoint,
-  parseEnd,
+  parseLogBegin,
+  parseLogEnd,
   parseMarker,
-  readListing,
 } from "../../api/backup/log-archive.ts";
 import { prefetch } from "../../base/prefetch.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 
-/** `begin` or `end` is undefined if that record is missing, damaged or belongs to another log. */
+/**
+ * An archived log with the content of its files `begin.json` and `end.json`. A field is undefined
+ * if its file is missing, is damaged or belongs to another log.
+ */
 export type IndexedLog = ArchivedLog & {
   readonly begin: LogBegin | undefined;
   readonly end: LogEnd | undefined;
 };
 
 export type ArchiveIndex = {
-  /** In the order in which their upload began. */
+  /** The archived logs, in the order in which their uploads began. */
   readonly logs: readonly IndexedLog[];
-  /** The newest checkpoint, and the older ones in the logs' begin records. */
+  /** The newest checkpoint, and the older checkpoints stored in each log's `begin.json`. */
   readonly checkpoints: readonly Checkpoint[];
-  /** The content of the `alive` object. An agent of release 696730c wrote only a time. */
+  /**
+   * The newest checkpoint, from the archive's object `alive`. Agents of operator release 696730c
+   * wrote only a time there.
+   */
   readonly head: Checkpoint | { readonly until: string } | undefined;
   /**
-   * Whether a Restore or a recovery plan has started a later epoch. See also recreated-clusters.ts.
+   * Whether a Restore or a recovery plan has started a new history of the data, which is archived
+   * in a later epoch folder. See also recreated-clusters.ts.
    */
   readonly isSuperseded: boolean;
 };
@@ -51,7 +59,8 @@ export async function readArchiveIndex(
   signal: AbortSignal,
 ): Promise<ArchiveIndex> {
   const folder = logsFolder(root, epoch);
-  // Read the checkpoint before the listing, so that the listing has every chunk that it needs.
+  // Read the newest checkpoint before listing the logs, so that the listing includes every chunk
+  // that the checkpoint refers to.
   const alive = await getText(store, `${folder}/alive`, signal);
   const epochs = await listEpochs(store, root, signal);
   const position = epochs.findIndex((one) => one.epoch === epoch);
@@ -75,7 +84,11 @@ export type Epoch = {
   readonly keys: readonly string[];
 };
 
-/** The epochs that have logs, oldest first. @throws StoreError */
+/**
+ * Lists the epochs that have logs, oldest first. An epoch is the archive folder for one unbroken
+ * history of the data.
+ * @throws StoreError
+ */
 export async function listEpochs(
   store: ObjectStore,
   root: string,
@@ -91,7 +104,11 @@ export async function listEpochs(
   }
   const startOf = ({ logs }: Epoch): string => logs[0]?.folder.split("/").at(-1) ?? "";
   return [...keysByEpoch]
-    .map(([epoch, keys]) => ({ epoch, keys, logs: readListing(logsFolder(root, epoch), keys) }))
+    .map(([epoch, keys]) => ({
+      epoch,
+      keys,
+      logs: groupKeysIntoLogs(logsFolder(root, epoch), keys),
+    }))
     .filter(({ logs }) => logs.length > 0)
     .sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
 }
@@ -103,10 +120,10 @@ export async function readLogRecords(
   signal: AbortSignal,
 ): Promise<IndexedLog[]> {
   const read = async (log: ArchivedLog): Promise<IndexedLog> => {
-    const begin = parseBegin(await getText(store, `${log.folder}/begin.json`, signal));
+    const begin = parseLogBegin(await getText(store, `${log.folder}/begin.json`, signal));
     const end = log.isClosed ? await getText(store, `${log.folder}/end.json`, signal) : undefined;
     const belongsToLog = begin?.log === undefined || begin.log === logId(log.folder);
-    return { ...log, begin: belongsToLog ? begin : undefined, end: parseEnd(end) };
+    return { ...log, begin: belongsToLog ? begin : undefined, end: parseLogEnd(end) };
   };
   const indexed: IndexedLog[] = [];
   for await (const log of prefetch(logs, read, { limit: PARALLEL_READS })) indexed.push(log);

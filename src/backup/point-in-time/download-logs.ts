@@ -10,17 +10,17 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { isEncrypted, type SealKey, unsealWithAny } from "../../objectstore/seal.ts";
 import { readArchiveIndex } from "./archive-index.ts";
 import type { LogContent } from "./log-content.ts";
-import { readSameNameEpochs, withSuccessors } from "./recreated-clusters.ts";
-import { type ChainStart, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
+import { markIfSuperseded, readSameNameEpochs } from "./recreated-clusters.ts";
+import { type BackupStartPoint, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
 import type { Until } from "./target.ts";
 
 export type FetchOptions = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly keys: readonly SealKey[];
-  readonly backup: ChainStart & { readonly epoch?: string | undefined };
+  readonly backup: BackupStartPoint & { readonly epoch?: string | undefined };
   readonly until: Until;
-  /** The path for the log with this number, counted from 1. Without it nothing is written. */
+  /** Returns the local path for the n-th downloaded log, from 1. If unset, no file is written. */
   readonly fileOf?: (number: number) => string;
   readonly clock: Clock;
   readonly log: Logger;
@@ -31,9 +31,12 @@ export type FetchedLogs = RecoveryPlan & {
   readonly bytes: number;
 };
 
-/** Chunks are prefetched, because most are small and the storage's latency would dominate. */
+/**
+ * How many bytes of log chunks are downloaded ahead. Most chunks are small, so fetching them one by
+ * one would be dominated by the storage's latency.
+ */
 const PREFETCH_BYTES = 24 << 20;
-const MIN_CHUNK_WEIGHT = 1 << 20;
+const MIN_PREFETCH_BYTES_PER_CHUNK = 1 << 20;
 
 /**
  * Downloads the logs, and truncates each file after its last needed transaction.
@@ -44,7 +47,7 @@ export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Pro
   const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
   const isLatest = "time" in until && until.time === Infinity;
   const sameNameEpochs = isLatest ? await readSameNameEpochs(store, root, signal) : [];
-  const history = withSuccessors(index, sameNameEpochs, { ...backup, root });
+  const history = markIfSuperseded(index, sameNameEpochs, { ...backup, root });
   const chain = new RecoveryChain(history, backup, until);
   const report = startProgress({
     clock,
@@ -62,7 +65,8 @@ export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Pro
     const file = path === undefined ? undefined : await open(path, "w", 0o640);
     let needed: number;
     try {
-      // Read past the target too: only the entire log can be compared with its records.
+      // Read the log to its end even after the recovery target, because only the entire log can be
+      // checked against the GTID sets in the archive's metadata.
       for await (const { data, key } of readChunks(log, content, options, signal)) {
         if (!content.isCut) await file?.writeFile(data);
         content.push(data, key);
@@ -101,11 +105,11 @@ async function* readChunks(
       "name the archive's Secret as until.encryptionKeySecret";
     return { ...chunk, problem: !data && isEncrypted(sealed) ? wrongKey : "is damaged" };
   };
-  const weigh = ({ from, to }: Chunk): number => Math.max(to - from, MIN_CHUNK_WEIGHT);
+  const weigh = ({ from, to }: Chunk): number => Math.max(to - from, MIN_PREFETCH_BYTES_PER_CHUNK);
   for await (const chunk of prefetch(log.chunks, load, { limit: PREFETCH_BYTES, weigh })) {
     const { data, from, key, problem, to } = chunk;
     const at = content.readBytes;
-    // A retried upload may have stored the same bytes under another range.
+    // Skip bytes that were already read. A retried upload may have stored overlapping chunks.
     if (to <= at) continue;
     if (from > at) content.damage = `${log.folder} lacks its bytes from ${at} to ${from}`;
     else if (data === undefined) content.damage = `${key} ${problem}`;

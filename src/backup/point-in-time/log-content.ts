@@ -1,5 +1,4 @@
-// Pure: collects the transactions that one archived log adds to a recovery. The "cut" is the first
-// transaction after the recovery target.
+// Pure: collects the transactions that one archived binary log adds to a point-in-time recovery.
 
 import { describeError } from "../../base/errors.ts";
 import { BinlogScanner, type Transaction } from "../../mysql/binlog/file.ts";
@@ -8,19 +7,22 @@ import { classifyStatement, type EventChange } from "../../mysql/binlog/logged-s
 import { isPastTarget, type Until } from "./target.ts";
 
 export class LogContent {
-  /** Every complete transaction that was read, including those after the cut. */
+  /** Every complete transaction that was read, including those after the recovery target. */
   readonly all = new GtidSet();
-  /** The transactions before the cut that the recovery does not have yet. */
+  /** The transactions up to the recovery target that the recovery does not have yet. */
   readonly added = new GtidSet();
-  /** The added transactions about the old group's accounts and metadata, which are not applied. */
+  /**
+   * The transactions in `added` that are not applied, because they change the recovery accounts or
+   * the metadata of the group that was backed up.
+   */
   readonly skipped: Gtid[] = [];
   readonly eventChanges: EventChange[] = [];
   first: Gtid | undefined;
-  /** Whether the first transaction after the target was found. */
+  /** Whether the log has a transaction after the recovery target. */
   isCut = false;
-  /** The offset at which the last added transaction ends. */
+  /** The byte offset in the log at which the last transaction in `added` ends. */
   neededBytes = 0;
-  /** The newest commit before the cut, in milliseconds since 1970. */
+  /** The time of the last commit up to the recovery target, in milliseconds since 1970. */
   lastCommit = -Infinity;
   readBytes = 0;
   /** Why the log could not be read to its end. */
@@ -35,7 +37,7 @@ export class LogContent {
     this.#until = until;
   }
 
-  /** Consumes the next bytes of the log. `key` names their object in error messages. */
+  /** Consumes the next bytes of the log. `key` is their object key, used in error messages. */
   push(bytes: Buffer, key: string): void {
     try {
       this.#scanner.push(bytes);

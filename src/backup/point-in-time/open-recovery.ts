@@ -5,7 +5,7 @@ import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import { type FetchedLogs, fetchLogs, type FetchOptions } from "./download-logs.ts";
 import {
-  keyOfManifest,
+  findManifestEncryptionKey,
   type Manifest,
   manifestKey,
   readManifest,
@@ -14,45 +14,51 @@ import {
 import { openStore, readKeys, type StorageOptions } from "../storage.ts";
 import { parseUntil } from "./target.ts";
 
-export type TargetOptions = StorageOptions & {
+export type RecoveryTargetOptions = StorageOptions & {
   /** The backup's folder. */
   readonly path: string;
-  /** A time, a GTID, "latest", or "" for the backup alone. */
+  /**
+   * The recovery target: a time, a GTID or "latest". "" restores the backup without binary logs.
+   */
   readonly until: string;
-  /** A mounted Secret with further keys for the archive; it may be missing. */
+  /** The mount path of a Secret with more encryption keys for the archived logs. May not exist. */
   readonly archiveKeyDirectory?: string;
   readonly log: Logger;
 };
 
-const STORAGE_RETRY_MS = 600_000;
+const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 
 /**
- * Reads every log that the target needs, and writes nothing.
+ * Checks that the recovery target can be reached, by reading every log that it needs. Writes no
+ * files.
  * @throws StoreError, or TerminalError if the target cannot be reached
  */
 export async function checkRecoveryTarget(
-  options: TargetOptions,
+  options: RecoveryTargetOptions,
   signal: AbortSignal,
 ): Promise<{ logBytes: number }> {
   return { logBytes: (await prepareRecovery(options, signal)).bytes };
 }
 
 /**
- * Plans the recovery, and writes the needed logs to the paths from `fileOf`, if that is given.
+ * Plans the recovery. If `fileOf` is set, also writes the needed logs to the paths that it returns.
  * @throws StoreError, or TerminalError if the target cannot be reached
  */
 export async function prepareRecovery(
-  options: TargetOptions & Pick<FetchOptions, "fileOf">,
+  options: RecoveryTargetOptions & Pick<FetchOptions, "fileOf">,
   signal: AbortSignal,
 ): Promise<FetchedLogs & { readonly backup: Manifest }> {
   const { archiveKeyDirectory, encryptionDirectory, path } = options;
   const until = options.until === "" ? undefined : parseUntil(options.until);
-  const store = openStore(options, STORAGE_RETRY_MS);
+  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const data = await store.get(manifestKey(path), signal);
     if (data === undefined) throw new Error(`there is no backup at ${path}`);
     const backupKeys = await readKeys(encryptionDirectory);
-    const backup = await readManifest(data, keyOfManifest(data, backupKeys) ?? backupKeys[0]);
+    const backup = await readManifest(
+      data,
+      findManifestEncryptionKey(data, backupKeys) ?? backupKeys[0],
+    );
     if (until === undefined) {
       const target = new GtidSet(backup.gtidExecuted);
       const time = Date.parse(timeOfBackup(backup));

@@ -1,9 +1,11 @@
 // Pure: computes the GTID set that a point-in-time recovery must reach, or rejects the target.
 //
-// The chain starts with the backup's GTID set. A log extends it only if the chain holds everything
-// that the log's server had executed before that log, and only if the log's content agrees with its
-// records. A time counts as reached if the chain holds a transaction committed at or after it, or
-// the GTID set of a checkpoint taken at or after it.
+// The "chain" is the set of transactions recovered so far. It starts as the backup's GTID set. An
+// archived log extends the chain only if the chain has everything that the log's server had
+// executed before that log. The log's content must also agree with the archive's metadata.
+//
+// A target time is reached if the chain has a transaction committed at or after that time. It is
+// also reached if the chain contains the GTID set of a checkpoint taken at or after that time.
 
 import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
@@ -15,14 +17,14 @@ import { LogContent } from "./log-content.ts";
 import { type Manifest, timeOfBackup } from "../manifest.ts";
 import { formatExactTime, type Until } from "./target.ts";
 
-export type ChainStart = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
+export type BackupStartPoint = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
 
 export type RecoveryPlan = {
   /** The exact GTID set that the server must have afterwards. */
   readonly target: GtidSet;
-  /** Milliseconds since 1970. */
+  /** The point in time that the recovery reaches, in milliseconds since 1970. */
   readonly time: number;
-  /** Part of the target, but recorded as empty transactions instead of being applied. */
+  /** The GTIDs in `target` that are committed as empty transactions instead of being applied. */
   readonly skipped: readonly Gtid[];
   readonly eventChanges: readonly EventChange[];
 };
@@ -30,14 +32,14 @@ export type RecoveryPlan = {
 export class RecoveryChain {
   readonly #index: ArchiveIndex;
   readonly #until: Until;
-  readonly #backup: ChainStart;
+  readonly #backup: BackupStartPoint;
   readonly #recovered: GtidSet;
   readonly #unread: Set<IndexedLog>;
   readonly #damage = new Map<IndexedLog, string>();
   readonly #contents: LogContent[] = [];
 
   /** @throws if the target lies before the backup */
-  constructor(index: ArchiveIndex, backup: ChainStart, until: Until) {
+  constructor(index: ArchiveIndex, backup: BackupStartPoint, until: Until) {
     this.#index = index;
     this.#until = until;
     this.#backup = backup;
@@ -60,11 +62,11 @@ export class RecoveryChain {
     return [...this.#unread];
   }
 
-  /** Returns the next log to read, and the collector for its bytes. Undefined at the end. */
+  /** Returns the next log to read and a parser for its content, or undefined if no log is left. */
   next(): { log: IndexedLog; content: LogContent } | undefined {
     if (this.#isCut) return undefined;
-    // The GTID sets decide the order, not only the names: two primaries may start uploads in the
-    // same second.
+    // Order the logs by their GTID sets, not only by the timestamps in their names. Two primaries
+    // may start uploads in the same second.
     for (const log of this.#unread) {
       if (log.begin === undefined || !this.#holds(log.begin.previous)) continue;
       this.#unread.delete(log);
@@ -73,7 +75,7 @@ export class RecoveryChain {
     return undefined;
   }
 
-  /** Extends the chain by a log that was read. Returns how many of its bytes must be applied. */
+  /** Adds a downloaded log's transactions. Returns how many bytes of the log must be applied. */
   extend(log: IndexedLog, content: LogContent): number {
     const records = this.#recordsOf(log);
     const contradiction = this.#findContradiction(log, content, records);
@@ -114,7 +116,10 @@ export class RecoveryChain {
     return this.#recovered.contains(new GtidSet(gtids));
   }
 
-  /** The GTID sets that the source had executed at known sizes of this log. */
+  /**
+   * Returns pairs of a byte offset in this log and the GTID set that the log's server had executed
+   * at that offset. They come from the checkpoints and from the file `end.json`.
+   */
   #recordsOf({ end, folder }: IndexedLog): Pick<Checkpoint, "bytes" | "gtids">[] {
     const own = this.#index.checkpoints.filter(({ log }) => log === logId(folder));
     return end === undefined ? own : [...own, { gtids: end.after, bytes: end.bytes }];
@@ -126,8 +131,9 @@ export class RecoveryChain {
     { all, first, readBytes }: LogContent,
     records: readonly Pick<Checkpoint, "bytes" | "gtids">[],
   ): string | undefined {
-    // Release 696730c did not record the transactions that a server had received by clone. Only an
-    // overlap with the chain proves that there is no gap.
+    // Operator release 696730c did not record the transactions that a server had received by clone.
+    // Such a log is known to follow without a gap only if its first transaction is already
+    // recovered.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
     if (isUnanchored && first !== undefined && !this.#recovered.has(first)) {
       return `the archive may have a gap before ${folder}, which is from a cloned server`;
@@ -139,7 +145,7 @@ export class RecoveryChain {
     return undefined;
   }
 
-  /** Why the chain does not reach the end of the archive; undefined if it does. */
+  /** Returns why the recovery cannot reach the end of the archive, or undefined if it can. */
   #findObstacle(): string | undefined {
     const { checkpoints, head, logs } = this.#index;
     const last = logs.at(-1);
@@ -157,15 +163,15 @@ export class RecoveryChain {
       const gap = `the archive has a gap: it lacks the transactions ${describe(missing)}`;
       return [...this.#damage.values()].at(-1) ?? [...damage.values()].at(-1) ?? gap;
     }
-    // Damage in an earlier log is harmless here, because the records of later logs prove that the
-    // chain is complete. That is not true for logs of release 696730c.
+    // No recorded transaction is missing, so damage in any log but the last is harmless. The
+    // exception is logs of operator release 696730c, whose metadata cannot prove that.
     const harmful = [...this.#damage].find(([log]) => log.begin?.log === undefined)?.[1];
     const hasHead = head !== undefined && ("gtids" in head || last.begin?.log === undefined);
     return damage.get(last) ?? harmful ??
       (hasHead ? undefined : "the archive's newest checkpoint is missing or damaged");
   }
 
-  /** The latest time up to which the chain is known to be complete; -Infinity if there is none. */
+  /** The latest time up to which every transaction is known to be recovered, or -Infinity. */
   #provenTime(isAtEnd: boolean): number {
     const { checkpoints, head } = this.#index;
     let proven = this.#contents.reduce((time, one) => Math.max(time, one.lastCommit), -Infinity);

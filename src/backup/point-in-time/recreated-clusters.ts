@@ -1,5 +1,6 @@
-// Detects whether a re-created Cluster has continued a backup's history. Such a Cluster has a new
-// UID, so it archives under another root folder, which a replay of the older backup does not read.
+// Detects whether a Cluster was deleted and re-created with its data after a backup. The new
+// Cluster has a new UID, so it archives its binary logs under another root folder. A replay of the
+// older backup does not read that folder.
 
 import { logsFolder, parseCheckpoint } from "../../api/backup/log-archive.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
@@ -7,20 +8,21 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 import type { ArchiveIndex } from "./archive-index.ts";
 
-/** One epoch in the archive of a Cluster with the same namespace and name. */
+/** One folder of archived logs (an epoch) of any Cluster with the same namespace and name. */
 export type SameNameEpoch = {
   readonly root: string;
-  /** When the upload of its oldest log began, as YYYYMMDDhhmmss. */
+  /** When the upload of the epoch's oldest log began, as YYYYMMDDhhmmss. */
   readonly startedAt: string;
-  /** The GTID set of its newest checkpoint. */
+  /** The GTID set of the epoch's newest checkpoint. */
   readonly gtids: GtidSet;
 };
 
-/** A root folder without its UID: `PREFIX/NAMESPACE.CLUSTER.` */
-export const namePrefixOf = (root: string): string => root.slice(0, root.lastIndexOf(".") + 1);
+/** Removes the UID from a Cluster's root folder, which leaves `PREFIX/NAMESPACE.CLUSTER.` */
+export const rootWithoutUid = (root: string): string => root.slice(0, root.lastIndexOf(".") + 1);
 
 /**
- * Reads the epochs of all Clusters of this name, including those under `root`.
+ * Reads the archive folders (epochs) under `root`, and those of every other Cluster with the same
+ * namespace and name.
  * @throws StoreError
  */
 export async function readSameNameEpochs(
@@ -29,7 +31,7 @@ export async function readSameNameEpochs(
   signal: AbortSignal,
 ): Promise<SameNameEpoch[]> {
   const found: SameNameEpoch[] = [];
-  for (const other of await store.folders(namePrefixOf(root), signal)) {
+  for (const other of await store.folders(rootWithoutUid(root), signal)) {
     for (const epoch of await store.folders(logsFolder(other, ""), signal)) {
       const checkpoint = parseCheckpoint(await getText(store, `${epoch}/alive`, signal));
       const [oldest] = (await store.folders(`${epoch}/`, signal)).sort();
@@ -42,12 +44,12 @@ export async function readSameNameEpochs(
 }
 
 /**
- * Pure: marks the archive as superseded if a Cluster of the same name has transactions of the
- * backup and started archiving after this archive ended. A Cluster that was re-created empty has
- * none of those transactions, and a copy in another Kubernetes cluster starts while its source is
- * still archiving.
+ * Pure: sets `isSuperseded` if a re-created Cluster has continued the backup's history. That
+ * Cluster must have some of the backup's transactions, which rules out one that was re-created
+ * empty. It must also have started archiving after this archive ended, which rules out a copy that
+ * runs at the same time in another Kubernetes cluster.
  */
-export function withSuccessors(
+export function markIfSuperseded(
   index: ArchiveIndex,
   sameNameEpochs: readonly SameNameEpoch[],
   { gtidExecuted, root }: { readonly root: string; readonly gtidExecuted: string },

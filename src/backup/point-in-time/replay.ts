@@ -1,5 +1,5 @@
 // `backup replay`: replays binary logs on a restored backup up to the recovery target, and verifies
-// the resulting GTID set. A scratch server runs on the restored data for this.
+// the resulting GTID set. The logs are applied by a temporary mysqld, the scratch server.
 
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { dataDirectoryOn, RESTORED_FILE, restoredDirectory } from "../../api/agent/pod-paths.ts";
@@ -12,7 +12,7 @@ import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../mysql/session.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
 import { applyLogs, relayLogName } from "./apply-logs.ts";
-import { prepareRecovery, type TargetOptions } from "./open-recovery.ts";
+import { prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
 import {
   removeGroupState,
   type ScratchServer,
@@ -21,16 +21,18 @@ import {
 } from "../scratch-server.ts";
 import { formatExactTime } from "./target.ts";
 
-export type ReplayOptions = TargetOptions & ScratchServer & {
-  /** Identifies the Restore if this is an in-place restore beside existing data; otherwise "". */
+export type ReplayOptions = RecoveryTargetOptions & ScratchServer & {
+  /**
+   * For an in-place restore, which downloads next to the existing data: the Restore's ID. Else "".
+   */
   readonly beside?: string;
   readonly volumeDirectory: string;
-  /** The scratch server's data directory, on that volume. */
+  /** The scratch server's data directory, inside `volumeDirectory`. */
   readonly dataDirectory: string;
 };
 
 /**
- * With an empty `until` it only verifies the backup.
+ * Replays the archived logs up to the target `until`. If `until` is "", only verifies the backup.
  * @throws on any failure; for an unreachable target the error names the last restorable time
  */
 export async function replayLogs(
@@ -67,7 +69,7 @@ export async function replayLogs(
   }
 }
 
-/** Returns the server's executed set. @throws if it is not exactly the expected one */
+/** Returns the server's gtid_executed. @throws if it differs from `expected` */
 async function verifyGtids(session: Session, expected: GtidSet, source: string): Promise<string> {
   const text = await executedGtids(session);
   const executed = new GtidSet(text);

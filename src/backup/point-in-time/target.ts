@@ -7,15 +7,16 @@ import type { GtidEvent } from "../../mysql/binlog/events.ts";
 import { formatGtid } from "../../mysql/replication/gtid-set.ts";
 
 /**
- * The last time to include (Infinity for the entire archive), or the first transaction to exclude.
+ * A recovery target: either the last time to include, or the GTID of the first transaction to
+ * exclude. The time Infinity means the entire archive.
  */
 export type Until = { readonly time: number } | { readonly gtid: string };
 
-const GTID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:[1-9]\d*$/i;
+const GTID_PATTERN = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:[1-9]\d*$/i;
 
 /** @throws when the text is neither a time nor a GTID */
 export function parseUntil(text: string): Until {
-  if (GTID.test(text)) return { gtid: text.toLowerCase() };
+  if (GTID_PATTERN.test(text)) return { gtid: text.toLowerCase() };
   if (text === LATEST) return { time: Infinity };
   const time = parseTime(text);
   if (time !== undefined) return { time };
@@ -29,7 +30,10 @@ export function isPastTarget(until: Until, { committedAt, gtid }: GtidEvent): bo
   return "time" in until ? committedAt > until.time : formatGtid(gtid) === until.gtid;
 }
 
-/** RFC 3339, with milliseconds if there are any: a rounded time would name other transactions. */
+/**
+ * Formats a time as RFC 3339 and keeps any milliseconds. Used as a recovery target, a rounded time
+ * would select different transactions.
+ */
 export function formatExactTime(at: number): string {
   return new Date(at).toISOString().replace(".000Z", "Z");
 }

@@ -1,15 +1,16 @@
-// Pure: the accounts that a Cluster needs, the SQL files that create them before a server takes
-// connections, and the option file by which mysqladmin and MySQL Shell log in.
+// Pure: defines the MySQL accounts that a Cluster needs. Renders the SQL files that create them
+// before a server accepts connections, and the option file with which mysqladmin and MySQL Shell
+// log in.
 //
-// The SQL files hold password hashes, never passwords, because mysqld can read them. They are not
-// written to the binary log: a new instance must have an empty GTID set, and a member must have no
-// errant transactions. Passwords that are in a Secret never expire.
+// The SQL files hold password hashes, never passwords, because mysqld can read the files. Their
+// statements are not written to the binary log, because a new instance must have an empty GTID set
+// and a member must have no errant transactions. Passwords that come from a Secret never expire.
 
 import { hashPassword, SHA2_PLUGIN } from "./password-hash.ts";
 
 export type AccountName = { readonly user: string; readonly host: string };
 
-/** Privileges on one schema, or on `*` for all. */
+/** Privileges on one schema. The schema "*" means global privileges. */
 export type Grant = { readonly schema: string; readonly privileges: readonly string[] };
 
 export type AccountDefinition = AccountName & {
@@ -19,7 +20,7 @@ export type AccountDefinition = AccountName & {
   readonly grantOption: boolean;
 };
 
-const NEVER_EXPIRES = "PASSWORD EXPIRE NEVER";
+const NEVER_EXPIRE_CLAUSE = "PASSWORD EXPIRE NEVER";
 
 const splitList = (text: string): string[] => text.split(", ");
 
@@ -34,13 +35,13 @@ const SHELL_PRIVILEGES = splitList(
 const AGENT_PRIVILEGES = ["BINLOG_ADMIN", "SYSTEM_USER", "SERVICE_CONNECTION_ADMIN"];
 
 /** MySQL Shell requires this privilege from 8.3 on. Older servers reject a GRANT that names it. */
-const GTID_TAG = "TRANSACTION_GTID_TAG";
+const GTID_TAG_PRIVILEGE = "TRANSACTION_GTID_TAG";
 
 /**
- * Data from an earlier operator release or from MySQL 8.0 lacks these privileges. That does not
- * mean that the account is damaged.
+ * Privileges that the agent's account lacks if an earlier operator release or MySQL 8.0 created it.
+ * An account that lacks only these is not reported as damaged.
  */
-export const ADDED_PRIVILEGES: readonly string[] = [...AGENT_PRIVILEGES, GTID_TAG];
+export const PRIVILEGES_ADDED_LATER: readonly string[] = [...AGENT_PRIVILEGES, GTID_TAG_PRIVILEGE];
 
 const METADATA_PRIVILEGES = splitList(
   "ALTER, ALTER ROUTINE, CREATE, CREATE ROUTINE, CREATE TEMPORARY TABLES, CREATE VIEW, DELETE, " +
@@ -51,13 +52,20 @@ const METADATA_SCHEMAS = ["", "_bkp", "_previous"].map((suffix) =>
   `mysql_innodb_cluster_metadata${suffix}`
 );
 
-/** `gtidTags` is true if every server that will run the statements is 8.3 or later. */
+/**
+ * Defines the agent's account. Set `gtidTags` only if every server that will run the GRANT
+ * statements is MySQL 8.3 or later.
+ */
 export function agentAccount(user: string, gtidTags: boolean): AccountDefinition {
-  const global = [...SHELL_PRIVILEGES, ...AGENT_PRIVILEGES, ...gtidTags ? [GTID_TAG] : []];
+  const global = [
+    ...SHELL_PRIVILEGES,
+    ...AGENT_PRIVILEGES,
+    ...gtidTags ? [GTID_TAG_PRIVILEGE] : [],
+  ];
   return {
     user,
     host: "%",
-    options: `REQUIRE SSL ${NEVER_EXPIRES}`,
+    options: `REQUIRE SSL ${NEVER_EXPIRE_CLAUSE}`,
     grants: [
       { schema: "*", privileges: global },
       ...METADATA_SCHEMAS.map((schema) => ({ schema, privileges: METADATA_PRIVILEGES })),
@@ -70,7 +78,7 @@ export function agentAccount(user: string, gtidTags: boolean): AccountDefinition
 export const ROOT_ACCOUNT: AccountDefinition = {
   user: "root",
   host: "%",
-  options: NEVER_EXPIRES,
+  options: NEVER_EXPIRE_CLAUSE,
   grants: [{ schema: "*", privileges: ["ALL"] }],
   grantOption: true,
 };
@@ -83,24 +91,27 @@ export function recoveryAccount(serverId: number): AccountDefinition {
   return {
     user: `mysql_innodb_cluster_${serverId}`,
     host: "%",
-    options: NEVER_EXPIRES,
+    options: NEVER_EXPIRE_CLAUSE,
     grants: [{ schema: "*", privileges }],
     grantOption: false,
   };
 }
 
-/** `'user'@'host'` */
+/** Formats an account name for SQL, as `'user'@'host'`. */
 export function quoteAccount({ host, user }: AccountName): string {
   return `${quoteSql(user)}@${quoteSql(host)}`;
 }
 
-/** Names the plugin, because the server's default may be one that our clients cannot load. */
+/**
+ * Returns the IDENTIFIED clause for a password hash. It names the authentication plugin, because
+ * the operator's MySQL clients may be unable to load the server's default plugin.
+ */
 export function identifiedAs(hash: string): string {
   return `IDENTIFIED WITH ${SHA2_PLUGIN} AS ${quoteSql(hash)}`;
 }
 
 /** Statements that create the account if needed, unlock it and set its password. */
-export function loginStatements(account: AccountDefinition, hash: string): string[] {
+export function createOrResetUserStatements(account: AccountDefinition, hash: string): string[] {
   const clauses = `${quoteAccount(account)} ${identifiedAs(hash)} ${account.options}`;
   return [`CREATE USER IF NOT EXISTS ${clauses}`, `ALTER USER ${clauses} ACCOUNT UNLOCK`];
 }
@@ -115,7 +126,7 @@ export function grantStatements(account: AccountDefinition): string[] {
 export type AgentAccountOptions = {
   readonly agentUser: string;
   readonly agentPassword: string;
-  /** Makes the salts of one Cluster differ from those of another. */
+  /** Seeds the password salts, so that two Clusters get different hashes for the same password. */
   readonly clusterUid?: string;
 };
 
@@ -125,12 +136,12 @@ export type AccountsOptions = AgentAccountOptions & { readonly rootPassword: str
 export function renderInitSql(options: AccountsOptions): string {
   const rootHash = hashPassword(options.rootPassword, `root ${options.clusterUid}`);
   const agent = agentAccount(options.agentUser, true);
-  return renderFile([
-    `ALTER USER IF EXISTS 'root'@'localhost' ${identifiedAs(rootHash)} ${NEVER_EXPIRES}`,
-    ...loginStatements(ROOT_ACCOUNT, rootHash),
+  return renderUnloggedSqlFile([
+    `ALTER USER IF EXISTS 'root'@'localhost' ${identifiedAs(rootHash)} ${NEVER_EXPIRE_CLAUSE}`,
+    ...createOrResetUserStatements(ROOT_ACCOUNT, rootHash),
     ...grantStatements(ROOT_ACCOUNT),
     "GRANT PROXY ON ''@'' TO 'root'@'%' WITH GRANT OPTION",
-    ...loginStatements(agent, agentHash(options)),
+    ...createOrResetUserStatements(agent, agentPasswordHash(options)),
     ...grantsForAnyVersion(agent),
   ]);
 }
@@ -141,17 +152,18 @@ export function renderRestoredAccountsSql(options: AccountsOptions): string {
 }
 
 /**
- * The init file for every start of mysqld. It restores the agent's account with its password and
- * all privileges that this server version needs. The first start in a Pod has the Secret's current
- * password. A `later` start may have an outdated one, so it leaves the password alone while a
- * rotation is under way.
+ * Renders the init file that mysqld runs at every start. The file recreates the agent's account if
+ * needed, with its password and all privileges that this server version needs.
+ *
+ * At the "first" start in a Pod, the file has the Secret's current password. At a "later" start
+ * that password may be outdated, so the file does not set it during a password rotation.
  */
 export function renderAgentSql(
   options: AgentAccountOptions,
   start: "first" | "later" = "first",
 ): string {
   const agent = agentAccount(options.agentUser, true);
-  const [create = "", alter = ""] = loginStatements(agent, agentHash(options));
+  const [create = "", alter = ""] = createOrResetUserStatements(agent, agentPasswordHash(options));
   const isRotating = `EXISTS (SELECT 1 FROM mysql.user WHERE User = ${quoteSql(agent.user)} ` +
     "AND JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password'))";
   const unlock = `ALTER USER ${quoteAccount(agent)} ACCOUNT UNLOCK`;
@@ -161,8 +173,8 @@ export function renderAgentSql(
     "PREPARE statement FROM @statement",
     "EXECUTE statement",
   ];
-  return renderFile([
-    // The AdminAPI has persisted super_read_only, which would block these statements too.
+  return renderUnloggedSqlFile([
+    // The AdminAPI persists super_read_only = ON, which would block the following statements.
     "SET GLOBAL super_read_only = OFF",
     create,
     ...start === "first" ? [alter] : alterUnlessRotating,
@@ -171,18 +183,21 @@ export function renderAgentSql(
   ]);
 }
 
-function agentHash({ agentPassword, agentUser, clusterUid }: AgentAccountOptions): string {
+function agentPasswordHash({ agentPassword, agentUser, clusterUid }: AgentAccountOptions): string {
   return hashPassword(agentPassword, `${agentUser} ${clusterUid}`);
 }
 
-/** Uses a versioned comment, because during an upgrade the server is older than spec.version. */
+/**
+ * Returns GRANT statements that run on every supported MySQL version. TRANSACTION_GTID_TAG goes
+ * into a versioned comment, because during an upgrade the server is older than spec.version.
+ */
 function grantsForAnyVersion(agent: AccountDefinition): string[] {
   return grantStatements(agent).map((statement) =>
-    statement.replace(`, ${GTID_TAG}`, " /*!80300 $& */")
+    statement.replace(`, ${GTID_TAG_PRIVILEGE}`, " /*!80300 $& */")
   );
 }
 
-function renderFile(statements: readonly string[]): string {
+function renderUnloggedSqlFile(statements: readonly string[]): string {
   return ["SET SESSION sql_log_bin = 0", ...statements].map((one) => `${one};\n`).join("");
 }
 

@@ -5,7 +5,7 @@ import { type AccountDefinition, grantStatements } from "./accounts.ts";
 import { SHA2_PLUGIN } from "./password-hash.ts";
 import type { Session } from "../session.ts";
 
-const HOST = "127.0.0.1";
+const EXPORTER_HOST = "127.0.0.1";
 /** Allows one connection for the current scrape, and a few for scrapes that have not finished. */
 const ACCOUNT_OPTIONS = "WITH MAX_USER_CONNECTIONS 5 PASSWORD EXPIRE NEVER";
 
@@ -14,7 +14,7 @@ export function exporterAccount(user: string): AccountDefinition {
     { schema: "*", privileges: ["PROCESS", "REPLICATION CLIENT"] },
     { schema: "performance_schema", privileges: ["SELECT"] },
   ];
-  return { user, host: HOST, options: ACCOUNT_OPTIONS, grants, grantOption: false };
+  return { user, host: EXPORTER_HOST, options: ACCOUNT_OPTIONS, grants, grantOption: false };
 }
 
 /**
@@ -27,7 +27,7 @@ export async function ensureExporterAccount(
   user: string,
   password: Secret,
 ): Promise<void> {
-  const login = [user, HOST, password.reveal()];
+  const login = [user, EXPORTER_HOST, password.reveal()];
   const identified = `?@? IDENTIFIED WITH ${SHA2_PLUGIN} BY ?`;
   await session.query(
     `CREATE USER IF NOT EXISTS ${identified} ${ACCOUNT_OPTIONS} ACCOUNT LOCK`,
@@ -39,7 +39,7 @@ export async function ensureExporterAccount(
 
 /** Returns whether the account existed. Run it on the primary only. @throws SqlError */
 export async function dropExporterAccount(session: Session, user: string): Promise<boolean> {
-  const account = [user, HOST];
+  const account = [user, EXPORTER_HOST];
   // DROP USER IF EXISTS would write a transaction even if the account does not exist.
   const found = await session.query(
     "SELECT 1 FROM mysql.user WHERE User = ? AND Host = ?",

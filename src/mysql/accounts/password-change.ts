@@ -1,9 +1,10 @@
-// Password rotation with MySQL's dual passwords: the old password keeps working for a while. Only
-// the accounts that the operator created are changed, not those that a user added for other hosts.
+// Rotates passwords with MySQL's dual passwords, so that the old password keeps working for a
+// while. Only the accounts that the operator created are changed. Accounts with the same user name
+// at other hosts keep their passwords.
 
 import { type Login, type Session, sqlErrno } from "../session.ts";
 
-const HOSTS = ["%", "localhost"];
+const MANAGED_ACCOUNT_HOSTS = ["%", "localhost"];
 /** How long the old password stays valid, for clients that have not yet loaded the new one. */
 const GRACE_PERIOD_MINUTES = 10;
 const OLD_PASSWORDS_SQL = `
@@ -16,17 +17,19 @@ export async function changePassword(
   { password, user }: Login,
   retain: boolean,
 ): Promise<void> {
-  // Change both accounts in one statement, because a failover could happen between two.
+  // Change the accounts at "%" and "localhost" in one statement, because a failover could happen
+  // between two statements.
   const clause = `?@? IDENTIFIED BY ?${retain ? " RETAIN CURRENT PASSWORD" : ""}`;
   await session.query(
-    `ALTER USER IF EXISTS ${HOSTS.map(() => clause).join(", ")}`,
-    HOSTS.flatMap((host) => [user, host, password.reveal()]),
+    `ALTER USER IF EXISTS ${MANAGED_ACCOUNT_HOSTS.map(() => clause).join(", ")}`,
+    MANAGED_ACCOUNT_HOSTS.flatMap((host) => [user, host, password.reveal()]),
   );
 }
 
 /**
- * Server shutdown, lock wait timeout, read-only server, interrupted query, commit rejected by the
- * group (3100 and 3101), switchover in progress.
+ * MySQL errors after which a retry can succeed. In order: server shutdown, lock wait timeout,
+ * read-only server, interrupted query, commit rejected by the group (3100 and 3101), and switchover
+ * in progress.
  */
 const TRANSIENT_ERRORS = [1053, 1205, 1290, 1317, 3100, 3101, 4094];
 
@@ -46,7 +49,7 @@ export async function discardOldPassword(
   user: string,
   mayDiscard: boolean,
 ): Promise<"none" | "kept" | "ended"> {
-  const rows = await session.query(OLD_PASSWORDS_SQL, [user, ...HOSTS]);
+  const rows = await session.query(OLD_PASSWORDS_SQL, [user, ...MANAGED_ACCOUNT_HOSTS]);
   if (rows.length === 0) return "none";
   if (!mayDiscard || rows.some(({ isOver }) => Number(isOver) === 0)) return "kept";
   for (const { host } of rows) {

@@ -1,14 +1,18 @@
-// Password hashes as mysql.user stores them. With them an SQL file can set a password without
-// containing it, and the agent can tell whether a stored account still has its Secret's password.
+// Computes password hashes in the format of the table mysql.user. A hash lets an SQL file set a
+// password without containing the password. It also lets the agent check whether an account still
+// has the password from its Secret.
 
 import { createHash } from "node:crypto";
 
 export const SHA2_PLUGIN = "caching_sha2_password";
 
-const ALPHABET = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+const CRYPT_BASE64_ALPHABET = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const SALT_BYTES = 20;
-/** `$A$`, the rounds in thousands as three hexadecimal digits, `$`, the salt, the digest. */
-const STORED_HASH = /^\$A\$([0-9A-F]{3})\$(.{20})(.{43})$/s;
+/**
+ * Matches a caching_sha2_password hash. The hash consists of `$A$`, the number of rounds in
+ * thousands (three hexadecimal digits), `$`, the salt and the digest.
+ */
+const SHA2_HASH_PATTERN = /^\$A\$([0-9A-F]{3})\$(.{20})(.{43})$/s;
 /** The server rejects every login with a longer password. */
 const MAX_PASSWORD_BYTES = 256;
 
@@ -23,7 +27,10 @@ export function hashPassword(password: string, saltSeed: string): string {
     throw new Error(`Cannot use the password: MySQL accepts at most ${MAX_PASSWORD_BYTES} bytes`);
   }
   const seed = sha256([Buffer.from(saltSeed)]).subarray(0, SALT_BYTES);
-  const salt = Array.from(seed, (byte) => ALPHABET[byte % ALPHABET.length]).join("");
+  const salt = Array.from(
+    seed,
+    (byte) => CRYPT_BASE64_ALPHABET[byte % CRYPT_BASE64_ALPHABET.length],
+  ).join("");
   return `$A$005$${salt}${shaCrypt(key, Buffer.from(salt), 5_000)}`;
 }
 
@@ -34,7 +41,8 @@ export function matchesHash(plugin: string, hash: string, password: string): boo
     const once = createHash("sha1").update(password).digest();
     return hash === `*${createHash("sha1").update(once).digest("hex").toUpperCase()}`;
   }
-  const [, thousands, salt = "", digest] = (plugin === SHA2_PLUGIN && STORED_HASH.exec(hash)) || [];
+  const [, thousands, salt = "", digest] =
+    (plugin === SHA2_PLUGIN && SHA2_HASH_PATTERN.exec(hash)) || [];
   if (thousands === undefined) return undefined;
   const rounds = parseInt(thousands, 16) * 1000;
   return shaCrypt(Buffer.from(password), Buffer.from(salt, "latin1"), rounds) === digest;
@@ -56,17 +64,18 @@ function shaCrypt(key: Buffer, salt: Buffer, rounds: number): string {
     parts.push(isOdd ? digest : keyBlock);
     digest = sha256(parts);
   }
-  return encode(digest);
+  return encodeCryptBase64(digest);
 }
 
 /**
  * The base64 variant of crypt: it groups bytes that are ten positions apart, and writes the least
  * significant digit first.
  */
-function encode(digest: Buffer): string {
+function encodeCryptBase64(digest: Buffer): string {
   const at = (index: number): number => digest.readUInt8(index % 30);
   const digits = (value: number, count: number): string =>
-    Array.from({ length: count }, (_, place) => ALPHABET[value >> 6 * place & 63]).join("");
+    Array.from({ length: count }, (_, place) => CRYPT_BASE64_ALPHABET[value >> 6 * place & 63])
+      .join("");
   let text = "";
   for (let group = 0; group < 10; group++) {
     const first = group * 21;

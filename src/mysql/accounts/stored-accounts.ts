@@ -1,16 +1,17 @@
-// Reads accounts from the grant tables, and repairs them. The tables matter because the server
-// loads them at its next start: after a dump has overwritten them, it still uses the accounts in
-// memory.
+// Reads accounts from the grant tables, and repairs them. A successful login does not prove that
+// the tables are intact. After a dump has overwritten them, the server still uses the accounts in
+// its memory, and loads the tables only at its next start.
 //
-// A repair uses only account statements that succeed from any state, because every member runs them
-// and their tables may differ. A replicated row change could stop a member's applier.
+// A repair uses only account statements that succeed whatever the tables contain, because every
+// member replays the repair and their tables may differ. A replicated row change could stop a
+// member's applier.
 
 import {
   type AccountDefinition,
   type AccountName,
+  createOrResetUserStatements,
   grantStatements,
   identifiedAs,
-  loginStatements,
   quoteAccount,
   ROOT_ACCOUNT,
 } from "./accounts.ts";
@@ -26,7 +27,9 @@ export type StoredAccount = AccountName & {
   readonly privileges: ReadonlyMap<string, ReadonlySet<string>>;
 };
 
-/** A column is named after its privilege, as in Create_view_priv, except for these. */
+/**
+ * The privileges whose grant table column is not simply named after them, as Create_view_priv is.
+ */
 const PRIVILEGE_OF_COLUMN: Readonly<Record<string, string>> = {
   Repl_slave_priv: "REPLICATION SLAVE",
   Repl_client_priv: "REPLICATION CLIENT",
@@ -34,7 +37,7 @@ const PRIVILEGE_OF_COLUMN: Readonly<Record<string, string>> = {
   Grant_priv: "GRANT OPTION",
 };
 
-/** Generous, because each statement waits for the group to certify it. */
+/** The timeout is long, because each statement waits for the group to certify it. */
 const STATEMENT_TIMEOUT_MS = 30_000;
 
 /** All accounts with one of these user names. @throws SqlError */
@@ -87,15 +90,15 @@ export async function isLoggedInAs(session: Session, account: AccountName): Prom
   return row?.account === `${account.user}@${account.host}`;
 }
 
-/** Run this and the following functions on the primary only. @throws SqlError */
+/** Grants the account its privileges. Run it on the primary only. @throws SqlError */
 export async function grantPrivileges(session: Session, account: AccountDefinition): Promise<void> {
-  await run(session, grantStatements(account));
+  await runStatements(session, grantStatements(account));
 }
 
 /**
- * Sets the account's password and privileges. `isMissing` means that the grant tables lack the
- * account. If the server still has it in memory, CREATE USER does nothing and ALTER USER fails, so
- * it is dropped first.
+ * Sets the account's password and privileges. Run it on the primary only. `isMissing` means that
+ * the grant tables lack the account. The account is then dropped first, because the server may
+ * still have it in memory, where CREATE USER would do nothing and ALTER USER would fail.
  * @throws SqlError
  */
 export async function restoreAccount(
@@ -103,15 +106,20 @@ export async function restoreAccount(
   account: AccountDefinition,
   { hash, isMissing }: { hash: string; isMissing: boolean },
 ): Promise<void> {
-  if (isMissing) await run(session, [`DROP USER IF EXISTS ${quoteAccount(account)}`]);
-  await run(session, [...loginStatements(account, hash), ...grantStatements(account)]);
+  if (isMissing) await runStatements(session, [`DROP USER IF EXISTS ${quoteAccount(account)}`]);
+  await runStatements(session, [
+    ...createOrResetUserStatements(account, hash),
+    ...grantStatements(account),
+  ]);
 }
 
 /**
- * Like `restoreAccount`, for root. It needs both sessions. Root cannot recreate itself once it is
- * the definer of a view, because DROP USER removes the required dynamic privilege from root's
- * session, so the agent recreates it. Root's session keeps its static privileges and grants them
- * again, which the agent cannot.
+ * Like `restoreAccount`, but for root. It needs a session of root and a session of the agent.
+ *
+ * The agent's session recreates a missing root account. Root cannot do that once it is the definer
+ * of a view, because DROP USER takes the required dynamic privilege away from root's session.
+ * Root's session then grants the privileges again. It still holds its static privileges, which the
+ * agent's account lacks.
  * @throws SqlError
  */
 export async function restoreRoot(
@@ -119,26 +127,32 @@ export async function restoreRoot(
   state: { hash: string; isMissing: boolean; hasLocalhost: boolean; version: string },
 ): Promise<void> {
   const { agent, root } = sessions;
-  const login = loginStatements(ROOT_ACCOUNT, state.hash);
+  const login = createOrResetUserStatements(ROOT_ACCOUNT, state.hash);
   if (state.isMissing) {
     const definerPrivilege = /^8\.[01]\./.test(state.version)
       ? "SET_USER_ID"
       : "ALLOW_NONEXISTENT_DEFINER";
-    // Kept out of the binary log: a member of another release series may not know this privilege,
-    // and appliers do not need it.
+    // Keep this GRANT out of the binary log. A member of another release series may not know the
+    // privilege, and the other members' appliers do not need it.
     await runWithoutBinlog(agent, `GRANT ${definerPrivilege} ON *.* TO CURRENT_USER()`);
-    await run(agent, [`DROP USER IF EXISTS ${quoteAccount(ROOT_ACCOUNT)}`, ...login]);
+    await runStatements(agent, [`DROP USER IF EXISTS ${quoteAccount(ROOT_ACCOUNT)}`, ...login]);
     await grantPrivileges(root, ROOT_ACCOUNT);
     await runWithoutBinlog(agent, `REVOKE ${definerPrivilege} ON *.* FROM CURRENT_USER()`);
-  } else await run(root, [...login, ...grantStatements(ROOT_ACCOUNT)]);
+  } else await runStatements(root, [...login, ...grantStatements(ROOT_ACCOUNT)]);
   if (!state.hasLocalhost) return;
-  await run(agent, [`ALTER USER IF EXISTS 'root'@'localhost' ${identifiedAs(state.hash)}`]);
+  await runStatements(agent, [
+    `ALTER USER IF EXISTS 'root'@'localhost' ${identifiedAs(state.hash)}`,
+  ]);
 }
 
 async function runWithoutBinlog(session: Session, statement: string): Promise<void> {
-  await run(session, ["SET SESSION sql_log_bin = 0", statement, "SET SESSION sql_log_bin = 1"]);
+  await runStatements(session, [
+    "SET SESSION sql_log_bin = 0",
+    statement,
+    "SET SESSION sql_log_bin = 1",
+  ]);
 }
 
-async function run(session: Session, statements: readonly string[]): Promise<void> {
+async function runStatements(session: Session, statements: readonly string[]): Promise<void> {
   for (const statement of statements) await session.query(statement, [], STATEMENT_TIMEOUT_MS);
 }

@@ -5,11 +5,11 @@ import { GtidSet } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";
 
 export type LogPosition = {
-  /** server_uuid. */
+  /** The server's server_uuid. */
   readonly server: string;
-  /** The numbers of all its binary logs, oldest first. */
+  /** The sequence numbers of all binary logs on the server, oldest first. */
   readonly numbers: readonly number[];
-  /** The number of the active log. `position` is the offset written so far. */
+  /** The sequence number of the active binary log. `position` is the current offset in that log. */
   readonly number: number;
   readonly position: number;
 };
@@ -54,9 +54,9 @@ export async function executedGtids(session: Session): Promise<string> {
   return normaliseGtidSet(String(row?.executed));
 }
 
-const BACKLOG_WAIT_SECONDS = 1;
-const BACKLOG_SQL = `
-  SELECT WAIT_FOR_EXECUTED_GTID_SET(IFNULL(MAX(RECEIVED_TRANSACTION_SET), ''), ${BACKLOG_WAIT_SECONDS}) timedOut
+const BACKLOG_TIMEOUT_SECONDS = 1;
+const WAIT_FOR_BACKLOG_SQL = `
+  SELECT WAIT_FOR_EXECUTED_GTID_SET(IFNULL(MAX(RECEIVED_TRANSACTION_SET), ''), ${BACKLOG_TIMEOUT_SECONDS}) timedOut
     FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = 'group_replication_applier'`;
 
 /**
@@ -66,13 +66,14 @@ const BACKLOG_SQL = `
  * @throws SqlError
  */
 export async function readCaughtUpGtids(session: Session): Promise<string | undefined> {
-  const [{ timedOut } = {}] = await session.query(BACKLOG_SQL);
+  const [{ timedOut } = {}] = await session.query(WAIT_FOR_BACKLOG_SQL);
   return Number(timedOut) === 0 ? await executedGtids(session) : undefined;
 }
 
 /**
- * The number of the oldest log with a transaction that is not in `executed`, or else of the active
- * log. Undefined if `executed` lacks transactions that are in none of these logs.
+ * Returns the number of the oldest binary log that has a transaction missing from `executed`. If no
+ * transaction is missing, returns the number of the active log. Returns undefined if `executed`
+ * lacks transactions that are in none of these logs.
  * @throws SqlError
  */
 export async function findOldestNeededLog(
@@ -80,7 +81,8 @@ export async function findOldestNeededLog(
   numbers: readonly number[],
   executed: GtidSet,
 ): Promise<number | undefined> {
-  // Previous_gtids grows from log to log, so a binary search finds the last set within `executed`.
+  // Binary search for the newest log whose Previous_gtids set is contained in `executed`. This
+  // works because the set only grows from log to log.
   let found: number | undefined;
   let rest = numbers;
   for (let middle = rest.length >> 1; rest.length > 0; middle = rest.length >> 1) {
@@ -95,7 +97,8 @@ export async function findOldestNeededLog(
 const PURGE_TIMEOUT_MS = 60_000;
 
 /**
- * Needs BINLOG_ADMIN. The server silently keeps a log that a replica is reading.
+ * Purges the binary logs before log `number`. Needs BINLOG_ADMIN. The server silently keeps a log
+ * that a replica is reading.
  * @throws SqlError
  */
 export async function purgeLogsBefore(session: Session, number: number): Promise<void> {
@@ -112,19 +115,20 @@ export async function rotateRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Returns once no commit holds the binary log's mutex. SET GLOBAL max_binlog_size would wait for
- * such a commit too, and block every login meanwhile.
+ * Waits until no commit holds the binary log's mutex. Call it before SET GLOBAL max_binlog_size,
+ * which would block every login while it waits for that mutex.
  * @throws SqlError
  */
-export async function awaitBinaryLog(session: Session): Promise<void> {
+export async function waitForBinaryLogMutex(session: Session): Promise<void> {
   await session.query("SHOW BINARY LOGS");
 }
 
 /**
- * Takes a named lock for the session. A statement that is blocked on a full disk outlives the
- * session's timeout and keeps the lock, so later runs of the task stop here instead of using up the
- * server's connections.
- * @throws if an unfinished call still holds the lock
+ * Takes a user-level lock (GET_LOCK), so that only one session at a time runs this agent task. A
+ * statement that is blocked by a full disk keeps running after the agent's timeout, and its session
+ * keeps the lock. Later runs of the task then fail here, instead of using up the server's
+ * connections.
+ * @throws if an earlier session still holds the lock
  */
 export async function acquireTaskLock(session: Session, task: string): Promise<void> {
   const [row] = await session.query("SELECT GET_LOCK(?, 1) locked", [`mysql-agent-${task}`]);

@@ -32,8 +32,8 @@ export function readGtidEvent(event: Buffer): GtidEvent {
 }
 
 /**
- * Flags (1 byte), UUID (16), number (8), logical clock (17), one or two commit times (7 each),
- * length.
+ * Decodes an untagged GTID event. Its fields are: flags (1 byte), UUID (16), transaction number
+ * (8), logical clock (17), one or two commit times (7 each), and the transaction's length.
  */
 function readPlainGtid(body: Buffer): GtidEvent {
   const hasOriginalTime = (body.readUInt8(48) & 0x80) !== 0;
@@ -52,17 +52,24 @@ function readPackedInteger(bytes: Buffer): number {
   return first === 254 ? Number(bytes.readBigUInt64LE(1)) : bytes.readUIntLE(1, first - 250);
 }
 
-const TAGGED_FIELDS = { uuid: 1, number: 2, tag: 3, time: 6, originalTime: 7, length: 8 } as const;
+const TAGGED_GTID_FIELD_IDS = {
+  uuid: 1,
+  number: 2,
+  tag: 3,
+  time: 6,
+  originalTime: 7,
+  length: 8,
+} as const;
 
 /**
- * Decodes the tagged GTID event of MySQL 8.3 and later. It starts with a version, a size and the id
- * of the last mandatory field. Then each field follows its id. Every number, even each byte of the
- * UUID, is a variable-length integer.
+ * Decodes the tagged GTID event of MySQL 8.3 and later. The event starts with a version, a size and
+ * the ID of the last mandatory field. Pairs of a field ID and its value follow. Every number, even
+ * each byte of the UUID, is a variable-length integer.
  */
 function readTaggedGtid(body: Buffer): GtidEvent {
   let at = 0;
   const next = (): bigint => {
-    // The trailing one bits of the first byte count the bytes that follow it.
+    // The number of trailing 1 bits in the first byte is the number of bytes that follow.
     const first = body.readUInt8(at);
     const more = 31 - Math.clz32(~first & (first + 1));
     let value = 0n;
@@ -75,22 +82,23 @@ function readTaggedGtid(body: Buffer): GtidEvent {
   for (let skipped = 0; skipped < 3; skipped++) next();
   const numbers = new Map<number, bigint>();
   let source = "";
-  while (!numbers.has(TAGGED_FIELDS.length)) {
+  while (!numbers.has(TAGGED_GTID_FIELD_IDS.length)) {
     const field = Number(next());
-    if (field === TAGGED_FIELDS.uuid) {
+    if (field === TAGGED_GTID_FIELD_IDS.uuid) {
       source = formatUuid(Buffer.from(Array.from({ length: 16 }, () => Number(next()))));
-    } else if (field === TAGGED_FIELDS.tag) {
+    } else if (field === TAGGED_GTID_FIELD_IDS.tag) {
       const length = Number(next());
       if (length > 0) source += `:${body.toString("latin1", at, at + length)}`;
       at += length;
     } else numbers.set(field, next());
   }
-  const micros = numbers.get(TAGGED_FIELDS.originalTime) ?? numbers.get(TAGGED_FIELDS.time);
+  const micros = numbers.get(TAGGED_GTID_FIELD_IDS.originalTime) ??
+    numbers.get(TAGGED_GTID_FIELD_IDS.time);
   return {
-    // The number is signed, with the sign in its lowest bit.
-    gtid: { source, number: (numbers.get(TAGGED_FIELDS.number) ?? 0n) >> 1n },
+    // The transaction number is stored with its sign in the lowest bit, so shift that bit out.
+    gtid: { source, number: (numbers.get(TAGGED_GTID_FIELD_IDS.number) ?? 0n) >> 1n },
     committedAt: Number(micros ?? 0n) / 1000,
-    bytes: Number(numbers.get(TAGGED_FIELDS.length)),
+    bytes: Number(numbers.get(TAGGED_GTID_FIELD_IDS.length)),
   };
 }
 
@@ -99,8 +107,8 @@ function formatUuid(bytes: Buffer): string {
   return `${part(0, 4)}-${part(4, 6)}-${part(6, 8)}-${part(8, 10)}-${part(10, 16)}`;
 }
 
-/** The size of the checksum that ends each event of this log. */
-export function readChecksumBytes(formatDescription: Buffer): number {
+/** Returns the length in bytes of the checksum that ends each event of this binary log. */
+export function readChecksumLength(formatDescription: Buffer): number {
   return formatDescription.readUInt8(formatDescription.length - 5) === 0 ? 0 : 4;
 }
 

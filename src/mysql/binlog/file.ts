@@ -6,7 +6,7 @@ import {
   type EventHeader,
   type GtidEvent,
   HEADER_BYTES,
-  readChecksumBytes,
+  readChecksumLength,
   readGtidEvent,
   readHeader,
   readStatement,
@@ -19,23 +19,23 @@ export const MAGIC = Buffer.from([0xfe, 0x62, 0x69, 0x6e]);
 const MAX_EVENT_BYTES = 128 * 1024;
 
 export type Transaction = GtidEvent & {
-  /** Offset of its first byte. */
+  /** The offset of the transaction's first byte in the binary log. */
   readonly at: number;
   /**
-   * The first statement: DDL, or BEGIN. Absent in a compressed transaction; DDL is never
-   * compressed.
+   * The transaction's first statement, which is DDL or BEGIN. Absent if the transaction is
+   * compressed. MySQL never compresses DDL.
    */
   statement?: Statement;
 };
 
 export class BinlogScanner {
   readonly #onTransaction: (transaction: Transaction) => void;
-  /** Offset of the event that is being read; 0 for the magic number. */
+  /** The offset of the event that is being read. 0 while the log's magic number is being read. */
   #at = 0;
   #header: EventHeader | undefined;
-  /** The first bytes of that event. */
+  /** The buffered first bytes of the event that is being read. */
   #buffered: Buffer = EMPTY;
-  /** How many of its bytes have arrived. */
+  /** How many bytes of the current event have arrived. */
   #receivedBytes = 0;
   #checksumBytes = 0;
   #transaction: Transaction | undefined;
@@ -90,7 +90,7 @@ export class BinlogScanner {
 
   #readEvent({ length, type }: EventHeader): void {
     if (type === EVENT_TYPES.formatDescription) {
-      this.#checksumBytes = readChecksumBytes(this.#buffered);
+      this.#checksumBytes = readChecksumLength(this.#buffered);
     } else if (isGtidEvent(type)) {
       if (this.#transaction) {
         throw new Error(`the transaction at byte ${this.#transaction.at} is incomplete`);

@@ -24,26 +24,29 @@ export type EventChange =
 export type LoggedStatement = EventChange | { readonly type: "ofOldGroup" };
 
 type Token = {
-  /** Upper case; "" for a quoted token. */
+  /** The token in upper case, or "" if the token is quoted. */
   readonly word: string;
   readonly text: string;
 };
 
 /**
- * A versioned comment is read as code, because the server blanks the version of any that it did not
- * execute.
+ * Matches one SQL token. The content of a versioned comment is treated as code. That is safe,
+ * because in the binary log the server blanks the version of each comment that it did not execute.
  */
-const TOKEN =
+const SQL_TOKEN =
   /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
 
 const METADATA_SCHEMA = /^mysql_innodb_cluster_metadata(_bkp|_previous)?$/;
 
-/** Enough for the clauses before an event's body, and for a GRANT of all privileges. */
+/**
+ * How many tokens of a statement are parsed. Enough for the clauses before a scheduled event's
+ * body, and for a GRANT of all privileges.
+ */
 const MAX_TOKENS = 400;
 
 function tokenize(sql: string): Token[] {
   const tokens: Token[] = [];
-  for (const [, quoted, bare] of sql.matchAll(TOKEN)) {
+  for (const [, quoted, bare] of sql.matchAll(SQL_TOKEN)) {
     if (bare !== undefined) tokens.push({ word: bare.toUpperCase(), text: bare });
     if (quoted !== undefined) {
       const quote = quoted.charAt(0);
@@ -59,34 +62,34 @@ export function classifyStatement({ schema, text }: Statement): LoggedStatement 
   if (text === "BEGIN") return undefined;
   const tokens = tokenize(text);
   const verb = tokens.shift()?.word ?? "";
-  if (verb === "GRANT" || verb === "REVOKE" || take(tokens, "USER")) {
-    if (!take(tokens, "IF", "NOT", "EXISTS")) take(tokens, "IF", "EXISTS");
+  if (verb === "GRANT" || verb === "REVOKE" || consumeWords(tokens, "USER")) {
+    if (!consumeWords(tokens, "IF", "NOT", "EXISTS")) consumeWords(tokens, "IF", "EXISTS");
     const end = verb === "GRANT" ? "TO" : verb === "REVOKE" ? "FROM" : undefined;
     tokens.splice(0, tokens.findIndex(({ word }) => word === end) + 1);
     return namesOnlyRecoveryAccounts(tokens) ? { type: "ofOldGroup" } : undefined;
   }
-  if (verb === "DROP" && (take(tokens, "DATABASE") || take(tokens, "SCHEMA"))) {
-    take(tokens, "IF", "EXISTS");
+  if (verb === "DROP" && (consumeWords(tokens, "DATABASE") || consumeWords(tokens, "SCHEMA"))) {
+    consumeWords(tokens, "IF", "EXISTS");
     return { type: "dropSchema", schema: tokens[0]?.text ?? "" };
   }
-  take(tokens, "OR", "REPLACE");
-  if (take(tokens, "ALGORITHM", "=")) tokens.shift();
-  if (take(tokens, "DEFINER", "=")) skipAccount(tokens);
-  if (take(tokens, "SQL", "SECURITY")) tokens.shift();
-  if (["VIEW", "PROCEDURE", "FUNCTION"].some((kind) => take(tokens, kind))) {
+  consumeWords(tokens, "OR", "REPLACE");
+  if (consumeWords(tokens, "ALGORITHM", "=")) tokens.shift();
+  if (consumeWords(tokens, "DEFINER", "=")) skipAccount(tokens);
+  if (consumeWords(tokens, "SQL", "SECURITY")) tokens.shift();
+  if (["VIEW", "PROCEDURE", "FUNCTION"].some((kind) => consumeWords(tokens, kind))) {
     return namesOnlyMetadata(tokens, schema) ? { type: "ofOldGroup" } : undefined;
   }
-  if (!take(tokens, "EVENT")) return undefined;
-  if (!take(tokens, "IF", "NOT", "EXISTS")) take(tokens, "IF", "EXISTS");
-  const event = takeName(tokens, schema);
+  if (!consumeWords(tokens, "EVENT")) return undefined;
+  if (!consumeWords(tokens, "IF", "NOT", "EXISTS")) consumeWords(tokens, "IF", "EXISTS");
+  const event = consumeQualifiedName(tokens, schema);
   if (verb === "DROP") return { type: "dropEvent", event };
   if (verb !== "CREATE" && verb !== "ALTER") return undefined;
   const type = verb === "CREATE" ? "createEvent" : "alterEvent";
-  return { type, event, ...readClauses(tokens, schema) };
+  return { type, event, ...readEventClauses(tokens, schema) };
 }
 
-/** Removes these words if the tokens start with them. */
-function take(tokens: Token[], ...words: string[]): boolean {
+/** If `tokens` starts with `words`, removes those tokens and returns true. */
+function consumeWords(tokens: Token[], ...words: string[]): boolean {
   const matches = words.every((word, index) => tokens[index]?.word === word);
   if (matches) tokens.splice(0, words.length);
   return matches;
@@ -94,46 +97,52 @@ function take(tokens: Token[], ...words: string[]): boolean {
 
 function skipAccount(tokens: Token[]): void {
   tokens.shift();
-  take(tokens, "(", ")");
-  if (!take(tokens, "@")) return;
-  do tokens.shift(); while (take(tokens, "."));
+  consumeWords(tokens, "(", ")");
+  if (!consumeWords(tokens, "@")) return;
+  do tokens.shift(); while (consumeWords(tokens, "."));
 }
 
-function takeName(tokens: Token[], defaultSchema: string): EventName {
+function consumeQualifiedName(tokens: Token[], defaultSchema: string): EventName {
   const first = tokens.shift()?.text ?? "";
-  if (!take(tokens, ".")) return { schema: defaultSchema, name: first };
+  if (!consumeWords(tokens, ".")) return { schema: defaultSchema, name: first };
   return { schema: first, name: tokens.shift()?.text ?? "" };
 }
 
-function readClauses(
+function readEventClauses(
   tokens: Token[],
   schema: string,
 ): { renamedTo: EventName | undefined; enabled: boolean | undefined } {
   let renamedTo: EventName | undefined;
-  while (tokens.length > 0 && !take(tokens, "DO") && !take(tokens, "COMMENT")) {
-    if (take(tokens, "RENAME", "TO")) renamedTo = takeName(tokens, schema);
-    else if (take(tokens, "ENABLE")) return { renamedTo, enabled: true };
-    else if (take(tokens, "DISABLE")) return { renamedTo, enabled: false };
+  while (tokens.length > 0 && !consumeWords(tokens, "DO") && !consumeWords(tokens, "COMMENT")) {
+    if (consumeWords(tokens, "RENAME", "TO")) renamedTo = consumeQualifiedName(tokens, schema);
+    else if (consumeWords(tokens, "ENABLE")) return { renamedTo, enabled: true };
+    else if (consumeWords(tokens, "DISABLE")) return { renamedTo, enabled: false };
     else tokens.shift();
   }
   return { renamedTo, enabled: undefined };
 }
 
-/** The tokens start with an object's name, or with the list of a DROP VIEW. */
+/**
+ * Whether every named object is in MySQL Shell's metadata schema. `tokens` must start with an
+ * object name, or with the list of names in a DROP VIEW.
+ */
 function namesOnlyMetadata(tokens: Token[], defaultSchema: string): boolean {
-  if (!take(tokens, "IF", "NOT", "EXISTS")) take(tokens, "IF", "EXISTS");
+  if (!consumeWords(tokens, "IF", "NOT", "EXISTS")) consumeWords(tokens, "IF", "EXISTS");
   do {
-    if (!METADATA_SCHEMA.test(takeName(tokens, defaultSchema).schema)) return false;
-  } while (take(tokens, ","));
+    if (!METADATA_SCHEMA.test(consumeQualifiedName(tokens, defaultSchema).schema)) return false;
+  } while (consumeWords(tokens, ","));
   return true;
 }
 
-/** MySQL Shell names recovery accounts by server ID; older releases used "r" and random digits. */
+/**
+ * Whether MySQL Shell created this user for distributed recovery. Such a name ends in the server ID
+ * or, in older MySQL Shell releases, in "r" and random digits.
+ */
 export function isRecoveryAccount(user: string): boolean {
   return /^mysql_innodb_cluster_r?\d+$/.test(user);
 }
 
-/** `tokens` must start with a list of accounts. */
+/** Whether `tokens`, which must start with a list of accounts, names only recovery accounts. */
 function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
   const users = tokens.filter((_, index) => index === 0 || tokens[index - 1]?.word === ",");
   return users.length > 0 && users.every(({ text }) => isRecoveryAccount(text));

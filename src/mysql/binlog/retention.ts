@@ -9,35 +9,36 @@ const GIB = 2 ** 30;
 
 export type LogFile = { readonly number: number; readonly bytes: number };
 
-/** The archive or another member, and the number of the oldest log that it needs. */
-export type LogReader = { readonly name: string; readonly needsFrom: number };
+/** A consumer of binary logs (the archiver or another member), and the oldest log that it needs. */
+export type LogConsumer = { readonly name: string; readonly needsFrom: number };
 
 export type RetentionFacts = {
-  /** Oldest first. The last one is the active log. */
+  /** The server's binary logs, oldest first. The last one is the active log. */
   readonly logs: readonly LogFile[];
-  /** The smaller of the file system's size and the claim's. */
+  /** The volume's size in bytes: the file system's size or the PVC's size, whichever is smaller. */
   readonly capacity: number;
   /** Free bytes of the file system, which may be the node's entire disk. */
   readonly free: number;
-  readonly readers: readonly LogReader[];
-  /** ONLINE with quorum, or RECOVERING. */
+  readonly readers: readonly LogConsumer[];
+  /** True if the member is RECOVERING, or is ONLINE in a group with quorum. */
   readonly isInGroup: boolean;
 };
 
 export type Retention = {
   /** Logs with a lower number are purged. Undefined if nothing is purged. */
   readonly keepFrom: number | undefined;
-  /** The readers that still need a log that is purged. */
+  /** The names of the consumers that lose a log that they still need. */
   readonly givenUp: readonly string[];
-  /** The readers whose needs keep the logs above their share of the volume. */
+  /** The names of the consumers for which logs are kept beyond the logs' share of the volume. */
   readonly retainedFor: readonly string[];
 };
 
 export type LogBudget = {
+  /** How many bytes of the volume the binary logs may use. */
   readonly share: number;
-  /** max_binlog_size. */
+  /** The size of one binary log file in bytes, used as max_binlog_size. */
   readonly file: number;
-  /** The volume is at risk when it has fewer free bytes than this. */
+  /** The volume counts as low on space when it has fewer free bytes than this. */
   readonly reserve: number;
 };
 
@@ -60,7 +61,7 @@ export function decideRetention(facts: RetentionFacts): Retention {
     // Purging the last few logs would free almost nothing, and could force a clone or leave a gap
     // in the archive.
     if (total <= 2 * file) break;
-    // A hostPath volume does not enforce the claim's size, so that size is checked as well.
+    // Also count the space left within the PVC's size, which a hostPath volume does not enforce.
     const free = Math.min(facts.free + before - total, capacity - total);
     const isOverShare = total > share;
     const isAtRisk = free < reserve;
@@ -68,7 +69,8 @@ export function decideRetention(facts: RetentionFacts): Retention {
     const waitingReaders = readers.filter(({ needsFrom }) => needsFrom <= number).map(({ name }) =>
       name
     );
-    // Outside the group, a log may hold the only copy of a transaction. Recovery plans need it.
+    // A server outside the group purges only when its volume is almost full. Its logs may hold the
+    // only copy of a transaction, which a recovery plan would need.
     const mayPurge = waitingReaders.length === 0
       ? isAlmostFull || isInGroup && (isOverShare || isAtRisk)
       : isInGroup && (isAlmostFull || isOverShare && isAtRisk);

@@ -5,7 +5,7 @@ const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 
 /** The memory that an idle member uses in addition to its buffer pool. */
-const BASE_BYTES = 512 * MIB;
+const BASE_MEMORY_BYTES = 512 * MIB;
 
 /** The memory limit and request of the mysqld container, in bytes. */
 export type Memory = { readonly limit?: number | undefined; readonly request?: number | undefined };
@@ -17,11 +17,12 @@ export type CacheSizes = {
 };
 
 /**
- * Without a limit only the message cache is bounded, by the request: ordinary writes always fill
- * it, and a Pod far above its request is the first to be evicted.
+ * Sizes the caches from the container's memory limit. Without a limit, only the Group Replication
+ * message cache is reduced, based on the memory request. Ordinary writes always fill that cache,
+ * and a Pod far above its request is the first to be evicted.
  */
 export function decideCacheSizes({ limit, request }: Memory, bufferPoolBytes: number): CacheSizes {
-  const spare = (memory = Infinity): number => memory - bufferPoolBytes - BASE_BYTES;
+  const spare = (memory = Infinity): number => memory - bufferPoolBytes - BASE_MEMORY_BYTES;
   // From 8.4 on, mysqld's default is 3% of the memory.
   const temptableDefault = clampSize(0.03 * (limit ?? 0), GIB, 4 * GIB);
   return {

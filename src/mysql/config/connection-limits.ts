@@ -1,40 +1,41 @@
-// A server's connection limits, and a temporary reserve above them.
+// Reads a server's connection limits, and temporarily raises them by a reserve of extra
+// connections.
 //
 // MySQL admits one administrator beyond max_connections, but MySQL Shell needs several connections
-// to every member's ordinary port. Raising max_connections alone does not help, because a leaking
-// pool takes the new connections. So the reserve also sets max_user_connections. MySQL applies that
-// to every account separately, root included, and counts only connections that were opened while it
-// was set.
+// to every member's ordinary port. Raising max_connections alone does not help, because an
+// application that leaks connections would take the new ones. So max_user_connections is set as
+// well. MySQL applies that limit to every account separately, root included, and counts only the
+// connections that were opened while the limit was set.
 
 import type { Session } from "../session.ts";
 
 export type ConnectionLimits = {
-  /** max_connections. */
+  /** The value of max_connections. */
   readonly total: number;
-  /** max_user_connections; 0 means no limit. */
+  /** The value of max_user_connections. 0 means no limit. */
   readonly perAccount: number;
 };
 
 export type ConnectionUse = ConnectionLimits & {
   readonly connected: number;
-  /** Connections refused for max_connections since the server started. */
+  /** How many connections the server has refused since its start because of max_connections. */
   readonly refused: number;
 };
 
-/** Enough for the agents of nine members and one MySQL Shell. */
+/** The extra connections that one account may open: enough for nine agents and one MySQL Shell. */
 export const RESERVE_PER_ACCOUNT = 25;
-const RESERVE = 8 * RESERVE_PER_ACCOUNT;
-const HIGHEST_LIMIT = 100_000;
+const RESERVE_CONNECTIONS = 8 * RESERVE_PER_ACCOUNT;
+const MAX_CONNECTIONS_UPPER_BOUND = 100_000;
 
-/** The limits that apply while the reserve is in use. */
-export function withReserve({ perAccount, total }: ConnectionLimits): ConnectionLimits {
+/** Returns the limits raised by the reserve of extra connections for the agents and MySQL Shell. */
+export function withConnectionReserve({ perAccount, total }: ConnectionLimits): ConnectionLimits {
   return {
-    total: Math.min(total + RESERVE, HIGHEST_LIMIT),
+    total: Math.min(total + RESERVE_CONNECTIONS, MAX_CONNECTIONS_UPPER_BOUND),
     perAccount: Math.min(perAccount || Infinity, RESERVE_PER_ACCOUNT),
   };
 }
 
-const USE_SQL = `
+const CONNECTION_USE_SQL = `
   SELECT @@global.max_connections total, @@global.max_user_connections perAccount,
          MAX(IF(VARIABLE_NAME = 'Threads_connected', VARIABLE_VALUE, NULL)) connected,
          MAX(IF(VARIABLE_NAME = 'Threads_connected', NULL, VARIABLE_VALUE)) refused
@@ -43,7 +44,7 @@ const USE_SQL = `
 
 /** @throws SqlError */
 export async function readConnectionUse(session: Session): Promise<ConnectionUse> {
-  const [row = {}] = await session.query(USE_SQL);
+  const [row = {}] = await session.query(CONNECTION_USE_SQL);
   return {
     total: Number(row.total),
     perAccount: Number(row.perAccount),
@@ -53,7 +54,8 @@ export async function readConnectionUse(session: Session): Promise<ConnectionUse
 }
 
 /**
- * Changes each limit that still has the value in `from`, until the next restart.
+ * Sets each limit to its value in `to`, but only if it still has its value in `from`. The change
+ * lasts until the server restarts.
  * @throws SqlError
  */
 export async function changeConnectionLimits(

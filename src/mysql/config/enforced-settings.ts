@@ -1,7 +1,8 @@
-// The server variables that the operator enforces, each with its reason, and those that users must
-// not set (value null). my-cnf.ts writes them last, and the API rejects all of these names in
-// `spec.mysqld`. The other Group Replication variables are rejected by their prefix, because the
-// AdminAPI manages them in mysqld-auto.cnf.
+// The server variables that users cannot set, each with the reason. The operator either enforces a
+// value, or (value null) only forbids the variable. my-cnf.ts writes the enforced values last in
+// the option file, and the API rejects all of these names in `spec.mysqld`. All other
+// `group_replication_*` variables are rejected too, because the AdminAPI manages them in
+// mysqld-auto.cnf.
 
 /** The identity, address and file locations of one instance. */
 export type InstanceConfig = {
@@ -10,7 +11,7 @@ export type InstanceConfig = {
   readonly port: number;
   /** mysqld's data directory. */
   readonly dataDirectory: string;
-  /** Memory volume with socket and pid file. */
+  /** The directory for mysqld's socket and pid file, on a memory-backed volume. */
   readonly runDirectory: string;
   readonly temporaryDirectory: string;
   /** Directory with ca.crt, tls.crt and tls.key. If unset, mysqld generates its certificates. */
@@ -23,8 +24,8 @@ export type InstanceConfig = {
 export type EnforcedSetting = {
   readonly name: string;
   /**
-   * Null means that the variable is rejected and never written. If the function returns undefined,
-   * it is not written for this instance.
+   * The enforced value. Null means that users may not set the variable, and the operator does not
+   * set it either. A function may return undefined to leave the variable unset on this instance.
    */
   readonly value: string | null | ((instance: InstanceConfig) => string | undefined);
   readonly reason: string;
@@ -132,12 +133,12 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("user", null, "the Pod's securityContext decides it"),
 ];
 
-const REASONS = new Map(
+const REASON_BY_VARIABLE = new Map(
   enforcedSettings.map((row) => [canonicalVariableName(row.name), row.reason]),
 );
 
-/** The other Group Replication variables that have a field in `spec.groupReplication`. */
-const GROUP_FIELDS: ReadonlyMap<string, string> = new Map([
+/** Maps Group Replication variables to the field of `spec.groupReplication` that sets them. */
+const SPEC_FIELD_BY_GROUP_VARIABLE: ReadonlyMap<string, string> = new Map([
   ["group_replication_autorejoin_tries", "autoRejoinTries"],
   ["group_replication_consistency", "consistency"],
   ["group_replication_member_expel_timeout", "expelTimeoutSeconds"],
@@ -146,8 +147,8 @@ const GROUP_FIELDS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Variables that can make a member diverge. They are ignored instead of being rejected by the API,
- * because a stored Cluster may have them in `spec.mysqld`.
+ * Variables that can make a member's data diverge from the group's. The operator ignores them in
+ * `spec.mysqld`. The API does not reject them, because an existing Cluster may already set them.
  */
 const UNSAFE_VARIABLES = new Set([
   "replica_exec_mode",
@@ -156,22 +157,27 @@ const UNSAFE_VARIABLES = new Set([
 ]);
 const MIN_PACKET_BYTES = 2 * 1024 * 1024;
 
-/** Why a user's setting is ignored, for any spelling of its name. Undefined if it is allowed. */
+/**
+ * Returns why a user's setting is ignored, or undefined if it is allowed. Accepts any spelling of
+ * the option's name.
+ */
 export function refusalReason(name: string, value = ""): string | undefined {
   const variable = canonicalVariableName(name);
-  const known = REASONS.get(variable);
+  const known = REASON_BY_VARIABLE.get(variable);
   if (known !== undefined) return known;
   if (variable.startsWith("group_replication_")) {
-    const field = GROUP_FIELDS.get(variable);
+    const field = SPEC_FIELD_BY_GROUP_VARIABLE.get(variable);
     return field === undefined
       ? "the operator and MySQL Shell configure Group Replication, and the spec has no field for this variable"
       : `set spec.groupReplication.${field} instead`;
   }
-  if (variable.startsWith("replicate_")) return "a filtered member would lose transactions";
+  if (variable.startsWith("replicate_")) {
+    return "a member with replication filters would miss transactions";
+  }
   if (UNSAFE_VARIABLES.has(variable)) {
     return "it would let a member's data diverge from the group's";
   }
-  if (variable === "max_allowed_packet" && sizeOf(value) < MIN_PACKET_BYTES) {
+  if (variable === "max_allowed_packet" && parseByteSize(value) < MIN_PACKET_BYTES) {
     return "cloning a member needs at least 2M";
   }
   return undefined;
@@ -187,20 +193,20 @@ export function normalizeOptionName(name: string): string {
 }
 
 /**
- * The variable that an option sets: removes all prefixes that mysqld accepts, and replaces the old
- * terms "slave" and "master".
+ * Returns the name of the variable that an option sets. Removes all prefixes that mysqld accepts,
+ * such as "loose_" and "skip_", and replaces the old terms "slave" and "master".
  */
 export function canonicalVariableName(name: string): string {
   return normalizeOptionName(name).replace(/^((loose|skip|disable|enable|maximum)_)+/, "")
     .replaceAll("slave", "replica").replaceAll("master", "source");
 }
 
-const UNITS = ["", "K", "M", "G", "T", "P", "E"];
+const SIZE_SUFFIXES = ["", "K", "M", "G", "T", "P", "E"];
 
 /** Parses a size such as 2M into bytes. Returns Infinity if the value is not a size. */
-function sizeOf(value: string): number {
+function parseByteSize(value: string): number {
   const [, digits, unit = ""] = /^(\d+)([KMGTPE]?)$/i.exec(value) ?? [];
   return digits === undefined
     ? Infinity
-    : Number(digits) * 1024 ** UNITS.indexOf(unit.toUpperCase());
+    : Number(digits) * 1024 ** SIZE_SUFFIXES.indexOf(unit.toUpperCase());
 }

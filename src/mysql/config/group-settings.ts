@@ -1,9 +1,9 @@
 // The Group Replication settings that can change on a running server. Each agent sets them on its
-// local server, because MySQL Shell sets them on all members at once, and only while all are
-// ONLINE.
+// local server with SQL. MySQL Shell is not used, because it can only set them on all members at
+// once, and only while all members are ONLINE.
 
 import type { Session } from "../session.ts";
-import { IS_SET_BY_SELF } from "./variables.ts";
+import { IS_SET_BY_CURRENT_USER_SQL } from "./variables.ts";
 
 export type GroupSettings = {
   readonly expelTimeoutSeconds: number;
@@ -13,7 +13,7 @@ export type GroupSettings = {
   readonly transactionSizeLimit?: number | undefined;
 };
 
-const VARIABLES = {
+const VARIABLE_BY_SETTING = {
   expelTimeoutSeconds: "group_replication_member_expel_timeout",
   consistency: "group_replication_consistency",
   autoRejoinTries: "group_replication_autorejoin_tries",
@@ -21,9 +21,10 @@ const VARIABLES = {
 } as const satisfies Record<keyof GroupSettings, string>;
 
 const SETTINGS_SQL = `SELECT ${
-  Object.entries(VARIABLES).map(([name, variable]) => `@@global.${variable} ${name}`).join(", ")
-}, (SELECT ${IS_SET_BY_SELF} FROM performance_schema.variables_info
-      WHERE VARIABLE_NAME = '${VARIABLES.transactionSizeLimit}') isLimitOwn`;
+  Object.entries(VARIABLE_BY_SETTING).map(([name, variable]) => `@@global.${variable} ${name}`)
+    .join(", ")
+}, (SELECT ${IS_SET_BY_CURRENT_USER_SQL} FROM performance_schema.variables_info
+      WHERE VARIABLE_NAME = '${VARIABLE_BY_SETTING.transactionSizeLimit}') isLimitOwn`;
 
 export const DEFAULT_TRANSACTION_SIZE_LIMIT = 150_000_000;
 
@@ -35,11 +36,11 @@ export async function readDifferingSettings(
   const [row = {}] = await session.query(SETTINGS_SQL);
   const isManaged = (name: keyof GroupSettings): boolean =>
     wanted[name] !== undefined || Number(row.isLimitOwn) === 1;
-  return (Object.keys(VARIABLES) as (keyof GroupSettings)[])
-    .filter((name) => isManaged(name) && String(row[name]) !== String(valueOf(wanted, name)));
+  return (Object.keys(VARIABLE_BY_SETTING) as (keyof GroupSettings)[])
+    .filter((name) => isManaged(name) && String(row[name]) !== String(wantedValueOf(wanted, name)));
 }
 
-function valueOf(wanted: GroupSettings, name: keyof GroupSettings): string | number {
+function wantedValueOf(wanted: GroupSettings, name: keyof GroupSettings): string | number {
   return wanted[name] ?? DEFAULT_TRANSACTION_SIZE_LIMIT;
 }
 
@@ -47,7 +48,9 @@ function valueOf(wanted: GroupSettings, name: keyof GroupSettings): string | num
 export async function setGroupSettings(session: Session, wanted: GroupSettings): Promise<string[]> {
   const changed = await readDifferingSettings(session, wanted);
   for (const name of changed) {
-    await session.query(`SET PERSIST ${VARIABLES[name]} = ?`, [valueOf(wanted, name)]);
+    await session.query(`SET PERSIST ${VARIABLE_BY_SETTING[name]} = ?`, [
+      wantedValueOf(wanted, name),
+    ]);
   }
   return changed;
 }

@@ -42,7 +42,7 @@ export type MyCnfOptions = UserSettings & {
 export type IgnoredSetting = {
   /** The line number in the user's my.cnf. Absent for `spec.mysqld`. */
   readonly line?: number;
-  /** Names the setting, the reason and the remedy. */
+  /** A message that names the ignored setting, the reason and the remedy. */
   readonly message: string;
   /** True if mysqld would not start with this line. */
   readonly fatal: boolean;
@@ -50,9 +50,9 @@ export type IgnoredSetting = {
 
 export type MyCnf = { readonly text: string; readonly ignored: readonly IgnoredSetting[] };
 
-type Line = { readonly name: string; readonly value: string | undefined };
+type OptionLine = { readonly name: string; readonly value: string | undefined };
 
-export const RELAY_LOG_BYTES = 64 * 2 ** 20;
+export const MAX_RELAY_LOG_BYTES = 64 * 2 ** 20;
 
 /**
  * Defaults that differ from mysqld's, and that users may change. deploy/docs/configure.md lists
@@ -61,19 +61,20 @@ export const RELAY_LOG_BYTES = 64 * 2 ** 20;
 export const defaultSettings: Readonly<Record<string, string>> = {
   disabled_storage_engines: "MyISAM,BLACKHOLE,FEDERATED,ARCHIVE,MEMORY",
   local_infile: "OFF",
-  // A relay log is deleted only when it is complete, which is at 1 GiB by default.
-  max_relay_log_size: String(RELAY_LOG_BYTES),
+  // Keep relay logs small. The server deletes a relay log only once it is full, by default at 1
+  // GiB.
+  max_relay_log_size: String(MAX_RELAY_LOG_BYTES),
   secure_file_priv: "NULL",
-  // After a complete outage, MySQL Shell cannot reboot a group with a table that has no primary
-  // key.
+  // Give every new table a primary key. After a complete outage, MySQL Shell cannot reboot a group
+  // that has a table without one.
   sql_generate_invisible_primary_key: "ON",
 };
-/** The AdminAPI requires this value. From 8.4 on it is the only possible one. */
-const DEFAULTS_OF_8_0 = { binlog_transaction_dependency_tracking: "WRITESET" };
+/** The AdminAPI requires WRITESET on MySQL 8.0. From 8.4 on, the server always uses it. */
+const MYSQL_8_0_DEFAULTS = { binlog_transaction_dependency_tracking: "WRITESET" };
 
 const PLUGINS = ["group_replication.so", "mysql_clone.so"];
 // These settings would block the writes of `mysqld --initialize`, or are useless for it.
-const NOT_AT_INITIALIZE = new Set([
+const OPERATOR_SETTINGS_OMITTED_AT_INIT = new Set([
   "offline_mode",
   "read_only",
   "super_read_only",
@@ -86,7 +87,7 @@ const NOT_AT_INITIALIZE = new Set([
  * User settings that are left out for `mysqld --initialize`: plugins may need a running server, and
  * named time zones are not loaded yet.
  */
-const AFTER_INITIALIZE = new Set(["plugin_load_add", "default_time_zone"]);
+const USER_SETTINGS_OMITTED_AT_INIT = new Set(["plugin_load_add", "default_time_zone"]);
 
 /** Renders the file for one instance. */
 export function renderMyCnf(options: MyCnfOptions): MyCnf {
@@ -96,11 +97,13 @@ export function renderMyCnf(options: MyCnfOptions): MyCnf {
     used.some(({ name }) => canonicalVariableName(name) === variable);
   const defaults = Object.entries({
     ...defaultSettings,
-    ...(place.series === "8.0" && DEFAULTS_OF_8_0),
-  }).filter(([name]) => !isSetByUser(name) && !(initialize && NOT_AT_INITIALIZE.has(name)));
-  const isDeferred = ({ name }: Line) =>
-    initialize && AFTER_INITIALIZE.has(canonicalVariableName(name));
-  const isInitConnect = ({ name }: Line) => canonicalVariableName(name) === "init_connect";
+    ...(place.series === "8.0" && MYSQL_8_0_DEFAULTS),
+  }).filter(([name]) =>
+    !isSetByUser(name) && !(initialize && OPERATOR_SETTINGS_OMITTED_AT_INIT.has(name))
+  );
+  const isDeferred = ({ name }: OptionLine) =>
+    initialize && USER_SETTINGS_OMITTED_AT_INIT.has(canonicalVariableName(name));
+  const isInitConnect = ({ name }: OptionLine) => canonicalVariableName(name) === "init_connect";
   const userLines = used.filter((line) => !isInitConnect(line) && !isDeferred(line));
   const lines = [
     "[mysqld]",
@@ -139,12 +142,13 @@ export function renderOperatorSettings(): string {
 }
 
 /**
- * Splits the user's settings into those used, in order, and those ignored for this release series.
+ * Splits the user's settings into those that are used, in their original order, and those that are
+ * ignored. `series` is the MySQL release series, such as "8.4".
  */
 export function readUserSettings(
   { userText = "", mysqld = {} }: UserSettings,
   series: string,
-): { readonly used: readonly Line[]; readonly ignored: readonly IgnoredSetting[] } {
+): { readonly used: readonly OptionLine[]; readonly ignored: readonly IgnoredSetting[] } {
   const file = parseOptionFile(userText, series);
   const map = Object.entries(mysqld).sort(([a], [b]) => a < b ? -1 : 1)
     .map(([name, value]) => ({ name, value: String(value).replace(/[\r\n]/g, " ") }));
@@ -165,17 +169,22 @@ export function readUserSettings(
 
 function enforcedLines(place: InstanceConfig, initialize: boolean): string[] {
   return enforcedSettings.flatMap(({ name, value, reason }) => {
-    if (initialize && (NOT_AT_INITIALIZE.has(name) || name.startsWith("loose_"))) return [];
-    const text = textOf(value, place);
+    if (initialize && (OPERATOR_SETTINGS_OMITTED_AT_INIT.has(name) || name.startsWith("loose_"))) {
+      return [];
+    }
+    const text = resolveEnforcedValue(value, place);
     return text === undefined ? [] : [`# enforced: ${reason}`, render({ name, value: text })];
   });
 }
 
-function textOf(value: EnforcedSetting["value"], place: InstanceConfig): string | undefined {
+function resolveEnforcedValue(
+  value: EnforcedSetting["value"],
+  place: InstanceConfig,
+): string | undefined {
   return (typeof value === "function" ? value(place) : value) ?? undefined;
 }
 
-function render({ name, value }: Line): string {
+function render({ name, value }: OptionLine): string {
   return value === undefined ? name : `${name} = ${value}`;
 }
 

@@ -4,7 +4,7 @@
 // Unlike mysqld, it tolerates what an editor may introduce: a byte order mark, CR line ends,
 // non-breaking spaces and upper-case names.
 
-/** One setting of a group that mysqld reads. */
+/** One setting from an option group that mysqld reads, such as [mysqld]. */
 export type Option = {
   /** The line number, starting at 1. */
   readonly line: number;
@@ -28,7 +28,7 @@ export type OptionFile = {
   readonly remarks: readonly LineProblem[];
 };
 
-const NAME = /^[a-z][a-z0-9_.-]*$/i;
+const OPTION_NAME_PATTERN = /^[a-z][a-z0-9_.-]*$/i;
 
 /** Returns, in order, the settings of the option groups that this release series reads. */
 export function parseOptionFile(text: string, series: string): OptionFile {
@@ -42,7 +42,10 @@ export function parseOptionFile(text: string, series: string): OptionFile {
     const remark = (message: string, fatal = true) => remarks.push({ line, message, fatal });
     if (trimmed === "" || /^[#;]/.test(trimmed)) continue;
     if (trimmed.startsWith("!")) {
-      remark("other files are not read: put their settings here", false);
+      remark(
+        "other files are not read: copy the settings of the included file into this file",
+        false,
+      );
     } else if (trimmed.startsWith("[")) {
       const end = trimmed.indexOf("]");
       if (end < 0) remark(`the group header ${truncate(trimmed)} has no ] at its end`);
@@ -76,7 +79,7 @@ function parseSetting(trimmed: string): { name: string; value: string | undefine
 }
 
 function findSettingProblem(trimmed: string, name: string): string | undefined {
-  if (!NAME.test(name)) {
+  if (!OPTION_NAME_PATTERN.test(name)) {
     return `${truncate(trimmed)} is not a valid setting: write NAME or NAME=VALUE`;
   }
   if (trimmed.includes("\uFFFD")) {
@@ -85,7 +88,10 @@ function findSettingProblem(trimmed: string, name: string): string | undefined {
   return undefined;
 }
 
-/** A # starts a comment unless it is inside quotes. There, a backslash escapes the next quote. */
+/**
+ * Removes a trailing comment. A "#" starts a comment unless it is inside quotes. Inside quotes, a
+ * backslash escapes the next quote.
+ */
 function withoutComment(text: string): string {
   let quote = "";
   let escaped = false;

@@ -12,7 +12,8 @@ import type { Variable } from "./variable-origins.ts";
 export type OverrideInput = {
   readonly variables: readonly Variable[];
   /**
-   * `written` is the option file that the server started with, `wanted` the one for its next Pod.
+   * `written` is the text of the option file that the running server started with. `wanted` is the
+   * text of the option file that the member's next Pod will get.
    */
   readonly written: string;
   readonly wanted: string;
@@ -20,9 +21,12 @@ export type OverrideInput = {
   readonly agentUser: string;
 };
 
-type Expected = {
+type ExpectedValue = {
   readonly value: string;
-  /** The value that the server started with. If undefined, the variable needs a restart anyway. */
+  /**
+   * The value in the option file that the server started with. Undefined if that file lacks the
+   * variable; the running value is then not compared, because a restart is due anyway.
+   */
   readonly started: string | undefined;
   readonly by: "the spec says" | "the operator requires";
 };
@@ -35,8 +39,9 @@ const STATE_VARIABLES = new Set([
   "clone_valid_donor_list",
 ]);
 /**
- * The agent adjusts these at run time. For other variables, SET_USER cannot prove that the agent
- * set the global value, because the server also records who last set the session value.
+ * Variables that the agent adjusts at run time, which does not count as an override. Other
+ * variables are not exempted by their SET_USER column, because that column also changes when an
+ * account only sets the session value.
  */
 const AGENT_TUNED_VARIABLES = new Set([
   "event_scheduler",
@@ -46,23 +51,25 @@ const AGENT_TUNED_VARIABLES = new Set([
   "replica_pending_jobs_size_max",
   "temptable_max_ram",
 ]);
-/** The spec cannot set these, because the group needs the server's default. */
+/**
+ * Variables that must keep the server's default for the group to work. The spec cannot set them.
+ */
 const REQUIRED_DEFAULTS: Readonly<Record<string, string>> = {
   binlog_format: "ROW",
   replica_exec_mode: "STRICT",
   replica_skip_errors: "OFF",
   replica_type_conversions: "",
 };
-const SECRET_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|credential|^init_/;
-const PRINTABLE = /^[\w ,.=+:*/-]{0,300}$/;
+const SENSITIVE_VARIABLE_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|credential|^init_/;
+const PRINTABLE_VALUE = /^[\w ,.=+:*/-]{0,300}$/;
 
-/** One sentence for each overridden variable, sorted by name. */
+/** Returns a message for each overridden variable, sorted by variable name. */
 export function describeOverrides(input: OverrideInput): string[] {
   const { agentUser, variables } = input;
   const expected = expectedValues(input);
   const sentences = new Map<string, string>();
   for (const variable of variables) {
-    const key = currentName(variable.name);
+    const key = modernVariableName(variable.name);
     const wanted = expected.get(key);
     if (wanted === undefined) continue;
     const type: ValueType = { ...variable, step: roundingStepOf(variable, variables) };
@@ -75,9 +82,9 @@ export function describeOverrides(input: OverrideInput): string[] {
     const now = isSet && wanted.started !== undefined && differs(value, wanted.started) &&
       differs(value, wanted.value);
     const later = persisted !== undefined && differs(persisted, wanted.value);
-    // Both names of a renamed variable may show the same override.
+    // Report a renamed variable only once. The server shows it under its old and its new name.
     if ((now || later) && !sentences.has(key)) {
-      sentences.set(key, describe(variable, wanted, now));
+      sentences.set(key, describeOverride(variable, wanted, now));
     }
   }
   return [...sentences.values()].sort();
@@ -85,20 +92,23 @@ export function describeOverrides(input: OverrideInput): string[] {
 
 function expectedValues(
   { user, variables, wanted, written }: OverrideInput,
-): Map<string, Expected> {
-  const known = new Set(variables.map(({ name }) => currentName(name)));
+): Map<string, ExpectedValue> {
+  const known = new Set(variables.map(({ name }) => modernVariableName(name)));
   const version = variables.find(({ name }) => name === "version")?.value ?? "";
   const series = version.split(".", 2).join(".");
-  const valuesInFile = (text: string) => valuesOf(parseOptionFile(text, series).options, known);
+  const valuesInFile = (text: string) =>
+    variableValuesFromOptions(parseOptionFile(text, series).options, known);
   const started = valuesInFile(written);
   const next = valuesInFile(wanted);
-  const expected = new Map<string, Expected>();
-  for (const [name, value] of valuesOf(readUserSettings(user, series).used, known)) {
+  const expected = new Map<string, ExpectedValue>();
+  for (
+    const [name, value] of variableValuesFromOptions(readUserSettings(user, series).used, known)
+  ) {
     expected.set(name, { value, started: started.get(name), by: "the spec says" });
   }
   const by = "the operator requires";
   for (const setting of enforcedSettings) {
-    const name = currentName(setting.name.replace(/^loose_/, ""));
+    const name = modernVariableName(setting.name.replace(/^loose_/, ""));
     const value = next.get(name);
     if (value !== undefined) expected.set(name, { value, started: started.get(name), by });
   }
@@ -110,13 +120,15 @@ function expectedValues(
 }
 
 /** The value that each variable gets from these options; the last one wins. */
-function valuesOf(
+function variableValuesFromOptions(
   options: readonly { name: string; value: string | undefined }[],
   known: ReadonlySet<string>,
 ): Map<string, string> {
   const values = new Map<string, string>();
   for (const option of options) {
-    const name = currentName(option.name.toLowerCase().replaceAll("-", "_").replace(/^loose_/, ""));
+    const name = modernVariableName(
+      option.name.toLowerCase().replaceAll("-", "_").replace(/^loose_/, ""),
+    );
     const value = option.value === undefined ? "ON" : unquoteOptionValue(option.value);
     const [, prefix, rest = ""] = /^(skip|disable|enable)_(.*)$/.exec(name) ?? [];
     if (known.has(name)) values.set(name, value);
@@ -128,7 +140,7 @@ function valuesOf(
   return values;
 }
 
-function currentName(name: string): string {
+function modernVariableName(name: string): string {
   if (name === "default_time_zone") return "time_zone";
   return name.replaceAll("slave", "replica").replaceAll("master", "source");
 }
@@ -141,18 +153,23 @@ function roundingStepOf({ name }: Variable, variables: readonly Variable[]): big
   return sizeOf("chunk_size") * sizeOf("instances");
 }
 
-/** `now` is true if the running value differs, and false if only the persisted one does. */
-function describe(
+/**
+ * Describes one override and its remedy. `now` is true if the running value differs from the
+ * expected value, and false if only the persisted value does.
+ */
+function describeOverride(
   variable: Variable,
-  expected: Expected,
+  expected: ExpectedValue,
   now: boolean,
 ): string {
   const { name, persisted = "", source } = variable;
-  const isPublic = !SECRET_NAME.test(name);
+  const isPublic = !SENSITIVE_VARIABLE_NAME.test(name);
   // Show only numbers and ON or OFF. Any other value that a statement has set may be a secret.
   const actual = now ? variable.value : persisted;
   const shown = isPublic && /^([\d.]+|ON|OFF)$/.test(actual) ? actual : "another value";
-  const wanted = isPublic && PRINTABLE.test(expected.value) ? literal(expected.value) : undefined;
+  const wanted = isPublic && PRINTABLE_VALUE.test(expected.value)
+    ? toSqlLiteral(expected.value)
+    : undefined;
   const state = now
     ? `${name} is set to ${shown}`
     : `${name} is persisted with ${shown} for the next start`;
@@ -169,8 +186,8 @@ function describe(
     : remedy;
 }
 
-/** SET takes no unit suffixes. */
-function literal(value: string): string {
+/** Converts an option file value to an SQL literal. Expands sizes such as 2M, which SET rejects. */
+function toSqlLiteral(value: string): string {
   const size = parseSize(value);
   if (size !== undefined) return String(size);
   return /^(\d*\.\d+|on|off|true|false)$/i.test(value) ? value.toUpperCase() : `'${value}'`;

@@ -7,16 +7,17 @@ export type Variable = {
   readonly value: string;
   /** PERSISTED or DYNAMIC if a statement set the value, globally or for any session. */
   readonly source: string;
-  /** The account that ran that statement. */
+  /** The user who last set the variable (the column SET_USER). */
   readonly setBy: string;
   /** The range of a numeric variable; both are 0 for other types. */
   readonly min: string;
   readonly max: string;
-  /** Written by SET PERSIST or SET PERSIST_ONLY. */
+  /** The value that SET PERSIST or SET PERSIST_ONLY has saved for the next start, if any. */
   readonly persisted: string | undefined;
 };
 
-// The three tables have no usable index, so a join would read one of them for every row of another.
+// The three performance_schema tables are read separately. They have no usable index, so a join
+// would scan one table for every row of another.
 const VALUES_SQL = `
   SELECT v.VARIABLE_NAME name, v.VARIABLE_VALUE value FROM performance_schema.global_variables v`;
 const ORIGINS_SQL = `

@@ -10,16 +10,19 @@ export type ValueType = Pick<Variable, "name" | "min" | "max"> & {
   readonly step?: bigint | undefined;
 };
 
-const UNITS = "KMGTPE";
+const SIZE_SUFFIXES = "KMGTPE";
 const BOOLEANS: Readonly<Record<string, string>> = { TRUE: "1", ON: "1", FALSE: "0", OFF: "0" };
 /** The server rounds these variables down to a block size that it does not expose. */
 const SIZE_VARIABLE = /size|packet|length|limit|capacity|buffer|stack|mem/;
-const BLOCKS = [8n, 128n, 256n, 512n, 1024n, 4096n, 8192n];
-const MEGABYTE_BLOCKS = new Set(["innodb_redo_log_capacity", "innodb_log_file_size"]);
+const ROUNDING_BLOCK_SIZES = [8n, 128n, 256n, 512n, 1024n, 4096n, 8192n];
+const VARIABLES_ROUNDED_TO_MIB = new Set(["innodb_redo_log_capacity", "innodb_log_file_size"]);
 /** Variables in whose values case and punctuation matter. */
-const FREE_TEXT = /^init_|_file$|_path$|dir$|password|_pwd$|^ssl_(ca|cert|key)$/;
-/** Combination modes. The server shows both the combination and the modes that it expands to. */
-const SQL_MODES: Readonly<Record<string, string>> = {
+const FREE_TEXT_VARIABLE = /^init_|_file$|_path$|dir$|password|_pwd$|^ssl_(ca|cert|key)$/;
+/**
+ * The sql_mode values that stand for several modes. The server shows such a value together with the
+ * modes that it expands to.
+ */
+const COMBINATION_SQL_MODES: Readonly<Record<string, string>> = {
   ANSI: "REAL_AS_FLOAT,PIPES_AS_CONCAT,ANSI_QUOTES,IGNORE_SPACE,ONLY_FULL_GROUP_BY",
   TRADITIONAL: "STRICT_TRANS_TABLES,STRICT_ALL_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE," +
     "ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION",
@@ -28,17 +31,18 @@ const SQL_MODES: Readonly<Record<string, string>> = {
 /** Whether a server that is given `wanted` would have the value `actual`. */
 export function isSameValue(type: ValueType, wanted: string, actual: string): boolean {
   if (wanted === actual) return true;
-  if (FREE_TEXT.test(type.name)) return false;
-  const a = canonical(wanted);
-  const b = canonical(actual);
+  if (FREE_TEXT_VARIABLE.test(type.name)) return false;
+  const a = normalizeValue(wanted);
+  const b = normalizeValue(actual);
   const x = parseSize(a);
   const y = parseSize(b);
   if (x !== undefined && y !== undefined) return isSameInteger(type, x, y);
   if (isDecimal(a) && isDecimal(b)) return Math.abs(Number(a) - Number(b)) < 1e-6;
-  // An enumeration may be given by its index, and a set by its bits. The server exposes neither.
+  // An option file may give an enum value as its index, and a set as a bit mask. The server does
+  // not expose those numbers, so assume that the values are equal.
   if (/^\d+$/.test(wanted) || /^\d+$/.test(actual)) return true;
   if (type.name === "time_zone") return normalizeUtcOffset(a) === normalizeUtcOffset(b);
-  if (/^optimizer_(switch|trace|trace_features)$/.test(type.name)) return hasFlags(a, b);
+  if (/^optimizer_(switch|trace|trace_features)$/.test(type.name)) return hasWantedFlags(a, b);
   return isSameSet(a, b) || isAbbreviation(a, b);
 }
 
@@ -46,11 +50,11 @@ export function isSameValue(type: ValueType, wanted: string, actual: string): bo
 export function parseSize(value: string): bigint | undefined {
   const [, digits, unit = ""] = /^\+?(-?\d+)([KMGTPE]?)$/i.exec(value) ?? [];
   if (digits === undefined) return undefined;
-  const power = unit === "" ? 0 : UNITS.indexOf(unit.toUpperCase()) + 1;
+  const power = unit === "" ? 0 : SIZE_SUFFIXES.indexOf(unit.toUpperCase()) + 1;
   return BigInt(digits) * 1024n ** BigInt(power);
 }
 
-function canonical(value: string): string {
+function normalizeValue(value: string): string {
   const upper = value.trim().toUpperCase().replace(/^UTF8(?=_|$)/, "UTF8MB3");
   return BOOLEANS[upper] ?? (upper === "NULL" ? "" : upper);
 }
@@ -62,14 +66,15 @@ function isSameInteger(type: ValueType, wanted: bigint, actual: bigint): boolean
   const { name, step } = type;
   if (step !== undefined && step > 0n) return (value - 1n) / step === (shown - 1n) / step;
   if (!SIZE_VARIABLE.test(name)) return false;
-  const blocks = MEGABYTE_BLOCKS.has(name) ? [1024n ** 2n] : BLOCKS;
+  const blocks = VARIABLES_ROUNDED_TO_MIB.has(name) ? [1024n ** 2n] : ROUNDING_BLOCK_SIZES;
   return shown >= 1024n && blocks.some((block) => value - value % block === shown);
 }
 
 function clamp({ max, min }: ValueType, value: bigint): bigint {
   const lowest = parseSize(min) ?? 0n;
   const highest = parseSize(max) ?? 0n;
-  // The server shows a negative minimum as a large unsigned number.
+  // Do not clamp if the range is invalid. The server shows a negative minimum as a large unsigned
+  // number.
   if (highest <= lowest) return value;
   return value < lowest ? lowest : value > highest ? highest : value;
 }
@@ -82,10 +87,13 @@ function normalizeUtcOffset(zone: string): string {
   return zone.replace(/^([-+])(\d):/, "$10$2:").replace("-00:00", "+00:00");
 }
 
-/** Flags that are not named, or are set to their default, may have any value. */
-function hasFlags(wanted: string, actual: string): boolean {
+/**
+ * Compares lists of `flag=state`, as in optimizer_switch. A flag that `wanted` omits, or sets to
+ * DEFAULT, may have any state in `actual`.
+ */
+function hasWantedFlags(wanted: string, actual: string): boolean {
   const flagsOf = (text: string) =>
-    new Map(itemsOf(text).map((item) => [item.split("=")[0], item.split("=")[1]]));
+    new Map(splitCommaList(text).map((item) => [item.split("=")[0], item.split("=")[1]]));
   const shown = flagsOf(actual);
   return [...flagsOf(wanted)].every(([flag, state]) =>
     state === "DEFAULT" || !shown.has(flag) || shown.get(flag) === state
@@ -94,17 +102,19 @@ function hasFlags(wanted: string, actual: string): boolean {
 
 function isSameSet(wanted: string, actual: string): boolean {
   const setOf = (text: string) => {
-    const items = itemsOf(text).flatMap((item) => [item, ...itemsOf(SQL_MODES[item] ?? "")]);
+    const items = splitCommaList(text).flatMap((
+      item,
+    ) => [item, ...splitCommaList(COMBINATION_SQL_MODES[item] ?? "")]);
     return [...new Set(items)].sort().join(",");
   };
   return setOf(wanted) === setOf(actual);
 }
 
-function itemsOf(text: string): string[] {
+function splitCommaList(text: string): string[] {
   return text.split(",").map((item) => item.trim()).filter((item) => item !== "");
 }
 
-/** An option file may shorten the name of an enumeration's value. */
+/** Whether `wanted` abbreviates the enum value `actual`, as option files allow. */
 function isAbbreviation(wanted: string, actual: string): boolean {
   return /^[A-Z][A-Z-]*$/.test(wanted) && new RegExp(`^${wanted}[A-Z-]+$`).test(actual);
 }

@@ -4,12 +4,12 @@ import type { Session } from "../session.ts";
 
 export type Variable = {
   readonly value: string;
-  /** True if the user set it: in an option file, by SET PERSIST, or by SET GLOBAL. */
+  /** True if the user set the variable in an option file, with SET PERSIST or with SET GLOBAL. */
   readonly isUsers: boolean;
 };
 
 /** An SQL condition on variables_info: true if this session's account set the variable last. */
-export const IS_SET_BY_SELF = "SET_USER <=> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)";
+export const IS_SET_BY_CURRENT_USER_SQL = "SET_USER <=> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)";
 
 /** Reads the named variables. Those that the server does not have are left out. @throws SqlError */
 export async function readVariables(
@@ -18,7 +18,7 @@ export async function readVariables(
 ): Promise<ReadonlyMap<string, Variable>> {
   const rows = await session.query(
     `SELECT VARIABLE_NAME name, g.VARIABLE_VALUE value, p.VARIABLE_VALUE persisted,
-        VARIABLE_SOURCE source, ${IS_SET_BY_SELF} isOwn
+        VARIABLE_SOURCE source, ${IS_SET_BY_CURRENT_USER_SQL} isOwn
       FROM performance_schema.global_variables g
       JOIN performance_schema.variables_info USING (VARIABLE_NAME)
       LEFT JOIN performance_schema.persisted_variables p USING (VARIABLE_NAME)
@@ -32,8 +32,8 @@ export async function readVariables(
 }
 
 /**
- * Uses SET GLOBAL, because a persisted value would override a later change to the user's option
- * file.
+ * Sets a global variable until the server restarts. It avoids SET PERSIST, because a persisted
+ * value would override a later change to the user's option file.
  * @throws SqlError
  */
 export async function setUntilRestart(

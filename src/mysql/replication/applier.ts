@@ -3,7 +3,8 @@
 import { normaliseGtidSet } from "./gtid.ts";
 import type { Session } from "../session.ts";
 
-const CHANNELS = "CHANNEL_NAME IN ('group_replication_applier', 'group_replication_recovery')";
+const IS_GROUP_CHANNEL_SQL =
+  "CHANNEL_NAME IN ('group_replication_applier', 'group_replication_recovery')";
 
 /** Applier errors that mean that this server's rows or objects differ from those of the source. */
 const CONFLICT_ERRORS = [
@@ -19,14 +20,15 @@ const CONFLICT_ERRORS = [
  * Selects the oldest applier error that proves that this server's data differs from the group's.
  * The server keeps the error until the applier runs again.
  */
-export const CONFLICT_SQL = `
+export const DATA_CONFLICT_ERROR_SQL = `
   SELECT CONCAT('error ', LAST_ERROR_NUMBER, ': ', LAST_ERROR_MESSAGE)
     FROM performance_schema.replication_applier_status_by_worker
-   WHERE ${CHANNELS} AND LAST_ERROR_NUMBER IN (${CONFLICT_ERRORS})
+   WHERE ${IS_GROUP_CHANNEL_SQL} AND LAST_ERROR_NUMBER IN (${CONFLICT_ERRORS})
    ORDER BY LAST_ERROR_TIMESTAMP LIMIT 1`;
 
 /**
- * The transactions in the group's relay log that are not executed, and whether the applier runs.
+ * `gtids` are the transactions that the server has received from the group but not yet applied.
+ * `isApplying` is true while the applier runs.
  */
 export type Backlog = { readonly gtids: string; readonly isApplying: boolean };
 
@@ -66,9 +68,10 @@ async function readChannelLag(session: Session, channel: string): Promise<number
 }
 
 /**
- * Describes how far this server has caught up: the stage and percentage of a clone, the lag of
- * incremental recovery, or that it is applying its relay log. The values are coarse, because every
- * change is written to the API server. Undefined if the server is not catching up.
+ * Describes how far this server has caught up with the group, or returns undefined if it is not
+ * catching up. The text gives the stage and percentage of a clone, or the lag of incremental
+ * recovery, or says that the relay log is being applied. The numbers are rounded coarsely, because
+ * every change of the text causes a write to the Kubernetes API.
  * @throws SqlError
  */
 export async function readJoinProgress(session: Session): Promise<string | undefined> {
@@ -81,7 +84,7 @@ export async function readJoinProgress(session: Session): Promise<string | undef
   }
   const seconds = await readChannelLag(session, "group_replication_recovery");
   if (seconds !== undefined) return `recovery: ${formatRoughDuration(seconds)} behind`;
-  // A worker that has failed still lists its transaction.
+  // Also check that the applier runs, because a failed worker still shows its last transaction.
   const isApplying = await readLagSeconds(session) !== undefined &&
     (await readBacklog(session)).isApplying;
   return isApplying ? "relay log: applying received transactions" : undefined;
@@ -97,7 +100,7 @@ export async function readApplierError(session: Session): Promise<string | undef
   const [row] = await session.query(
     `SELECT CHANNEL_NAME channel, LAST_ERROR_NUMBER number, LAST_ERROR_MESSAGE message
        FROM performance_schema.replication_applier_status_by_worker
-      WHERE ${CHANNELS} AND LAST_ERROR_NUMBER <> 0 LIMIT 1`,
+      WHERE ${IS_GROUP_CHANNEL_SQL} AND LAST_ERROR_NUMBER <> 0 LIMIT 1`,
   );
   return row === undefined ? undefined : `${row.channel}: error ${row.number}: ${row.message}`;
 }

@@ -3,7 +3,7 @@
 
 import { parseGtidSet, unionGtidSets } from "./gtid.ts";
 
-/** `source` is a UUID, or UUID:tag. */
+/** One GTID. `source` is a UUID, or `UUID:tag` for a tagged GTID. */
 export type Gtid = { readonly source: string; readonly number: bigint };
 
 type Range = { first: bigint; last: bigint };
@@ -11,7 +11,9 @@ type Range = { first: bigint; last: bigint };
 export const formatGtid = ({ number, source }: Gtid): string => `${source}:${number}`;
 
 export class GtidSet {
-  /** The ranges of each source, sorted. They neither overlap nor adjoin. */
+  /**
+   * The sorted ranges of transaction numbers for each source UUID. They never overlap or adjoin.
+   */
   readonly #ranges = new Map<string, Range[]>();
 
   /** @throws if the text is not a GTID set */
@@ -33,7 +35,7 @@ export class GtidSet {
 
   has({ number, source }: Gtid): boolean {
     const ranges = this.#ranges.get(source) ?? [];
-    const range = ranges[firstEndingAtOrAfter(ranges, number)];
+    const range = ranges[findRangeEndingAtOrAfter(ranges, number)];
     return range !== undefined && range.first <= number;
   }
 
@@ -58,7 +60,7 @@ export class GtidSet {
       const taken = other.#ranges.get(source) ?? [];
       for (const { first, last } of ranges) {
         let next = first;
-        for (let index = firstEndingAtOrAfter(taken, first); next <= last; index++) {
+        for (let index = findRangeEndingAtOrAfter(taken, first); next <= last; index++) {
           const range = taken[index];
           const end = range === undefined || range.first > last ? last : range.first - 1n;
           if (end >= next) result.#addRange(source, { first: next, last: end });
@@ -80,7 +82,7 @@ export class GtidSet {
   #addRange(source: string, { first, last }: Range): void {
     const ranges = this.#ranges.get(source) ?? [];
     this.#ranges.set(source, ranges);
-    const from = firstEndingAtOrAfter(ranges, first - 1n);
+    const from = findRangeEndingAtOrAfter(ranges, first - 1n);
     const merged = { first, last };
     let to = from;
     for (let range = ranges[to]; range && range.first <= last + 1n; range = ranges[++to]) {
@@ -91,7 +93,7 @@ export class GtidSet {
   }
 }
 
-function firstEndingAtOrAfter(ranges: readonly Range[], number: bigint): number {
+function findRangeEndingAtOrAfter(ranges: readonly Range[], number: bigint): number {
   let low = 0;
   let high = ranges.length;
   while (low < high) {

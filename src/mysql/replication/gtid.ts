@@ -1,6 +1,7 @@
 // Pure: parses and merges GTID sets as text, including tags (`uuid:1-5:tag:1-3`, from MySQL 8.3).
-// The agent's decisions let a server compare sets (GTID_SUBTRACT, GTID_SUBSET). The archive must be
-// readable without a server, and uses gtid-set.ts.
+// This module does not compare sets. The agent's decisions have a server compare them, with
+// GTID_SUBTRACT and GTID_SUBSET. Code that reads the binary log archive has no server, and compares
+// them with gtid-set.ts.
 
 export type GtidInterval = {
   readonly source: string;
@@ -93,7 +94,7 @@ export function filterGtidsBySource(set: string, source: string): string {
   return normaliseGtidSet(set).split(",").filter((part) => part.startsWith(`${source}:`)).join(",");
 }
 
-/** Shortens a set to its first three sources, for messages. */
+/** Shortens a GTID set to its first three source UUIDs, for use in messages. */
 export function describeGtidSet(text: string): string {
   const parts = normaliseGtidSet(text).split(",").filter((part) => part !== "");
   if (parts.length === 0) return "(empty)";

@@ -1,6 +1,9 @@
 // Pure: orders Group Replication view IDs. The agents and the operator must use the same order.
 
-/** Parses `timestamp:counter`. Only the counter is monotonic. Undefined outside a group. */
+/**
+ * Parses a view ID of the form `timestamp:counter`. Only the counter is monotonic. Returns
+ * undefined for other text, such as the empty ID of a server outside a group.
+ */
 function parseViewId(viewId: string): readonly [bigint, bigint] | undefined {
   const match = /^(\d+):(\d+)$/.exec(viewId);
   return match === null ? undefined : [BigInt(match[1] ?? 0), BigInt(match[2] ?? 0)];

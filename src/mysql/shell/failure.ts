@@ -1,10 +1,11 @@
 // Pure: classifies a failed run of MySQL Shell by what the caller can do about it.
 //
-// The error number decides, not its prefix or text (the same error appears as "MYSQLSH 51155" and
-// as "MySQL Error 51155"), except for the few AdminAPI errors that have no number. Numbers
-// 2000-2999 come from the client library, others below 10000 from the server, and those from 51000
-// from the AdminAPI. A failure never proves that there is no cluster: only facts read with SQL
-// decide that.
+// Errors are classified by number, because the prefix varies: the same error appears as "MYSQLSH
+// 51155" and as "MySQL Error 51155". The few AdminAPI errors without a number are classified by
+// text. Numbers 2000-2999 come from the client library, other numbers below 10000 from the server,
+// and numbers from 51000 from the AdminAPI.
+//
+// A failure never proves that there is no cluster. The agent decides that only from SQL queries.
 
 import type { ExecResult } from "../exec.ts";
 import { parseShellOutput, type ShellOutput } from "./output.ts";
@@ -24,7 +25,7 @@ export type ShellFailure = {
   readonly message: string;
 };
 
-const ERROR_CODES: Readonly<
+const ERROR_CODES_BY_KIND: Readonly<
   Record<Exclude<ShellFailureKind, "usage" | "other">, readonly number[]>
 > = {
   alreadyMember: [51301, 51305, 51306],
@@ -34,8 +35,9 @@ const ERROR_CODES: Readonly<
   denied: [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3118],
 };
 
-// Texts of errors without a number; each is in a recorded transcript or in the Shell's source.
-const ERROR_TEXTS: readonly [RegExp, ShellFailureKind][] = [
+// Classifies the errors that have no number. Each text was taken from recorded MySQL Shell output
+// or from MySQL Shell's source code.
+const KIND_BY_ERROR_TEXT: readonly [RegExp, ShellFailureKind][] = [
   [/is already part of this InnoDB Cluster|already belongs to an InnoDB cluster/i, "alreadyMember"],
   [/^Unsupported server version|Instance check failed/, "incompatible"],
   [/has asynchronous replication configured|topology type .* does not match/, "incompatible"],
@@ -45,7 +47,8 @@ const ERROR_TEXTS: readonly [RegExp, ShellFailureKind][] = [
   [/unknown option --|is the last member of the cluster|is in Multi-Primary mode/, "usage"],
 ];
 /**
- * Error 2026 of a server that died during the TLS handshake, which says nothing about certificates.
+ * Matches TLS error 2026 when the server died during the handshake. In that case the error does not
+ * mean that the certificates are wrong.
  */
 const HANDSHAKE_INTERRUPTED = /error:00000000:|unexpected eof while reading/;
 const LABEL_IN_USE = /^Instance '(.+)' is already using label /;
@@ -69,31 +72,35 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
   // another instance, a retry cannot help.
   const owner = LABEL_IN_USE.exec(message)?.[1];
   const kind = owner === undefined
-    ? kindOf(result, code, message)
+    ? classifyFailure(result, code, message)
     : owner === target
     ? "alreadyMember"
     : "incompatible";
   return { kind, ...known, message };
 }
 
-function kindOf(result: ExecResult, code: number | undefined, text: string): ShellFailureKind {
-  if (result.signal !== null || result.timedOut) return "other"; // its effect is unknown
+function classifyFailure(
+  result: ExecResult,
+  code: number | undefined,
+  text: string,
+): ShellFailureKind {
+  if (result.signal !== null || result.timedOut) return "other"; // an interrupted call has an unknown effect
   if (result.code === 10) return "usage";
   if (code === 2026 && HANDSHAKE_INTERRUPTED.test(text)) return "unreachable";
   if (code === undefined) {
-    return ERROR_TEXTS.find(([pattern]) => pattern.test(text))?.[1] ?? "other";
+    return KIND_BY_ERROR_TEXT.find(([pattern]) => pattern.test(text))?.[1] ?? "other";
   }
-  const kinds = Object.keys(ERROR_CODES) as (keyof typeof ERROR_CODES)[];
-  return kinds.find((kind) => ERROR_CODES[kind].includes(code)) ?? "other";
+  const kinds = Object.keys(ERROR_CODES_BY_KIND) as (keyof typeof ERROR_CODES_BY_KIND)[];
+  return kinds.find((kind) => ERROR_CODES_BY_KIND[kind].includes(code)) ?? "other";
 }
 
-// Causes that MySQL Shell prints before its final error, which does not repeat them. A list of
-// tables may follow as a separate message.
-const REASON =
+// Matches messages that explain a failure. MySQL Shell prints them before its final error, which
+// omits the cause. A list of tables may follow as a separate message.
+const FAILURE_CAUSE_PATTERN =
   /do not have a Primary Key or equivalent column:|^Found unexpected replication channel/;
 
-function reasonFor({ messages }: ShellOutput): string {
-  const at = messages.findIndex(({ text }) => REASON.test(text));
+function describeFailureCause({ messages }: ShellOutput): string {
+  const at = messages.findIndex(({ text }) => FAILURE_CAUSE_PATTERN.test(text));
   if (at < 0) return "";
   const texts = messages.slice(at, at + 2).map(({ text }) => text.trim());
   return ` (${texts[0]?.endsWith(":") ? texts.join(" ") : texts[0]})`;
@@ -108,6 +115,6 @@ function lastError(output: ShellOutput, result: ExecResult): { code?: number; me
     return { message: seen === "" ? `ended with ${how}` : `ended with ${how}: ${seen}` };
   }
   const match = ERROR_LINE.exec(last.text);
-  const message = `${match?.[2] ?? last.text}${reasonFor(output)}`;
+  const message = `${match?.[2] ?? last.text}${describeFailureCause(output)}`;
   return match?.[1] === undefined ? { message } : { code: Number(match[1]), message };
 }

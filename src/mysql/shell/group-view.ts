@@ -1,6 +1,6 @@
-// Pure: parses the needed parts of `cluster status`, the AdminAPI's view of each instance in its
-// metadata. Unknown states are passed on, and callers treat them as unhealthy. A missing or invalid
-// result means that the call must be repeated, never that there is no cluster.
+// Pure: parses the result of MySQL Shell's `cluster status`, which describes each instance in the
+// AdminAPI's metadata. Unknown states are passed on, and callers treat them as unhealthy. A missing
+// or invalid result means that the call must be repeated, never that there is no cluster.
 
 import { z } from "zod";
 import type { ShellOutput } from "./output.ts";
@@ -31,17 +31,18 @@ export type GroupViewMember = z.infer<typeof memberSchema>;
 
 export type GroupView = {
   readonly clusterName: string;
-  /**
-   * OK, OK_PARTIAL, OK_NO_TOLERANCE, OK_NO_TOLERANCE_PARTIAL, NO_QUORUM, ERROR, FENCED_WRITES, …
-   */
+  /** The cluster's status, such as OK, OK_PARTIAL, OK_NO_TOLERANCE, NO_QUORUM or ERROR. */
   readonly status: string;
   readonly statusText: string;
   readonly multiPrimary: boolean;
-  /** `host:port`; undefined in multi-primary and when the AdminAPI does not know it. */
+  /**
+   * The primary's `host:port`. Undefined in multi-primary mode, or if the AdminAPI does not know
+   * it.
+   */
   readonly primary?: string;
-  /** Sorted by address. */
+  /** The cluster's instances, sorted by address. */
   readonly members: readonly GroupViewMember[];
-  /** The member whose view this is. */
+  /** The address of the member from which MySQL Shell read this status. */
   readonly source: string;
 };
 

@@ -1,7 +1,7 @@
-// Pure: parses the output of MySQL Shell with --json=raw, one JSON object per line. An object whose
-// key is a message kind is a message; any other object is the result. "status" is both a message
-// kind and a result field of `dba check-instance-configuration`. Error messages also occur in
-// successful runs, so only the exit code shows a failure.
+// Pure: parses the output of MySQL Shell with --json=raw, which is one JSON object per line. An
+// object with a key such as "info" or "error" is a message. Any other object is the call's result.
+// The key "status" is ambiguous, because the result of `dba check-instance-configuration` has it
+// too. Successful runs can also print error messages, so only the exit code shows a failure.
 
 import { parseJson } from "../../base/json.ts";
 
@@ -12,13 +12,13 @@ export type ShellMessage = {
 
 export type ShellOutput = {
   readonly messages: readonly ShellMessage[];
-  /** The last object that is not a message. */
+  /** The call's result: the last JSON object in the output that is not a message. */
   readonly result?: Readonly<Record<string, unknown>>;
   /** Lines that are not JSON objects, kept for diagnosis. */
   readonly rest: readonly string[];
 };
 
-const KINDS = ["info", "note", "warning", "error", "status", "prompt"] as const;
+const MESSAGE_KINDS = ["info", "note", "warning", "error", "status", "prompt"] as const;
 
 export function parseShellOutput(stdout: string): ShellOutput {
   const messages: ShellMessage[] = [];
@@ -39,7 +39,7 @@ export function parseShellOutput(stdout: string): ShellOutput {
 }
 
 function messageOf(object: Record<string, unknown>): ShellMessage | undefined {
-  const kind = KINDS.find((word) => typeof object[word] === "string");
+  const kind = MESSAGE_KINDS.find((word) => typeof object[word] === "string");
   if (kind === undefined) return undefined;
   const text = String(object[kind]);
   const alone = Object.keys(object).length === 1 || kind === "prompt" || "exceptionInfo" in object;

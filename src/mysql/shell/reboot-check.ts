@@ -7,10 +7,10 @@ import type { Session } from "../session.ts";
 
 /** The maximum number of names in one message. */
 export const MAX_LISTED_NAMES = 10;
-/** The queries are slow on servers with many thousands of tables. */
+/** The timeout is long, because the queries are slow on servers with many thousands of tables. */
 const QUERY_TIMEOUT_MS = 60_000;
 
-const TABLES_SQL = `
+const TABLES_WITHOUT_KEY_SQL = `
   SELECT CONCAT(t.TABLE_SCHEMA, '.', t.TABLE_NAME) name FROM information_schema.TABLES t
    WHERE t.TABLE_TYPE = 'BASE TABLE'
      AND t.TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')
@@ -18,14 +18,17 @@ const TABLES_SQL = `
        WHERE s.TABLE_SCHEMA = t.TABLE_SCHEMA AND s.TABLE_NAME = t.TABLE_NAME AND s.NON_UNIQUE = 0
        GROUP BY s.INDEX_NAME HAVING SUM(s.NULLABLE = 'YES') = 0)
    ORDER BY 1 LIMIT ${MAX_LISTED_NAMES + 1}`;
-const CHANNELS_SQL = `
+const UNMANAGED_CHANNELS_SQL = `
   SELECT CHANNEL_NAME name FROM performance_schema.replication_connection_configuration
    WHERE CHANNEL_NAME NOT LIKE 'group\\_replication\\_%' AND CHANNEL_NAME NOT LIKE '\\_\\_mysql\\_innodb%' ORDER BY 1`;
 
-/** Returns one message per obstacle, with its remedy. @throws SqlError */
+/**
+ * Returns a message, with a remedy, for each problem that would block a reboot of the group.
+ * @throws SqlError
+ */
 export async function readRestartObstacles(session: Session): Promise<string[]> {
-  const tables = await readNames(session, TABLES_SQL);
-  const channels = await readNames(session, CHANNELS_SQL);
+  const tables = await readNames(session, TABLES_WITHOUT_KEY_SQL);
+  const channels = await readNames(session, UNMANAGED_CHANNELS_SQL);
   const [table = ""] = tables;
   return [
     ...tables.length === 0 ? [] : [
@@ -41,7 +44,7 @@ export async function readRestartObstacles(session: Session): Promise<string[]> 
   ];
 }
 
-/** Joins names for a message. Pass one more than the maximum to get "and more". */
+/** Joins up to MAX_LISTED_NAMES names with commas, and appends "and more" if there are others. */
 export function formatNames(names: readonly string[]): string {
   return names.slice(0, MAX_LISTED_NAMES).join(", ") +
     (names.length > MAX_LISTED_NAMES ? " and more" : "");

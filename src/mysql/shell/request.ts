@@ -1,9 +1,10 @@
 // Pure: the MySQL Shell calls that the agent can make, and their command lines. The calls are a
 // closed union, so that nothing else can be run and no user input becomes the name of an option.
 //
-// The password is only in the option file, which must be the first argument. Prompts are off. Every
-// free text is typed as `:str`, because MySQL Shell would otherwise read 123 or true as a number or
-// boolean. No positional argument begins with "-". ../README.md explains the options.
+// The password is passed only in the option file, which must be the first argument. Prompts are
+// off. Options with free text carry the type suffix `:str`, because MySQL Shell would otherwise
+// read "123" as a number and "true" as a boolean. No positional argument begins with "-".
+// ../README.md explains the options.
 
 import type { ExecRequest } from "../exec.ts";
 
@@ -17,7 +18,10 @@ export type CreateOptions = {
   readonly consistency?: string | undefined;
 };
 
-/** Every call of MySQL Shell. A `target` may or may not be the server that it connects to. */
+/**
+ * A call of MySQL Shell. `target` is the instance that the call changes, which need not be the
+ * server that MySQL Shell connects to.
+ */
 export type ShellCall =
   | { readonly type: "create-cluster"; readonly name: string; readonly options: CreateOptions }
   | {
@@ -26,14 +30,18 @@ export type ShellCall =
     readonly label: string;
     readonly method: RecoveryMethod;
     /**
-     * The value that create-cluster gave the first member. If unset, MySQL Shell's default applies.
+     * How often the new member tries to rejoin after an expulsion
+     * (group_replication_autorejoin_tries). If unset, MySQL Shell's default applies.
      */
     readonly autoRejoinTries?: number | undefined;
   }
   | {
     readonly type: "rejoin-instance";
     readonly target: Endpoint;
-    /** If unset, MySQL Shell chooses, and refuses to rejoin if transactions would be lost. */
+    /**
+     * The recovery method. If unset, MySQL Shell chooses one, and refuses the rejoin if
+     * transactions would be lost.
+     */
     readonly method?: RecoveryMethod | undefined;
   }
   | { readonly type: "remove-instance"; readonly target: Endpoint; readonly force: boolean }
@@ -43,11 +51,13 @@ export type ShellCall =
     readonly runningTransactionsTimeoutSeconds: number;
   }
   /**
-   * Labels a member with its Pod's name. create-cluster labels the first member with its address.
+   * Sets a member's AdminAPI label to its Pod's name. The first member needs this, because
+   * create-cluster labels it with its address.
    */
   | { readonly type: "set-label"; readonly target: Endpoint; readonly label: string }
   /**
-   * `seed` must have all transactions. MySQL Shell rejects any other seed unless `force` is set.
+   * Reboots the group after a complete outage, starting with the member `seed`. Unless `force` is
+   * set, MySQL Shell rejects a seed that lacks any of the other members' transactions.
    */
   | {
     readonly type: "reboot-cluster";
@@ -62,7 +72,9 @@ export type ShellCallType = ShellCall["type"];
 /** The paths that a run of MySQL Shell needs. */
 export type ShellPaths = {
   readonly file: string;
-  /** Option file with [client] user and password; 0600 on a memory volume. */
+  /**
+   * The option file with the user and password. It has mode 0600 and is on a memory-backed volume.
+   */
   readonly optionFile: string;
   /** Writable folder for the Shell's log and configuration. */
   readonly workDirectory: string;
@@ -72,9 +84,9 @@ export type ShellPaths = {
 
 const MINUTE_MS = 60_000;
 
-// Adding or rejoining may clone the entire database, so their timeouts only catch a hung run. The
-// agent follows the clone's progress with SQL.
-const TIMEOUT_MS: Record<ShellCallType, number> = {
+// add-instance and rejoin-instance may clone the entire database, so their timeouts are long and
+// only catch a hung run. The agent follows the clone's progress with SQL.
+const TIMEOUT_MS_BY_CALL: Record<ShellCallType, number> = {
   "create-cluster": 5 * MINUTE_MS,
   "add-instance": 24 * 60 * MINUTE_MS,
   "rejoin-instance": 24 * 60 * MINUTE_MS,
@@ -112,12 +124,12 @@ export function shellRequest(
     ],
     env: shellEnvironment(paths),
     cwd: paths.workDirectory,
-    timeoutMs: TIMEOUT_MS[call.type],
+    timeoutMs: TIMEOUT_MS_BY_CALL[call.type],
     killAfterMs: 2 * MINUTE_MS,
   };
 }
 
-/** A member that loses the majority disconnects its clients by itself, even without an agent. */
+/** Makes a member that drops out of the group disconnect its clients, even if its agent is down. */
 const EXIT_STATE_ACTION = "--exitStateAction=OFFLINE_MODE";
 
 function callArguments(call: ShellCall): string[] {
@@ -127,7 +139,7 @@ function callArguments(call: ShellCall): string[] {
         "dba",
         "create-cluster",
         validateClusterName(call.name),
-        ...createOptions(call.options),
+        ...createClusterArguments(call.options),
       ];
     case "add-instance":
       return [
@@ -136,7 +148,7 @@ function callArguments(call: ShellCall): string[] {
         address(call.target),
         `--recoveryMethod=${call.method}`,
         "--recoveryProgress=0",
-        `--label:str=${escaped(call.label)}`,
+        `--label:str=${escapeOptionValue(call.label)}`,
         EXIT_STATE_ACTION,
         ...(call.autoRejoinTries === undefined
           ? []
@@ -180,20 +192,21 @@ function callArguments(call: ShellCall): string[] {
   }
 }
 
-function createOptions(options: CreateOptions): string[] {
+function createClusterArguments(options: CreateOptions): string[] {
   return [
     "--communicationStack=MYSQL",
-    // Every transaction since the beginning is in the binary logs: an empty member needs no clone.
+    // Declares that the binary logs hold every transaction, so an empty member can join without a
+    // clone.
     "--gtidSetIsComplete=true",
-    // The agent starts Group Replication itself: an automatic start that finds no group blocks for
-    // 60 s.
+    // The agent starts Group Replication itself, because a start at boot blocks for 60 s if it
+    // finds no group.
     "--manualStartOnBoot=true",
     EXIT_STATE_ACTION,
     `--expelTimeout=${options.expelTimeoutSeconds}`,
     `--autoRejoinTries=${options.autoRejoinTries}`,
     ...(options.consistency === undefined
       ? []
-      : [`--consistency:str=${escaped(options.consistency)}`]),
+      : [`--consistency:str=${escapeOptionValue(options.consistency)}`]),
     ...(options.multiPrimary ? ["--multiPrimary=true", "--force=true"] : []),
   ];
 }
@@ -226,8 +239,9 @@ function validateClusterName(name: string): string {
   throw new Error(`Cannot create cluster ${JSON.stringify(name)}: not a name MySQL Shell accepts`);
 }
 
-// A positional argument cannot be typed, so MySQL Shell would read 123, true or null as such a
-// value. The name of a StatefulSet's Pod is never ambiguous.
+// Accepts only the name of a StatefulSet's Pod. The label is a positional argument, which cannot
+// carry the suffix `:str`. MySQL Shell would read a label such as "123", "true" or "null" as a
+// number, boolean or null.
 function validateLabel(label: string): string {
   if (/^[a-z][-a-z0-9.]*-\d+$/.test(label)) return label;
   throw new Error(
@@ -237,7 +251,7 @@ function validateLabel(label: string): string {
   );
 }
 
-// MySQL Shell unescapes these characters in every string value.
-function escaped(text: string): string {
+// Escapes the characters that MySQL Shell treats specially in a string value.
+function escapeOptionValue(text: string): string {
   return text.replace(/[\\"',=]/g, "\\$&");
 }

@@ -1,6 +1,6 @@
-// Runs MySQL Shell calls, one at a time, and parses their output. The caller decides when a call is
-// allowed, and holds the Lease. A successful call does not prove the member's state, so the caller
-// checks that with SQL afterwards.
+// Runs MySQL Shell calls, one at a time, and parses their output. The caller must decide whether a
+// call is allowed, and must hold the Lease that serialises changes to the group. A successful call
+// does not prove the member's state, so the caller checks the state with SQL afterwards.
 
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -30,7 +30,7 @@ export type ShellOptions = {
   readonly seconds: Histogram;
 };
 
-const LOGGED_OUTPUT_LINES = 20;
+const MAX_LOGGED_OUTPUT_LINES = 20;
 
 /** Runs the MySQL Shell calls of one agent in sequence. */
 export class Shell {
@@ -78,7 +78,9 @@ export class Shell {
       kind: failure.kind,
       code: failure.code,
       err: failure.message,
-      said: run.output.messages.slice(-LOGGED_OUTPUT_LINES).map((line) => redact(line.text.trim())),
+      said: run.output.messages.slice(-MAX_LOGGED_OUTPUT_LINES).map((line) =>
+        redact(line.text.trim())
+      ),
       stderr: run.result.stderr.slice(-2000),
     });
   }

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import {
-  decideRunningEvents,
+  decideEnabledEvents,
   type EventVersion,
 } from "../../../src/backup/create/copied-events.ts";
 
@@ -37,7 +37,7 @@ t.test("an event runs in the copy if it ran at the copy's point in time", async 
     ["it came by replication and was never enabled", replicated(1), 1, replicated(1), false],
   ];
   for (const [name, before, copiedAt, after, runs] of rows) {
-    const running = decideRunningEvents({ before, after, copy: replicated(copiedAt) });
+    const running = decideEnabledEvents({ before, after, copy: replicated(copiedAt) });
     t.strictSame(running, runs ? ["shop.e"] : [], name);
   }
 });

@@ -1,15 +1,15 @@
 // Whose data is copied, as a table of situations.
 
 import t from "tap";
-import { chooseDonor, type GroupRow } from "../../../src/backup/create/donor.ts";
+import { chooseDonor, type GroupMemberRow } from "../../../src/backup/create/donor.ts";
 
-const row = (host: string, changes: Partial<GroupRow> = {}): GroupRow => (
+const row = (host: string, changes: Partial<GroupMemberRow> = {}): GroupMemberRow => (
   { host, port: 3306, state: "ONLINE", role: "SECONDARY", version: "9.7.4", ...changes }
 );
 const primary = row("main-0", { role: "PRIMARY" });
 
 t.test("chooseDonor()", async (t) => {
-  const rows: [string, GroupRow[], string | RegExp][] = [
+  const rows: [string, GroupMemberRow[], string | RegExp][] = [
     ["a secondary before the primary", [primary, row("main-1")], "main-1"],
     ["the primary when it is alone", [primary], "main-0"],
     [

@@ -3,8 +3,8 @@
 import t from "tap";
 import type { ArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
 import {
+  markIfSuperseded,
   readSameNameEpochs,
-  withSuccessors,
 } from "../../../src/backup/point-in-time/recreated-clusters.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { putRecord } from "../../../src/objectstore/records.ts";
@@ -37,6 +37,6 @@ for (const [name, { gtids, root, start }, expected] of rows) {
     await put("e-0/alive", { until: "2026-01-03T00:00:00Z", gtids, log, bytes: 0 });
     const namesakes = await readSameNameEpochs(store, ROOT, signal);
     const backup = { root: ROOT, gtidExecuted: `${UUID}:1-10` };
-    t.equal(withSuccessors(index, namesakes, backup).isSuperseded, expected);
+    t.equal(markIfSuperseded(index, namesakes, backup).isSuperseded, expected);
   });
 }

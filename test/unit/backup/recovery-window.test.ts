@@ -4,7 +4,7 @@
 import t from "tap";
 import type { Checkpoint } from "../../../src/api/backup/log-archive.ts";
 import type { ArchiveIndex, IndexedLog } from "../../../src/backup/point-in-time/archive-index.ts";
-import { deriveWindow } from "../../../src/backup/offline/recovery-window.ts";
+import { deriveRecoveryWindow } from "../../../src/backup/offline/recovery-window.ts";
 import { RecoveryChain } from "../../../src/backup/point-in-time/recovery-chain.ts";
 import { buildLog, UUID } from "./binlog-builder.ts";
 
@@ -86,7 +86,7 @@ function refusalOf(
 /** Checks the promise against RecoveryChain, and describes the window in seconds. */
 function judge(archive: Archive): { window: string; refusals: string[] } {
   const built = build(archive);
-  const { earliest, latest, limit, unconfirmedLatest } = deriveWindow(built.index, BACKUP);
+  const { earliest, latest, limit, unconfirmedLatest } = deriveRecoveryWindow(built.index, BACKUP);
   const [from, to] = [Date.parse(earliest), Date.parse(latest ?? "")];
   const times = latest === undefined ? [] : [from, Math.round((from + to) / 2), to];
   const unconfirmed = unconfirmedLatest && `perhaps ${Date.parse(unconfirmedLatest) / 1000}`;

@@ -38,7 +38,12 @@ t.test("parseOptionFile() names the line that has no effect", (t) => {
     ["[mysqld]\nmax_connections 500", 2, /write NAME or NAME=VALUE/, true],
     ["[mysqld]\n=5", 2, /write NAME or NAME=VALUE/, true],
     ["[mysqld]\ninit_connect='M\uFFFDller'", 2, /not UTF-8/, true],
-    ["[mysqld]\n!includedir /etc/mysql/conf.d/", 2, /put their settings here/, false],
+    [
+      "[mysqld]\n!includedir /etc/mysql/conf.d/",
+      2,
+      /copy the settings of the included file/,
+      false,
+    ],
   ];
   for (const [text, line, message, fatal] of cases) {
     const { remarks } = parseOptionFile(text, "9.7");
