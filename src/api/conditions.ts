@@ -1,7 +1,7 @@
 // Condition types and reasons of every kind, and the helpers that set and read conditions. Pure.
 //
-// Reasons appear in `kubectl get` and in alerts, so they are part of the API: never rename one, and
-// use only those listed here. The reference pages are generated from these tables.
+// Reasons appear in `kubectl get` and in alerts, so they are part of the API. Never rename one, and
+// use only those listed here. The reference pages are generated from the lists in this file.
 
 import { z } from "zod";
 import { formatTime } from "../base/clock.ts";
@@ -19,9 +19,11 @@ export const CONDITION_TYPES = {
   Degraded: "a member is missing or impaired; the message also lists all warnings",
   Upgradeable: "spec.version can be changed now",
   Applied: "the entire spec is in effect on the members",
-  Archiving: "the binary log archive is current, and a backup exists to replay it from",
-  Reconciling: "for deployment tools: the operator is still working towards the spec",
-  Stalled: "for deployment tools: the spec is rejected, or an administrator must decide",
+  Archiving: "the binary log archive is up to date, and a backup exists on which the logs can be " +
+    "replayed",
+  Reconciling: "the operator is still applying the spec (read by deployment tools)",
+  Stalled: "the spec is rejected, or an administrator must make a decision (read by deployment " +
+    "tools)",
 } as const;
 
 export type ConditionType = keyof typeof CONDITION_TYPES;
@@ -31,21 +33,23 @@ export const BACKUP_CONDITION_TYPES = {
   Running: "the backup is in progress",
   Complete: "the backup is stored and, if physical, verified",
   Failed: "the backup failed and is not retried",
-  Reconciling: "for deployment tools: neither complete nor failed",
-  Stalled: "for deployment tools: failed",
+  Reconciling: "the operation has neither completed nor failed yet (read by deployment tools)",
+  Stalled: "the operation has failed (read by deployment tools)",
 } as const;
 
 export type BackupConditionType = keyof typeof BACKUP_CONDITION_TYPES;
 
 /** The condition types of a BackupSchedule. */
 export const SCHEDULE_CONDITION_TYPES = {
-  Healthy:
-    "the last due backup is complete, pruning does not fail, and a storage mismatch does not " +
-    "leave the archive without a backup",
+  Healthy: "the last due backup is complete, and deleting expired backups does not fail; False " +
+    "also if the binary log archive lacks a backup because the schedule uses another " +
+    "storage",
   Verified: "the last restore test (drill) passed, including any binary log replay",
   Pruned: "no deletion of an expired backup is failing or deferred",
-  MatchesArchive: "the backups use the archive's storage, and the archive is encrypted if they are",
-  Stalled: "for deployment tools: the spec is rejected",
+  MatchesArchive:
+    "the backups are in the same storage as the binary log archive; if the backups are " +
+    "encrypted, so is the archive",
+  Stalled: "the spec is rejected (read by deployment tools)",
 } as const;
 
 export type ScheduleConditionType = keyof typeof SCHEDULE_CONDITION_TYPES;
@@ -77,7 +81,8 @@ const conditionSchema = (types: object) =>
       "Human-readable details, with any remedy.",
     ),
     lastTransitionTime: timestamp("When the status last changed."),
-    observedGeneration: z.int().describe("The metadata.generation that it refers to.").optional(),
+    observedGeneration: z.int().describe("The metadata.generation that the condition refers to.")
+      .optional(),
   }).describe("One status condition.");
 
 export type Condition = z.infer<ReturnType<typeof conditionSchema>>;
@@ -113,10 +118,14 @@ const OPERATOR_REASONS = {
   NoReport: "no agent has reported yet, or the reports are stale",
   PodPending: "a Pod cannot be scheduled or started",
   PodOutdated:
-    "a Pod that does not start has an outdated spec; the message says whether it will be recreated",
+    "a Pod fails to start and was created from an outdated spec; the message says whether " +
+    "the Pod will be recreated",
   InvalidSpec: "the spec is invalid, so nothing was changed",
-  ChangeRefused: "a running Cluster does not support this change; the message gives an alternative",
-  ResourceExists: "an object with a required name exists and is not owned by this Cluster",
+  ChangeRefused:
+    "this spec change cannot be made on a running Cluster; the message gives an alternative",
+  ResourceExists:
+    "an object that the operator must create already exists and is not owned by this " +
+    "Cluster",
   ReferenceMissing: "a referenced Secret, ConfigMap or key does not exist",
   InvalidConfig: "mysqld would not start with the my.cnf in spec.config",
   SettingIgnored: "a server setting in the spec or my.cnf is ignored",
@@ -134,15 +143,15 @@ const OPERATOR_REASONS = {
   Archived: "point-in-time recovery is possible; status.recoveryWindow has the times",
   NoArchive: "spec.archive is not set",
   ArchiveUnconfirmed:
-    "the primary's agent has not reported a recovery window: it just started, or is an older " +
-    "version",
-  NoBackup:
-    "binary logs are archived, but their storage has no backup to replay them from; create a " +
-    "Backup there",
+    "the primary's agent has not reported a recovery window, because the agent has just " +
+    "started or is an older version",
+  NoBackup: "binary logs are archived, but there is no backup to replay them on; create a Backup " +
+    "in the same storage",
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
   RestartObstacle: "a reboot from complete outage with MySQL Shell would fail",
   UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
-  EvenMembers: "an even member count tolerates no more failures than the odd count below it",
+  EvenMembers:
+    "the number of members is even, which tolerates no more failures than one member fewer",
   SingleMember: "a single member tolerates no failure",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
   MixedVersions: "the members run different versions",
@@ -170,8 +179,8 @@ export type BackupReason = keyof typeof BACKUP_REASONS;
 /** Every reason that a condition of a Restore can have, with its meaning. */
 export const RESTORE_REASONS = {
   ClusterNotReady:
-    "the Cluster is missing, is paused, has no ONLINE member for a dump, or does not start " +
-    "on the restored data",
+    "the Cluster is missing or paused, has no ONLINE member to load a dump into, or does " +
+    "not start on the restored data",
   BackupsDisabled: "the operator is installed without its Backup CRD",
   BackupNotReady: "the Backup does not exist, or is not complete yet",
   ReferenceMissing: "a Secret, volume claim or key that the Backup references does not exist",
@@ -195,16 +204,21 @@ export const SCHEDULE_REASONS = {
   BackupsDisabled: "the operator is installed without its Backup CRD",
   Suspended: "spec.suspend is set",
   InvalidSpec: "the spec is invalid",
-  DrillPassed: "the restore test passed; the message gives the time that any replay reached",
+  DrillPassed:
+    "the restore test passed; if it replayed binary logs, the message gives the time that " +
+    "it reached",
   DrillFailed: "the restore test or its binary log replay failed",
   NoDrill: "spec.drill is not set, or no restore test has been due yet",
   AsExpected: "nothing to report",
-  HistoryKept: "backups from an earlier epoch are kept beyond spec.retention for a limited time",
+  HistoryKept:
+    "backups from before a Restore, a recovery plan or the Cluster's re-creation are kept " +
+    "for 30 days, even if they have expired",
   RemovalDeferred: "the deletion of expired backups is postponed",
   RemovalFailed: "deleting an expired backup failed and is retried",
   NoArchive: "the Cluster has no spec.archive, or the backups are dumps",
   ArchiveElsewhere:
-    "the archive is in another storage, so point-in-time recovery cannot start from these backups",
+    "the binary log archive is in another storage, so point-in-time recovery cannot start " +
+    "from these backups",
   ArchiveNotEncrypted: "the backups are encrypted, and the archived binary logs are not",
 } as const;
 

@@ -71,7 +71,8 @@ const clusterColumns: readonly Column[] = [
     ),
     priority: 1,
   },
-  // Strings, because kubectl shows a date as an age, and these are copied into until.time.
+  // The next two columns have the type "string", so that users can copy the times into
+  // `until.time`. kubectl would show a "date" column as an age.
   {
     ...column("Earliest", ".status.recoveryWindow.earliest", "The earliest restorable time."),
     priority: 1,
@@ -131,7 +132,7 @@ const scheduleColumns: readonly Column[] = [
   ),
   { ...column("Last good", ".status.lastComplete", "Age of the newest backup."), type: "date" },
   {
-    ...column("Verified", ".status.lastVerified", "Age of the last passed restore test."),
+    ...column("Verified", ".status.lastVerified", "Time since the last successful restore test."),
     type: "date",
   },
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
@@ -168,7 +169,9 @@ const restoreDefinition: Definition = {
   status: restoreStatusSchema,
 };
 
-/** Every kind of the group, in the order in which the files are generated. */
+/**
+ * The definitions of all four custom resources, in the order in which the CRD files are generated.
+ */
 export const definitions: readonly Definition[] = [
   clusterDefinition,
   backupDefinition,

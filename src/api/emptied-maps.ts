@@ -1,19 +1,28 @@
-// A server-side apply that removes a map's last entry stores null, and the same apply a second time
-// stores {}. Both must parse alike, or the second apply would cause another rolling restart.
+// Makes null and {} equivalent for the maps in a Cluster's spec that are copied to its Pods.
+//
+// When a server-side apply removes a map's last entry, the API server stores null. When the same
+// manifest is applied again, it stores {}. If the two values were parsed differently, the second
+// apply would cause another rolling restart.
 
-/** The maps in a Cluster's spec that are copied to its Pods, and where {} is the same as absent. */
-const POD_MAPS = new RegExp(
+/**
+ * Matches the paths of the spec's maps that are copied to the Pods, and for which {} means "not
+ * set".
+ */
+const POD_MAP_PATH_PATTERN = new RegExp(
   "^(nodeSelector|securityContext|podMetadata\\.(labels|annotations)|" +
     "resources\\.(server|agent)\\.(requests|limits)|affinity\\.\\w+Affinity)$",
 );
 
-/** Replaces null by {} in the POD_MAPS of a stored spec. */
-export function withEmptiedMaps(value: unknown, path: readonly string[] = []): unknown {
-  if (value === null && POD_MAPS.test(path.join("."))) return {};
+/**
+ * Replaces null with {} in maps such as `nodeSelector`. The API server stores an emptied map in
+ * either form, and the difference must not cause a rolling restart.
+ */
+export function replaceNullMapsWithEmpty(value: unknown, path: readonly string[] = []): unknown {
+  if (value === null && POD_MAP_PATH_PATTERN.test(path.join("."))) return {};
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   if (path.length >= 3) return value;
   const entries = Object.entries(value);
   return Object.fromEntries(
-    entries.map(([key, field]) => [key, withEmptiedMaps(field, [...path, key])]),
+    entries.map(([key, field]) => [key, replaceNullMapsWithEmpty(field, [...path, key])]),
   );
 }

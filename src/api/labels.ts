@@ -2,8 +2,8 @@
 //
 // A Pod's cluster label never changes. Agents write the role label, and only on a member that is
 // ONLINE in the majority partition. StatefulSets, Services and watches select by `selectorLabels`.
-// It must never gain a label that an upgrade would change, because a StatefulSet's selector is
-// immutable.
+// Never add a label to that set whose value an upgrade would change, because a StatefulSet's
+// selector is immutable.
 
 /** Name of the Cluster that an object belongs to. */
 export const CLUSTER_LABEL = "v1alpha1.mysql.oracle.com/cluster";
@@ -14,7 +14,7 @@ export const ROLE_LABEL = "v1alpha1.mysql.oracle.com/role";
 
 /** On a client Pod: the name of the Cluster that it may connect to despite spec.ipAllowlist. */
 export const CLIENT_LABEL = "mysql.oracle.com/client-of";
-/** On a Backup: the BackupSchedule that created it. The key is that of oracle/mysql-operator. */
+/** On a Backup: the BackupSchedule that created it. oracle/mysql-operator uses the same label. */
 export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
@@ -47,18 +47,21 @@ export const SET_PRIMARY_ANNOTATION = "mysql.oracle.com/set-primary";
  * primary's agent is upgraded next.
  */
 export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
-/** On a Cluster, set by the user to the same Pod as `set-primary`: skips the switchover checks. */
+/**
+ * On a Cluster, set by the user: skips the safety checks of a switchover. It must name the same Pod
+ * as the annotation "set-primary".
+ */
 export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
 /**
- * On a Cluster, set by the operator: the primary that a rolling restart evicts next. Its agent
- * answers in the `switchover` field of its report.
+ * On a Cluster, set by the operator: the primary that a rolling restart evicts next. That Pod's
+ * agent then reports whether a switchover is possible, in the `switchover` field of its report.
  */
 export const RESTART_NEXT_ANNOTATION = "mysql.oracle.com/restart-next";
 /** On a Cluster, written by the operator: the Restore for which its members are stopped. */
 export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
 /** On the first member's volume claim: hash of the `spec.initFrom` that was restored to it. */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
-/** On the primary Service: the group view ID at the last change of its selector. */
+/** On the primary Service: the Group Replication view ID at the last change of its selector. */
 export const PRIMARY_VIEW_ANNOTATION = "mysql.oracle.com/primary-view";
 /** On the agents' Lease: the action that the holder is performing. */
 export const ACTION_ANNOTATION = "mysql.oracle.com/action";

@@ -9,7 +9,10 @@
 // The first row sets the limit. The last assumes the domain cluster.local. MySQL account names do
 // not depend on N: `mysql_innodb_cluster_<server_id>` uses at most 31 of the 32 allowed characters.
 
-/** The longest Cluster name. test/unit/api/names.test.ts checks it against the table above. */
+/**
+ * The maximum length of a Cluster's name, which keeps all names and labels derived from it valid.
+ * test/unit/api/names.test.ts checks this.
+ */
 export const MAX_CLUSTER_NAME_LENGTH = 52;
 /** Service names are DNS-1035 labels: they start with a letter and have no dots. */
 export const CLUSTER_NAME_PATTERN = "^[a-z]([-a-z0-9]*[a-z0-9])?$";
@@ -95,18 +98,24 @@ const MAX_JOB_NAME_LENGTH = 63;
 
 type Named = { readonly name: string; readonly uid?: string | undefined };
 
-/** Appends `end` to the owner's name. A long name is truncated and made unique with the UID. */
+/**
+ * Builds a Job's name from its owner's name and the suffix `end`. If the result would be too long,
+ * the owner's name is truncated and part of the owner's UID is added.
+ */
 function jobName({ name, uid = "" }: Named, end: string): string {
   if (name.length + end.length <= MAX_JOB_NAME_LENGTH) return name + end;
   const short = `-${uid.slice(0, 8)}${end}`;
   return name.slice(0, MAX_JOB_NAME_LENGTH - short.length).replace(/[.-]+$/, "") + short;
 }
 
-/** The Job that takes a Backup. `number` counts up when a Job's result was lost. */
+/**
+ * The name of the Job that takes a Backup. `number` is 0 for the first Job. Another Job is created
+ * only if the result of the previous one was lost.
+ */
 export const backupJobName = (backup: Named, number: number): string =>
   jobName(backup, number === 0 ? "-backup" : `-backup-${number}`);
-/** The Job of a Restore. */
-export const loadJobName = (restore: Named): string => jobName(restore, "-load");
+/** The name of the Job that carries out a Restore. */
+export const restoreResourceJobName = (restore: Named): string => jobName(restore, "-load");
 /** The Job that deletes a Backup's data from the storage. */
 export const removalJobName = (backup: Named): string => jobName(backup, "-removal");
 
@@ -115,9 +124,9 @@ const digitsOf = (time: string): string => time.replace(/\D/g, "");
 /** The name of the Backup that a schedule creates for `time` (RFC 3339). */
 export const scheduledBackupName = (schedule: string, time: string): string =>
   `${schedule}-${digitsOf(time)}`;
-export const drillJobName = (schedule: Named, time: string): string =>
+export const restoreTestJobName = (schedule: Named, time: string): string =>
   jobName(schedule, `-drill-${digitsOf(time)}`);
-export const isDrill = (job: string): boolean => /-drill-\d+$/.test(job);
+export const isRestoreTestJobName = (job: string): boolean => /-drill-\d+$/.test(job);
 
 /** The ordinal at the end of a Pod's name, or undefined if it has none. */
 export function ordinalOf(pod: string): number | undefined {
@@ -125,7 +134,10 @@ export function ordinalOf(pod: string): number | undefined {
   return match === null ? undefined : Number(match[1]);
 }
 
-/** Returns `REPOSITORY:VERSION`. A digest in the repository moves after the tag. */
+/**
+ * Returns the image reference `REPOSITORY:VERSION`. If `repository` has a digest, it follows the
+ * tag.
+ */
 export function serverImage(repository: string, version: string): string {
   const [name, digest] = repository.split("@");
   return digest === undefined ? `${name}:${version}` : `${name}:${version}@${digest}`;

@@ -1,4 +1,5 @@
-// Controller owner references, the only proof that the operator may change an object. Pure.
+// Creates and checks controller owner references. The operator changes only objects that such a
+// reference marks as its own. Pure.
 
 import type { KubeObject, OwnerReference } from "../kube/object.ts";
 
@@ -18,7 +19,10 @@ export function controllerRef(owner: KubeObject): OwnerReference {
   };
 }
 
-/** Compares UIDs, so an object left by a deleted owner of the same name does not match. */
+/**
+ * True if `owner` is the controller of `object`. UIDs are compared, so an object left behind by a
+ * deleted owner of the same name does not match.
+ */
 export function isControlledBy(object: KubeObject, owner: KubeObject): boolean {
   const controller = object.metadata.ownerReferences?.find((reference) => reference.controller);
   return controller !== undefined && controller.uid === owner.metadata.uid;

@@ -49,7 +49,10 @@ function renderStep(step: PropertyKey): string {
   return typeof step === "number" ? `[${step}]` : `.${String(step)}`;
 }
 
-/** Treats null as absent, like the API server. Objects stored under an older schema may have it. */
+/**
+ * Removes null fields, as the API server does. An object stored under an older schema may have
+ * them.
+ */
 function dropNulls(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(dropNulls);
   if (typeof value !== "object" || value === null) return value ?? undefined;

@@ -36,6 +36,6 @@ export function quantityValue(quantity: string | number): number | undefined {
   const binary = BINARY.indexOf(suffix);
   if (binary >= 0) return Number(digits) * 1024 ** binary;
   const exponent = DECIMAL[suffix];
-  // Read as one decimal number, not multiplied: 1.1 and 1100m must be equal.
+  // Parse digits and exponent as one number. Multiplying could round, and 1100m must equal 1.1.
   return Number(digits + (exponent === undefined ? suffix : `e${exponent}`));
 }

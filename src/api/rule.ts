@@ -7,7 +7,7 @@
 import { z } from "zod";
 
 export type Rule<T> = {
-  /** CEL expression over `self`, defaults already filled in. */
+  /** The rule as a CEL expression. `self` is the value, with defaults already applied. */
   cel: string;
   /** The same rule in TypeScript. Returns true if the value is valid. */
   check: (value: T) => boolean;
@@ -22,7 +22,10 @@ export type Transition = Omit<Rule<never>, "check">;
 
 type CelRule = { rule: string; message: string; fieldPath?: string; reason?: string };
 
-/** Attaches the rules as CEL and as zod checks. Add descriptions and defaults to the result. */
+/**
+ * Attaches the rules to a schema, as CEL and as zod checks. Call describe() and default() on the
+ * returned schema.
+ */
 export function withRules<S extends z.ZodType>(
   schema: S,
   rules: readonly Rule<z.output<S>>[],
@@ -51,7 +54,10 @@ export function immutable(message: string, remedy: string): Transition {
 
 export type MapOptions = { maxEntries: number; maxLength: number; pattern?: string };
 
-/** A map of short strings, bounded so that rules over it stay cheap. */
+/**
+ * A map of strings with limited size, so that CEL rules on it stay within the API server's cost
+ * limit.
+ */
 export function stringMap(options: MapOptions) {
   const { maxEntries, maxLength, pattern } = options;
   const text = z.string().max(maxLength);

@@ -4,13 +4,13 @@
 // backups without their keys.
 
 import {
+  archiveRootOfBackup,
   type CatalogEntry,
   catalogFolder,
   catalogKey,
   logsFolder,
   type Marker,
   parseCatalogEntry,
-  rootOf,
 } from "../api/backup/log-archive.ts";
 import { listKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getText, putRecord } from "../objectstore/records.ts";
@@ -40,7 +40,7 @@ export async function registerBackup(
   signal: AbortSignal,
 ): Promise<void> {
   if (manifest.epoch === undefined) return;
-  const root = rootOf(folder);
+  const root = archiveRootOfBackup(folder);
   await syncCatalog({ store, root, key }, signal);
   const record: Marker = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
   await putRecord(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);

@@ -2,7 +2,7 @@
 // also deletes the archived logs that no remaining backup needs. The manifests are deleted first,
 // so that a partly removed backup is never mistaken for a complete one.
 
-import { rootOf } from "../api/backup/log-archive.ts";
+import { archiveRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteKeys, listKeys } from "../objectstore/object-store.ts";
 import { pruneLogs } from "./prune.ts";
@@ -25,7 +25,7 @@ export async function removeBackup(options: RemoveOptions, signal: AbortSignal):
     await deleteKeys(store, { keys, first: "/manifest.json" }, signal);
     await store.discardParts(path, signal);
     await store.delete(path, signal);
-    const root = rootOf(path);
+    const root = archiveRootOfBackup(path);
     const isDump = path.endsWith(".sql.gz") || root === path;
     const key = await readSealKey(options).catch(() => undefined); // the Secret may be gone
     const location = { root, store, key, clock, log };

@@ -12,17 +12,20 @@ type Term = NonNullable<
 type Selector = Term["labelSelector"];
 type SharedMetadata = Record<"labels" | "annotations", Record<string, string>>;
 
-/** Annotations that describe a member's ports, volumes and restarts. */
+/**
+ * Annotations with these prefixes are not copied from the members to other Pods, because they
+ * describe a member's ports, volumes and restarts.
+ */
 const MEMBER_ONLY_PREFIXES = [
   "prometheus.io/",
   "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes",
   "kubectl.kubernetes.io/",
 ];
 
-/** No controller sets this condition, so the Pod is never Ready. */
+/** A readiness gate that no controller ever satisfies, so a Pod that has it never becomes Ready. */
 const NEVER_READY = [{ conditionType: "mysql.oracle.com/member" }];
 
-/** The members' Pod spec without containers, volumes and the rules about other Pods. */
+/** The members' Pod spec without containers, volumes, Pod (anti-)affinity and topology spread. */
 export function basePodSpec(template: PodTemplateSpec): PodSpec {
   const {
     affinity: { nodeAffinity } = {},
@@ -35,7 +38,8 @@ export function basePodSpec(template: PodTemplateSpec): PodSpec {
   return {
     ...place,
     ...(nodeAffinity !== undefined && { affinity: { nodeAffinity } }),
-    // A user's Service or PodDisruptionBudget that selects by those labels must not count this Pod.
+    // This Pod shares the user's labels with the members. Keep it unready, so that a Service or
+    // PodDisruptionBudget that selects by those labels does not count it.
     ...(hasLabels && { readinessGates: NEVER_READY }),
     restartPolicy: "Never",
     containers: [],
@@ -43,9 +47,9 @@ export function basePodSpec(template: PodTemplateSpec): PodSpec {
 }
 
 /**
- * The labels and annotations of `spec.podMetadata`, which service meshes and policies read. Labels
- * used by the members' affinity or spread rules are omitted, or the scheduler would count this Pod
- * as a member.
+ * The labels and annotations of `spec.podMetadata` to copy to a Job Pod or the preflight Pod,
+ * because service meshes and policies read them. Labels used by the members' affinity or spread
+ * rules are omitted, or the scheduler would count that Pod as a member.
  */
 export function sharedMetadata({ metadata, spec }: PodTemplateSpec): SharedMetadata {
   const { podAffinity, podAntiAffinity } = spec.affinity ?? {};
@@ -69,8 +73,9 @@ export function sharedMetadata({ metadata, spec }: PodTemplateSpec): SharedMetad
 }
 
 /**
- * Affinity for the first Pod that mounts a member's claim, which decides where the volume is
- * provisioned. Pod affinity terms that may select the members are omitted, because none runs yet.
+ * The affinity for the first Pod that mounts a member's claim. That Pod's node decides where the
+ * volume is provisioned. Pod affinity terms that may select the members are omitted, because no
+ * member runs yet.
  */
 export function provisioningAffinity({ metadata, spec }: PodTemplateSpec): Affinity {
   const { podAffinity, ...rest } = spec.affinity ?? {};
@@ -94,7 +99,9 @@ function keysOf({ matchExpressions = [], matchLabels = {} }: Selector = {}): str
   return [...Object.keys(matchLabels), ...matchExpressions.map(({ key }) => key)];
 }
 
-/** False only if the selector asks for a label value that these labels lack. */
+/**
+ * True if the selector may match `labels`. False only if it requires a value that `labels` lacks.
+ */
 function maySelect(selector: Selector, labels: Record<string, string>): boolean {
   const { matchExpressions = [], matchLabels = {} } = selector ?? {};
   return Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&

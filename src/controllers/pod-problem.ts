@@ -40,7 +40,7 @@ function describeExit(
   if (ended.reason === "OOMKilled") {
     return `its Pod's container ${name} was killed because it exceeded its memory limit`;
   }
-  const cause = causeOf(ended.message ?? "");
+  const cause = failureCauseFromLog(ended.message ?? "");
   return `its Pod's container ${name} exited with code ${ended.exitCode}` +
     (cause === "" ? "" : `: ${cause}`);
 }
@@ -50,7 +50,7 @@ const GENERIC_ERRORS = /MY-010119|MY-013236|MY-010020|MY-010946/;
 const MAX_CAUSE_LENGTH = 500;
 
 /** Picks the cause from the end of a log: mysqld's first specific error, or else the last line. */
-export function causeOf(log: string): string {
+export function failureCauseFromLog(log: string): string {
   const lines = log.split("\n").map((line) => line.trim()).filter((line) => line !== "");
   const errors = lines.filter((line) => line.includes("[ERROR]"));
   const line = errors.find((line) => !GENERIC_ERRORS.test(line)) ?? errors[0] ?? lines.at(-1) ?? "";
@@ -78,8 +78,9 @@ export function readyCondition(pod: Pod) {
 }
 
 /**
- * True if the kubelet last reported every container as ready, so an unready Pod is not caused by a
- * probe. This includes sidecars. An init container that has succeeded is reported as ready.
+ * True if the kubelet last reported every container as ready, including sidecars. If the Pod is
+ * unready anyway, the cause is not a failed probe. An init container that has succeeded counts as
+ * ready.
  */
 export function containersWereReady(pod: Pod): boolean {
   const statuses = containersOf(pod);

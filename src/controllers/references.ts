@@ -8,13 +8,13 @@ import {
   type Secret,
   secrets,
 } from "../api/kinds.ts";
-import type { UntilSpec } from "../api/backup/recovery-target.ts";
+import type { RecoveryTargetSpec } from "../api/backup/recovery-target.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { ResourceType } from "../kube/resource.ts";
 import type { Storage } from "./jobs/storage-volumes.ts";
 
 export type Reference = {
-  /** Path in the spec. */
+  /** The path of the spec field that names the object. */
   readonly field: string;
   readonly type:
     | ResourceType<Secret>
@@ -52,7 +52,7 @@ export async function missingReferences(
       const how = keys.length === 0 ? "create it" : `create it with ${keys.join(", ")}`;
       return [`${what} does not exist: ${how}, or remove ${field}`];
     }
-    // kubectl puts what is not UTF-8 into binaryData.
+    // kubectl stores values that are not valid UTF-8 in `binaryData`.
     const values: Record<string, unknown> = { ...object.binaryData, ...object.data };
     const missing = keys.filter((key) => values[key] === undefined);
     seen?.(reference, object);
@@ -61,8 +61,14 @@ export async function missingReferences(
   return (await Promise.all(messages)).flat();
 }
 
-/** The Secret with the archive's keys, under any entry names. `at` is the path of `until`. */
-export function archiveKeyReferences(until: UntilSpec | undefined, at: string): Reference[] {
+/**
+ * The reference to the Secret with the binary log archive's encryption keys, if the recovery target
+ * names one. The Secret's entries may have any names. `at` is the path of the field `until`.
+ */
+export function archiveKeyReferences(
+  until: RecoveryTargetSpec | undefined,
+  at: string,
+): Reference[] {
   const name = until?.encryptionKeySecret?.name;
   if (name === undefined) return [];
   return [{ field: `${at}.encryptionKeySecret`, type: secrets, name, keys: [] }];

@@ -9,7 +9,7 @@ import { describeRef, type ObjectRef } from "../kube/resource.ts";
 
 type Seen = { readonly secret: Secret; readonly at: number };
 
-export class SeenSecrets {
+export class SecretKeysCache {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #keepMs: number;
   /** Oldest entry first. */
@@ -20,7 +20,10 @@ export class SeenSecrets {
     this.#keepMs = keepMs;
   }
 
-  /** Returns the Secret with every value replaced by "". It may be stale unless `bypassCache`. */
+  /**
+   * Returns the Secret with every value replaced by "". It may be stale unless `bypassCache` is
+   * true.
+   */
   async get(
     client: KubeClient,
     { bypassCache, ...ref }: ObjectRef & { readonly bypassCache: boolean },
@@ -43,7 +46,10 @@ export class SeenSecrets {
   }
 }
 
-/** Also drops the annotations, because `kubectl apply` copies the values into one of them. */
+/**
+ * Copies a Secret without its values. The annotations are dropped too, because `kubectl apply`
+ * copies the values into one of them.
+ */
 function withoutValues({ apiVersion, data = {}, kind, metadata }: Secret): Secret {
   const { labels = {}, name, namespace = "", ownerReferences = [], uid = "" } = metadata;
   return {

@@ -54,6 +54,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         "logs",
         pod,
         "--all-containers",
+        "--ignore-errors", // otherwise a container that has not started hides the later ones
         "--prefix",
         `--follow=${follow}`,
       ]),
@@ -100,8 +101,9 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): Outcome {
 }
 
 /**
- * Stores the credentials in a private file, because every process can read command-line arguments.
- * PROMPT_SCRIPT opens and deletes the file before it starts mysql.
+ * A shell script that stores the MySQL credentials in a private file in the Pod. They are not
+ * passed as arguments, which every process can read. PROMPT_SCRIPT opens and deletes the file
+ * before it starts mysql.
  */
 const STORE_LOGIN_SCRIPT =
   "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
@@ -151,7 +153,10 @@ function annotate(kubectl: Kubectl, cluster: string, annotation: string): void {
   kubectl.run(["annotate", "--overwrite", "mysqlclusters.mysql.oracle.com", cluster, annotation]);
 }
 
-/** Approves only a pending plan, because a mistyped hash would silently have no effect. */
+/**
+ * Approves a recovery plan. The hash must be that of a pending plan, because a mistyped hash would
+ * silently have no effect.
+ */
 function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): Outcome {
   const plans = getCluster(kubectl, name).status?.plans ?? [];
   if (!plans.some((plan) => plan.hash === hash)) {

@@ -11,7 +11,7 @@ export type EventLine = {
   readonly reason: string;
   readonly message: string;
 };
-export type Extras = {
+export type StatusDetails = {
   /** Replication lag in seconds, by Pod. A Pod whose agent was not queried has no entry. */
   readonly lag: ReadonlyMap<string, number>;
   /** The most recent Events, oldest first. */
@@ -30,7 +30,7 @@ const HEALTHY_STATUS: Readonly<Partial<Record<ConditionType, string>>> = {
   Archiving: "True",
 };
 
-export function renderStatus({ metadata, status }: Cluster, extras: Extras): string {
+export function renderStatus({ metadata, status }: Cluster, extras: StatusDetails): string {
   const { conditions = [], instances = [], plans = [] } = status ?? {};
   const ready = conditions.find(({ type }) => type === "Ready");
   const rows = instances.map(({ message = "", name, role = "", state, version = "" }) => {
@@ -59,7 +59,7 @@ function renderWindow(window: RecoveryWindow | undefined): string {
   if (window === undefined) return "";
   const { earliest, latest } = window;
   return earliest === undefined
-    ? `Recovery window: none without a new backup; binary logs are archived until ${latest}`
+    ? `Recovery window: none until a new backup is taken; binary logs are archived up to ${latest}`
     : `Recovery window: ${earliest} to ${latest}`;
 }
 

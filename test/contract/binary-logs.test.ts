@@ -6,10 +6,10 @@ import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
 import {
+  groupKeysIntoLogs,
   parseCheckpoint,
-  parseEnd,
+  parseLogEnd,
   parseMarker,
-  readListing,
 } from "../../src/api/backup/log-archive.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -98,7 +98,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   for await (const { key } of store.list(`${folder}/`)) keys.push(key);
   const newest = parseCheckpoint(String(await store.get(`${folder}/alive`, signal)));
   t.equal(newest?.gtids, await withSession(second, executedGtids), "the checkpoint");
-  const logs = readListing(folder, keys);
+  const logs = groupKeysIntoLogs(folder, keys);
   const servers = new Map<string, Mysqld>();
   for (const server of [first, second]) {
     const { server: uuid } = await withSession(server, readLogPosition);
@@ -132,7 +132,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
       if (age < 0 || age > 250_000) t.fail(`committed ${age} ms ago`);
     }
     if (!isClosed) continue;
-    const { after } = parseEnd(String(await store.get(`${folder}/end.json`, signal))) ?? {};
+    const { after } = parseLogEnd(String(await store.get(`${folder}/end.json`, signal))) ?? {};
     t.equal(after, await withSession(server, (session) => previousGtids(session, number + 1)));
   }
 
@@ -166,7 +166,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   const last = logs.at(-1);
   const kept: string[] = [];
   for await (const { key } of store.list(`${last?.folder}/`)) kept.push(key);
-  const end = readListing(folder, kept).at(-1)?.chunks.at(-1)?.to;
+  const end = groupKeysIntoLogs(folder, kept).at(-1)?.chunks.at(-1)?.to;
   const file = `${second.directory}/data/binlog.${String(last?.number).padStart(6, "0")}`;
   t.equal(end, readFileSync(file).length, "what a server wrote before it ended is there");
 });

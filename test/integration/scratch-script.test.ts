@@ -7,7 +7,7 @@ import t from "tap";
 import { POD_PATHS } from "../../src/api/agent/pod-paths.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { scratchServer } from "../../src/controllers/jobs/job-pod.ts";
+import { temporaryServerContainer } from "../../src/controllers/jobs/job-pod.ts";
 import { type BackupOptions, runBackup } from "../../src/run-backup.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { statefulSet } from "../unit/controllers/restore/builders.ts";
@@ -25,7 +25,8 @@ exit 1
 t.test("a server that cannot start fails the restore with its own reason", async (t) => {
   const root = t.testdir({ mysqld: MYSQLD });
   chmodSync(`${root}/mysqld`, 0o755);
-  const script = scratchServer(statefulSet.spec.template, ["--more"]).command?.at(-1) ?? "";
+  const script = temporaryServerContainer(statefulSet.spec.template, ["--more"]).command?.at(-1) ??
+    "";
   t.notMatch(script, /\$[$(]/, "Kubernetes has nothing to expand");
   const env = { PATH: `${root}:/usr/bin:/bin` };
   const args = ["-c", script.replaceAll(POD_PATHS.run, root)];

@@ -15,9 +15,9 @@
 import { ordinalOf } from "../../api/names.ts";
 import {
   dataDirectoryOn,
-  previousDirectory,
+  previousDataDirectory,
   replayingDirectory,
-  RESTORE_REQUEST,
+  RESTORE_REQUEST_FILE,
   RESTORED_FILE,
   restoredDirectory,
   unpackingDirectory,
@@ -78,7 +78,7 @@ export function renderOwnerFile(mark: VolumeOwner): string {
 function renderMovePreviousData({ volumeDirectory }: ScriptPaths, mark: VolumeOwner): string {
   const { endedGroup = "", restoreUid = "" } = mark;
   if (restoreUid === "") return "";
-  const before = previousDirectory(volumeDirectory, restoreUid);
+  const before = previousDataDirectory(volumeDirectory, restoreUid);
   const isFirst = ordinalOf(mark.pod) === 0;
   return `
 if [ -d "$data" ] && ! grep -qx 'restore=${restoreUid}' "$mark"; then
@@ -105,7 +105,7 @@ function renderDeletePreviousData(
   { previousData, restoreUid = "" }: VolumeOwner,
 ): string {
   if (restoreUid === "" || previousData !== "Delete") return "";
-  const before = previousDirectory(volumeDirectory, restoreUid);
+  const before = previousDataDirectory(volumeDirectory, restoreUid);
   return `rm -rf ${before} || refuse "cannot remove ${before}"`;
 }
 
@@ -194,7 +194,7 @@ if [ -d "$data" ]; then
   exit 0
 fi
 
-rm -f ${places.volumeDirectory}/${RESTORED_FILE} ${places.volumeDirectory}/${RESTORE_REQUEST}
+rm -f ${places.volumeDirectory}/${RESTORED_FILE} ${places.volumeDirectory}/${RESTORE_REQUEST_FILE}
 rm -rf "$new" || refuse "cannot remove the remains of an earlier attempt in $new"
 [ -w ${places.volumeDirectory} ] || refuse "${places.volumeDirectory} is not writable for user $(id -u)"
 # Time zones by their names, where the image knows them. Here they are in no binary log: each member has its own.

@@ -1,16 +1,19 @@
-// Findings: problems that an agent detects on a running server. A report has at most one wait
-// reason, but can have several findings. Each appears in a condition and in a Warning Event.
+// A finding is a problem that an agent detects on a running server. An agent's instance report can
+// list several findings. Each finding appears in a condition of the Cluster and in a Warning Event.
 
 import { z } from "zod";
 
-/** Each reason with its meaning. They are condition reasons, so they are never renamed. */
+/**
+ * The problems that an agent can report, each with its meaning. The keys are used as condition
+ * reasons, so they are never renamed.
+ */
 export const FINDING_REASONS = {
   SchemasDiffer:
     "members with the same transactions have different databases or tables, usually after writes with sql_log_bin off",
   ErrantTransactions: "an ONLINE member has transactions that the primary lacks",
   AccountsDamaged: "an account that the Cluster needs was dropped, locked or overwritten",
   MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
-  ActionFailing: "an agent action keeps failing",
+  ActionFailing: "an operation of the agent, such as joining the group, keeps failing",
   ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
   SettingOverridden:
     "a server variable differs from the spec, usually after SET PERSIST or SET GLOBAL",
@@ -18,26 +21,29 @@ export const FINDING_REASONS = {
   SwitchoverBlocked:
     "a switchover is blocked by a long statement, a lagging member or differing schemas",
   BinaryLogsPurged:
-    "binary logs that the archive or an absent member still needed were purged to protect the volume",
+    "binary logs were purged to keep the volume from filling up, although the archive or " +
+    "an absent member still needed them",
   BinaryLogsRetained:
-    "binary logs exceed their share of the volume, because the archive or an absent member needs them",
+    "binary logs use more of the volume than allowed, because they are not archived yet " +
+    "or an absent member needs them",
   OutOfMemory: "mysqld was killed because its container reached the memory limit",
   RootAccountUnusable: "root was dropped, locked or stripped of privileges that the agent needs",
-  DrainRefused: "an agent refused a drain request that did not come from its own Pod",
+  DrainRefused: "an agent refused a request to drain its member, because the request came from " +
+    "outside its Pod",
 } as const;
 
 export type FindingReason = keyof typeof FINDING_REASONS;
 
 /**
- * Where a finding shows:
- *   unready    Ready=False and Degraded=True: data or the ability to recover is at risk
+ * How a problem that an agent reports (a finding) changes the Cluster's conditions:
+ *   unready    Ready=False and Degraded=True, because data or the ability to recover is at risk
  *   degraded   Degraded=True
  *   unapplied  Applied=False
- *   warning    in the message of Degraded, whatever its status
+ *   warning    no status changes; the problem is listed in the message of Degraded
  */
-export type FindingEffect = "unready" | "degraded" | "unapplied" | "warning";
+export type ConditionImpact = "unready" | "degraded" | "unapplied" | "warning";
 
-export const FINDING_EFFECTS: Readonly<Record<FindingReason, FindingEffect>> = {
+export const CONDITION_IMPACT_BY_REASON: Readonly<Record<FindingReason, ConditionImpact>> = {
   SchemasDiffer: "unready",
   ErrantTransactions: "unready",
   AccountsDamaged: "unready",
@@ -54,10 +60,15 @@ export const FINDING_EFFECTS: Readonly<Record<FindingReason, FindingEffect>> = {
   DrainRefused: "warning",
 };
 
-/** The message names the cause and the remedy. It holds no secret, statement text or counter. */
+/**
+ * A problem that an agent has detected. The message names the cause and the remedy. It never
+ * contains a secret, the text of a statement or a changing count.
+ */
 export type Finding = { readonly reason: FindingReason; readonly message: string };
 
-/** Any reason parses, so that the finding of a newer agent does not invalidate its whole report. */
+/**
+ * Accepts any reason, so that an unknown reason from a newer agent does not invalidate its report.
+ */
 export const findingSchema = z.object({ reason: z.string(), message: z.string() });
 
 export function isKnownFinding(finding: z.infer<typeof findingSchema>): finding is Finding {

@@ -1,14 +1,15 @@
 // The instance report, through which an agent publishes its instance's state to the operator.
 //
 // The agent writes the report as JSON to INSTANCE_ANNOTATION on its Pod, with a merge patch, and
-// only when the content changes (`isSameReport`). It never reads it back. It writes the role
-// label in the same way, and is the only writer of both.
+// only when the content changes (`isSameReport`). The agent never reads the report back. It writes
+// the Pod's role label in the same way. Nothing else writes the annotation or the label.
 //
 // The operator reads the annotation through its Pod watch and derives the Cluster's status from it.
-// It never contacts an agent or mysqld. A report that does not parse is treated as absent.
+// The operator never contacts an agent or mysqld. A report that does not parse is treated as
+// absent.
 //
-// Other agents may read it to find peers that ever held data (`hasData`). Its age is unknown, so
-// for decisions about the group they query the peer by SQL instead.
+// Other agents may read the report to find peers that ever held data (`hasData`). A report may be
+// outdated, so for decisions about the group they query the peer by SQL instead.
 //
 // `observedAt` is the time of the last change, not of the last poll. The Pod's readiness shows
 // whether a report is current.
@@ -31,15 +32,15 @@ export const INSTANCE_STATES = [
   "Down", // mysqld does not answer
   "Offline", // mysqld answers but is not in a group
   "Recovering", // in the group, catching up
-  "Online", // in the group, applying
+  "Online", // an ONLINE member of the group
   "Error", // Group Replication stopped with an error
   "Unreachable", // in the group, but this member sees no majority
-  "Unknown", // could not be observed
+  "Unknown", // the agent could not read the server's state
 ] as const;
 
 export const waitReasons = Object.keys(WAIT_REASONS) as [WaitReason, ...WaitReason[]];
 
-/** The entry in `pending` that means that root's password differs from its Secret. */
+/** Listed in the report's `pending` field if root's password differs from the one in its Secret. */
 export const PENDING_ROOT_PASSWORD = "the password of root";
 
 const memberSchema = z.object({
@@ -61,9 +62,9 @@ const instanceReportSchema = z.object({
   groupName: z.string().optional(),
   clusterName: z.string().optional(), // as in the AdminAPI metadata of this instance
   members: z.array(memberSchema), // this instance's view of the group, sorted by host
-  // The Pods in the AdminAPI metadata; reported by the coordinating primary only.
+  // The Pods in the AdminAPI metadata. Reported only by the primary that manages the group.
   registered: z.array(z.string()).optional(),
-  hasData: z.boolean(), // the data directory is initialised and has held a transaction of a group
+  hasData: z.boolean(), // the data directory has held at least one transaction of a group
   // Restarts of mysqld inside its container since the Pod started.
   mysqldRestarts: z.number().int().min(0),
   action: z.object({ type: z.string(), since: z.string(), attempt: z.number().int() }).optional(),
@@ -71,28 +72,29 @@ const instanceReportSchema = z.object({
   plan: recoveryPlanSchema.optional(),
   // Settings that changed after the server's configuration files were written.
   pending: z.array(z.string()).optional(),
-  // Hash of the configuration that `pending` was computed from (hashConfigTexts).
+  // Hash of the configuration that the list `pending` was computed from; see hashConfigTexts().
   pendingBy: z.string().optional(),
   // Problems that would prevent a reboot from complete outage, with remedies.
   obstacles: z.array(z.string()).optional(),
   // Features in use that the next MySQL release series drops, with remedies.
   upgradeObstacles: z.array(z.string()).optional(),
-  // The primary found all members' schemas equal, which clears the warning SchemasDiffer.
+  // True if the primary found all members' schemas equal. This clears the warning SchemasDiffer.
   schemasEqual: z.boolean().optional(),
-  // `clear` if restart-next names this primary and nothing blocks a switchover.
+  // "clear" if the annotation "restart-next" names this primary and nothing blocks a switchover.
   switchover: z.enum(["unchecked", "clear"]).optional(),
   findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived
-  lacksBackup: z.boolean().optional(), // there is no backup from which the archive can be replayed
-  archived: recoveryWindowSchema.optional(), // the recovery window; primary only
+  lacksBackup: z.boolean().optional(), // no backup exists to replay the archived binary logs on
+  archived: recoveryWindowSchema.optional(), // the restorable times; only the primary reports them
   progress: z.string().optional(), // approximate progress of the clone or incremental recovery
   waiting: z.object({ reason: z.enum(waitReasons), message: z.string(), since: z.string() })
     .optional(),
 });
 
 /**
- * Hash of the operator's settings and the user's my.cnf. A ConfigMap change takes up to two minutes
- * to reach a Pod. The operator compares hashes to detect a report about an outdated configuration.
+ * Hashes the operator's settings and the user's my.cnf. A ConfigMap change takes up to two minutes
+ * to reach a Pod. By comparing hashes, the operator detects that an agent's report still refers to
+ * the old configuration.
  */
 export function hashConfigTexts(settings: string, userText: string): string {
   return shortHash(JSON.stringify([settings, userText]));
@@ -102,14 +104,19 @@ export type InstanceReport = z.infer<typeof instanceReportSchema>;
 export type InstanceState = InstanceReport["state"];
 export type ReportedMember = InstanceReport["members"][number];
 
-/** Parses the annotation. Returns undefined if it is absent or invalid. */
+/**
+ * Parses an agent's report from its Pod annotation. Returns undefined if it is absent or invalid.
+ */
 export function parseInstanceReport(text: string | undefined): InstanceReport | undefined {
   if (text === undefined) return undefined;
   const result = instanceReportSchema.safeParse(parseJson(text));
   return result.success ? result.data : undefined;
 }
 
-/** The annotation's text: members sorted by host, keys in the order of the schema. */
+/**
+ * Serialises a report for the Pod annotation. Members are sorted by host, and keys are in the order
+ * of the schema.
+ */
 export function renderInstanceReport(report: InstanceReport): string {
   return JSON.stringify(instanceReportSchema.parse({ ...report, members: byHost(report) }));
 }

@@ -2,7 +2,7 @@
 
 /** Mount points. */
 export const POD_PATHS = {
-  /** The data volume; mysqld's own directory is below it. */
+  /** The data volume. mysqld's data directory is a subdirectory of it. */
   volume: "/var/lib/mysql",
   /** A memory volume that the containers share. */
   run: "/run/mysql-operator",
@@ -19,7 +19,10 @@ export const POD_PATHS = {
   storageKeys: "/etc/mysql-operator/storage",
   storageVolume: "/var/lib/mysql-backups",
   encryptionKey: "/etc/mysql-operator/encryption",
-  /** In Pods that replay binary logs: the archive's encryption keys, if not the backup's. */
+  /**
+   * In Pods that replay binary logs: the encryption keys of the archived logs, if they differ from
+   * the backup's encryption key.
+   */
   archiveKey: "/etc/mysql-operator/archive-encryption",
 } as const;
 
@@ -29,29 +32,34 @@ export const dataDirectoryOn = (volume: string): string => `${volume}/data`;
 /** A JSON file on the member's volume that tells the agent which backup was restored. */
 export const RESTORED_FILE = "restored.json";
 
-/** A JSON file on the member's volume: the backup and recovery target last downloaded. */
-export const RESTORE_REQUEST = "restore-request.json";
+/**
+ * A JSON file on the member's volume. It records which backup was last downloaded, and for which
+ * recovery target.
+ */
+export const RESTORE_REQUEST_FILE = "restore-request.json";
 
-/** Holds a backup's data during the download. */
+/** The directory that holds a backup's data during the download. */
 export const unpackingDirectory = (volume: string): string => `${volume}/data.restoring`;
 
-/** Holds the restored data until the member starts and moves it into place. */
+/** The directory that holds the restored data until the member starts and moves it into place. */
 export const restoredDirectory = (volume: string): string => `${volume}/data.restored`;
 
-/** Keeps the data that a member had before the Restore with this UID. */
-export const previousDirectory = (volume: string, restoreUid: string): string =>
+/** The directory that keeps the data that a member had before the Restore with this UID. */
+export const previousDataDirectory = (volume: string, restoreUid: string): string =>
   `${volume}/data.before-${restoreUid.slice(0, 8)}`;
 
-/** Holds the restored data while a temporary server replays binary logs on it. */
+/**
+ * The directory that holds the restored data while a temporary server replays binary logs on it.
+ */
 export const replayingDirectory = (volume: string): string => `${volume}/data.replaying`;
 
 /** A file in a backup Pod's `run` volume: the exit code of the temporary server. */
-export const SCRATCH_EXIT_FILE = "scratch-ended";
+export const TEMP_SERVER_EXIT_CODE_FILE = "scratch-ended";
 /** A file in a backup Pod's `run` volume: the first errors that the temporary server logged. */
-export const SCRATCH_ERRORS_FILE = "scratch-errors";
+export const TEMP_SERVER_ERRORS_FILE = "scratch-errors";
 
 /** Exit code of a backup command whose failure is permanent, so that its Job does not retry. */
-export const PERMANENT_FAILURE = 3;
+export const PERMANENT_FAILURE_EXIT_CODE = 3;
 
 export const MYSQL_PORT = 3306;
 /** The agent serves probes, metrics and the preStop hook on this port. */

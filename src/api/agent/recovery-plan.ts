@@ -4,23 +4,25 @@
 
 import { z } from "zod";
 
-export const PLAN_ACTIONS = {
-  RestartGroup: "reboot the group from the seed's data",
+export const RECOVERY_PLAN_ACTIONS = {
+  RestartGroup: "reboot the group from the data of one member (the seed)",
   Reclone: "save the member's errant transactions on its volume, then clone it from the group",
 } as const;
 
-export const MEMBER_FATES = {
-  Seed: "its data becomes the group's; if it cannot apply transactions it received, they are " +
-    "dropped after its logs are saved on its volume",
-  Rejoin: "the seed has all its transactions, so it rejoins automatically",
-  Diverges: "it has transactions that the group will lack, so it stays out with its data intact",
-  Reclone: "its errant transactions are saved to a file on its volume, then discarded",
-  Differs: "it has the group's transactions but different rows; all its logs are saved on its " +
-    "volume first",
-  Absent: "it is unreachable and may hold acknowledged transactions that no other member has",
+export const PLANNED_MEMBER_OUTCOMES = {
+  Seed: "the group restarts from this member's data; received transactions that it cannot " +
+    "apply are dropped, after its logs are saved on its volume",
+  Rejoin: "the member rejoins automatically, because the seed member has all of its transactions",
+  Diverges: "the member has transactions that the group will lack, so it stays out of the group " +
+    "and keeps its data",
+  Reclone: "the member's errant transactions are saved to a file on its volume, then discarded",
+  Differs: "the member has the group's transactions but different rows; its logs are saved on " +
+    "its volume before it is cloned again",
+  Absent: "the member is unreachable and may hold acknowledged transactions that no other " +
+    "member has",
 } as const;
 
-export type MemberFate = keyof typeof MEMBER_FATES;
+export type PlannedMemberOutcome = keyof typeof PLANNED_MEMBER_OUTCOMES;
 
 const keys = <T extends object>(map: T) => Object.keys(map) as [keyof T & string];
 
@@ -28,9 +30,9 @@ export const recoveryPlanSchema = z.object({
   hash: z.string().describe(
     "Identifies this plan for approval.",
   ),
-  action: z.enum(keys(PLAN_ACTIONS)).describe(
+  action: z.enum(keys(RECOVERY_PLAN_ACTIONS)).describe(
     `The proposed action: ${
-      Object.entries(PLAN_ACTIONS).map((pair) => pair.join(", ")).join("; ")
+      Object.entries(RECOVERY_PLAN_ACTIONS).map((pair) => pair.join(", ")).join("; ")
     }.`,
   ),
   seed: z.string().describe(
@@ -39,17 +41,19 @@ export const recoveryPlanSchema = z.object({
   members: z.array(
     z.object({
       name: z.string().describe("Name of the Pod."),
-      fate: z.enum(keys(MEMBER_FATES)).describe(
+      fate: z.enum(keys(PLANNED_MEMBER_OUTCOMES)).describe(
         `Effect on the member: ${
-          Object.entries(MEMBER_FATES).map((pair) => pair.join(", ")).join("; ")
+          Object.entries(PLANNED_MEMBER_OUTCOMES).map((pair) => pair.join(", ")).join("; ")
         }.`,
       ),
       gtids: z.string().describe("The member's GTID set; absent if it is unreachable.")
         .optional(),
-      beyond: z.string().describe("Its transactions that the group would lack.").optional(),
+      beyond: z.string().describe(
+        "The member's transactions that the group would lack after the plan.",
+      ).optional(),
       stopped: z.boolean().describe(
-        "For an Absent member: whether its mysqld is known to have stopped. The plan waits " +
-          "for that.",
+        "For a member whose fate is Absent: whether its mysqld is known to have stopped. The " +
+          "plan does not run before then.",
       ).optional(),
     }).describe("One member in the plan."),
   ).max(32).meta({ "x-kubernetes-list-type": "atomic" })

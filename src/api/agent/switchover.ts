@@ -6,7 +6,9 @@ import { FORCE_SWITCHOVER_ANNOTATION, RESTART_NEXT_ANNOTATION } from "../labels.
 export type SwitchoverRequests = {
   readonly forcedTo?: string | undefined;
   readonly restartNext?: string | undefined;
-  /** A member reports SchemasDiffer: another primary might lack the applications' data. */
+  /**
+   * True if a member reports SchemasDiffer. A new primary might then lack some databases or tables.
+   */
   readonly schemasDiffer?: boolean;
 };
 

@@ -13,17 +13,18 @@ export const WAIT_REASONS = {
   WaitingForPrimary: "the group has no primary that could admit this member yet",
   WaitingForPeers: "other members must report or answer before it is safe to act",
   WaitingForView:
-    "the group still lists this member's previous incarnation, or has expelled it without " +
-    "its server noticing yet",
+    "the group still lists this member from before its restart, or has expelled the " +
+    "member and its server has not noticed yet",
   Recovering: "the member is catching up with the group: incremental recovery or clone",
   NoQuorum: "a majority of members is unreachable, so writes are blocked",
   CompleteOutage: "all members are out of the group; the most up-to-date one reboots it",
-  Diverged:
-    "the member has errant transactions or different rows; they are discarded only with approval",
+  Diverged: "the member has errant transactions, or rows that differ from the group's; its data " +
+    "is replaced only with approval",
   DataLost:
     "no volume holds the Cluster's data; restore a backup, or recreate the Cluster to start empty",
   ForeignData: "the volume holds data that does not belong to this Cluster",
-  Replaced: "another server answers under this instance's name, so this one stops acting",
+  Replaced: "another server answers under this instance's name, so this instance's agent stops " +
+    "acting",
   SplitBrain: "several groups with quorum claim this Cluster; an administrator must choose one",
   DiskFull: "the data volume is full, so commits are blocked",
   DiskStalled: "writes to the data volume hang, so commits are blocked",

@@ -1,6 +1,6 @@
-// The BackupSchedule kind: periodic Backups, restore tests and retention. Fields of
-// oracle/mysql-operator keep their names. The operator validates cron expressions, because the API
-// server cannot.
+// The BackupSchedule kind: periodic Backups, restore tests and retention. Fields that also exist in
+// oracle/mysql-operator have the same names here. The operator validates cron expressions, because
+// the API server cannot.
 
 import { z } from "zod";
 import type { KubeObject } from "../../kube/object.ts";
@@ -33,28 +33,32 @@ const schedule = z.object({
       "The first backup starts immediately.",
   ),
   timeZone: z.string().min(1).max(64).regex(/^[A-Za-z0-9_+/-]+$/)
-    .describe("IANA time zone of schedule and drill. Default: UTC.").default("UTC"),
-  suspend: z.boolean().describe("Stops new work from starting. Default: false.").default(false),
+    .describe('IANA time zone for the fields "schedule" and "drill". Default: UTC.').default("UTC"),
+  suspend: z.boolean().describe(
+    "Stops new backups and restore tests from starting. Default: false.",
+  ).default(false),
   startingDeadlineSeconds: z.int().min(10).describe(
-    "A backup that cannot start within this many seconds is skipped. Default: one late " +
-      "backup replaces all missed ones.",
+    "A backup that cannot start within this many seconds is skipped. Default: no " +
+      "deadline; after several missed backups, only one is taken.",
   ).optional(),
   backupTemplate: backupTemplateSchema,
   retention: z.object({
     keepLast: z.int().min(1).max(10_000)
       .describe(
-        "Number of complete scheduled backups to keep regardless of age. Extra backups for " +
-          "the archive are not counted. Default: 1.",
+        "Number of complete scheduled backups to keep regardless of age. Backups taken " +
+          "outside the schedule for the binary log archive are not counted. Default: 1.",
       ).default(1),
     keepDays: z.int().min(1).max(36_500)
       .describe("Also keep all backups younger than this many days. Default: none.").optional(),
   }).describe(
     "Which Backups to keep; the others are deleted with their data. Backups from before a " +
-      "Restore, a recovery plan or the Cluster's re-creation stay for 30 days. Default: all.",
+      "Restore, a recovery plan or the Cluster's re-creation stay for 30 days. Default: " +
+      "keep all.",
   ).optional(),
   drill: cron(
-    "Schedule of restore tests, in the same syntax. With an archive, tests replay it and " +
-      "alternate between the newest and oldest backup of the recovery window. Default: never.",
+    'When to run restore tests, in the same syntax as "schedule". If the Cluster archives ' +
+      "binary logs, the tests replay them, and alternate between the newest and the oldest " +
+      "backup of the recovery window. Default: never.",
   ).optional(),
 });
 
@@ -70,11 +74,15 @@ export const scheduleStatusSchema = z.object({
   lastDrill: timestamp("Scheduled time of the last restore test.").optional(),
   lastVerified: timestamp("When a restore test last passed.").optional(),
   lastVerifiedFrom: z.enum(["Newest", "Oldest"])
-    .describe("Which backup the last passed test used; the next test uses the other.")
+    .describe(
+      "Whether the last successful restore test used the newest or the oldest backup. The " +
+        "tests alternate.",
+    )
     .optional(),
   outOfTurnFor: z.string().describe(
-    "The epoch in which an extra Backup was taken for the archive. No other is taken until " +
-      "Archiving is True or the epoch changes.",
+    "Set after an unscheduled Backup was taken because the binary log archive had none. " +
+      "The value is the ID of the Cluster's transaction history (epoch). No further such " +
+      "Backup is taken until that ID changes or the Cluster's condition Archiving is True.",
   ).optional(),
 }).describe("Observed state. Read-only.");
 

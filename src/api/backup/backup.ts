@@ -1,4 +1,5 @@
-// The Backup kind: a single backup of a Cluster. Fields of oracle/mysql-operator keep their names.
+// The Backup kind: a single backup of a Cluster. Fields that also exist in oracle/mysql-operator
+// have the same names here.
 
 import { z } from "zod";
 import type { KubeObject } from "../../kube/object.ts";
@@ -35,8 +36,8 @@ const executorSchema = withRules(
   z.object({
     physical: z.object({
       verify: z.enum(["Start", "Check"]).describe(
-        "Verification before upload. Start: a server must start on the copy. Check: all " +
-          "tables must also pass CHECK TABLE. Default: Check.",
+        'How the copy is verified before the upload. With "Start", a server must start on it. ' +
+          'With "Check", all tables must also pass CHECK TABLE. Default: Check.',
       ).default("Check"),
     }).describe("A physical backup: a copy of all data files of one member.")
       .optional(),
@@ -71,11 +72,11 @@ const template = z.object({
   executor: executorSchema.optional(),
   storageProvider: storageProviderSchema,
   encryptionKeySecret: localReference(
-    'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. A ' +
-      "restore is impossible without it. Default: not encrypted.",
+    'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. ' +
+      "The backup cannot be restored without this key. Default: not encrypted.",
   ).optional(),
   scheduledMember: z.string().max(253).describe(
-    "Ignored; accepted for oracle/mysql-operator manifests.",
+    "Ignored. It is accepted so that manifests for oracle/mysql-operator still apply.",
   ).optional(),
 });
 
@@ -94,22 +95,28 @@ export const backupStatusSchema = z.object({
   conditions: conditionsSchema(BACKUP_CONDITION_TYPES),
   outcome: z.object({
     location: z.string().describe(
-      "Path of the backup in its storage, as used by initFrom.location.",
+      "Path of the finished backup in its storage. Use it as a new Cluster's " +
+        "spec.initFrom.location.path.",
     ),
   }).describe("The result; absent until the backup is complete.").optional(),
-  path: z.string().describe("Path prefix of all attempts, or the path of a dump.")
+  path: z.string().describe(
+    "The storage path that the backup Job writes to. For a physical backup, each upload " +
+      "attempt adds a suffix; outcome.location is the one that succeeded.",
+  )
     .optional(),
-  timeStarted: timestamp("When the first attempt started.").optional(),
+  timeStarted: timestamp("When the backup's first Job was created.").optional(),
   timeCompleted: timestamp("When the backup completed.").optional(),
   instance: z.string().describe("The Pod that was backed up.").optional(),
-  version: z.string().describe("MySQL version; a restore needs this or a newer one.")
+  version: z.string().describe(
+    "MySQL version of the backed-up server. A restore needs this version or a newer one.",
+  )
     .optional(),
   gtidExecuted: z.string().describe(
     "The backup's GTID set; absent if too long.",
   ).optional(),
   size: z.string().describe("Size of the data, such as 12.3 GiB.").optional(),
-  storedSize: z.string().describe("Size in the storage.").optional(),
-  sha256: z.string().describe("Checksum of a stored dump, verified by a Restore.")
+  storedSize: z.string().describe("Size of the backup as stored.").optional(),
+  sha256: z.string().describe("SHA-256 checksum of a stored dump. A Restore verifies it.")
     .optional(),
 }).describe("Observed state. Read-only.");
 
@@ -123,13 +130,16 @@ const resultSchema = z.object({
   storedBytes: z.number(),
   sha256: z.string().optional(),
   completedAt: z.string(),
-  /** Views that the dump omits because they cannot be read. */
+  /** SQL views that the dump omits because they cannot be read. */
   leftOut: z.array(z.string()).optional(),
 });
 
 export type BackupResult = z.infer<typeof resultSchema>;
 
-/** Kubernetes truncates a termination message at 4096 bytes. */
+/**
+ * A longer GTID set is left out of the backup Job's result, because Kubernetes truncates a
+ * termination message at 4096 bytes.
+ */
 const MAX_GTID_SET_LENGTH = 3_000;
 const MAX_LISTED_VIEWS = 20;
 
@@ -141,7 +151,10 @@ export function renderBackupResult({ gtidExecuted, leftOut, ...result }: BackupR
   });
 }
 
-/** Undefined if the text is something else, such as an error. */
+/**
+ * Parses a backup Job's termination message. Returns undefined if it is not a result, for example
+ * if it is an error message.
+ */
 export function parseBackupResult(text: string): BackupResult | undefined {
   if (!text.startsWith("{")) return undefined;
   try {

@@ -13,15 +13,16 @@
 //         000000000000-000000004711 a range of its bytes, sealed
 //         end.json                  the GTID set after it; only for a closed log
 //
-// EPOCH changes with a Restore, and with a recovery plan that discards transactions, whose GTIDs
-// are then reused. Optional fields are absent from archives written by release 696730c.
+// EPOCH identifies one unbroken transaction history. It changes with a Restore, and with a recovery
+// plan that discards transactions, whose GTIDs are then reused. Optional fields are absent from
+// archives written by release 696730c.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
 
 const FORMAT = 1;
 
-/** The path under which all backups and archived logs of a Cluster are stored. */
+/** The storage path under which all backups and archived binary logs of a Cluster are stored. */
 export function archiveRoot(
   prefix: string,
   cluster: {
@@ -33,7 +34,7 @@ export function archiveRoot(
   return `${prefix}${cluster.namespace}.${cluster.name}.${cluster.uid?.slice(0, 8)}`;
 }
 
-/** The parts of a Cluster's status that determine its epoch. */
+/** The status fields that identify a Cluster's current transaction history; see epochOf(). */
 export type History = {
   readonly bootstrap?:
     | { readonly at?: string | undefined; readonly groupName?: string | undefined }
@@ -41,20 +42,26 @@ export type History = {
   readonly restarts?: readonly unknown[] | undefined;
 };
 
-/** The epoch identifies one unbroken transaction history. Undefined until the group exists. */
+/**
+ * Returns the Cluster's epoch: the ID of its current, unbroken transaction history. A Restore or a
+ * reboot under a recovery plan starts a new epoch. Returns undefined until the group exists.
+ */
 export function epochOf({ bootstrap, restarts = [] }: History = {}): string | undefined {
   const group = bootstrap?.at && bootstrap.groupName?.slice(0, 8);
   return group ? `${group}-${restarts.length}` : undefined;
 }
 
-/** The archive root of a physical backup's folder. The user's prefix may contain "backups" too. */
-export const rootOf = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
+/**
+ * Removes the final "/backups/NAME" from a physical backup's path, which leaves the Cluster's
+ * folder in the storage. Earlier segments named "backups" belong to the user's prefix and stay.
+ */
+export const archiveRootOfBackup = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
 
 export const logsFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
 
 export const catalogFolder = (root: string): string => `${root}/catalog`;
 
-/** The catalog entry of the backup in this folder. */
+/** The object key of the catalog entry that describes the backup stored in `folder`. */
 export const catalogKey = (folder: string): string =>
   folder.replace(/\/backups\/([^/]+)$/, "/catalog/$1");
 
@@ -62,7 +69,10 @@ export const catalogKey = (folder: string): string =>
 export const backupFolderOf = (key: string): string =>
   key.replace(/\/catalog\/([^/]+)$/, "/backups/$1");
 
-/** EPOCH/NAME. Records carry it, so that a record in the wrong folder is noticed. */
+/**
+ * The ID of an archived binary log: the last two segments of its folder's path. The log's JSON
+ * records contain this ID, so that a record in the wrong folder is detected.
+ */
 export const logId = (folder: string): string => folder.split("/").slice(-2).join("/");
 
 const time = z.iso.datetime();
@@ -84,11 +94,15 @@ const beginSchema = z.object({
 const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
 const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 
-/** The records `gap`, `pruned` and `backup`, and `alive` as release 696730c wrote it. */
+/**
+ * The content of the archive's files "gap", "pruned" and "backup". Release 696730c also wrote the
+ * file "alive" in this form.
+ */
 export type Marker = z.infer<typeof markerSchema>;
 /**
- * `gtids` holds every transaction that was acknowledged up to `until`. It is the source's executed
- * set at the time when `log` was `bytes` long, and is stored only after those bytes.
+ * Records how far the archive is complete. `gtids` holds every transaction that was acknowledged up
+ * to the time `until`. It is the archiving server's gtid_executed at the moment when the binary log
+ * `log` was `bytes` long. A checkpoint is stored only after those bytes are uploaded.
  */
 export type Checkpoint = z.infer<typeof checkpointSchema>;
 export type LogBegin = z.infer<typeof beginSchema>;
@@ -106,11 +120,11 @@ const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | unde
 
 export const parseMarker = parser(markerSchema);
 export const parseCheckpoint = parser(checkpointSchema);
-export const parseEnd = parser(endSchema);
+export const parseLogEnd = parser(endSchema);
 export const parseCatalogEntry = parser(catalogSchema);
 
-/** @throws if a newer operator wrote it */
-export function parseBegin(text: string | undefined): LogBegin | undefined {
+/** Parses the file begin.json of an archived log. @throws if it has a newer format */
+export function parseLogBegin(text: string | undefined): LogBegin | undefined {
   const { format = FORMAT } = parser(z.object({ format: z.int() }))(text) ?? {};
   if (format <= FORMAT) return parser(beginSchema)(text);
   throw new Error(
@@ -133,16 +147,18 @@ export const chunkName = (from: number, to: number): string =>
 
 export type ArchivedLog = {
   readonly folder: string;
-  /** The first eight characters of the source's server_uuid. */
+  /** The first eight characters of the server_uuid of the server that wrote the log. */
   readonly server: string;
   readonly number: number;
-  /** Sorted by byte offset. */
+  /** The uploaded byte ranges of the log, sorted by offset. */
   readonly chunks: readonly { readonly from: number; readonly to: number; readonly key: string }[];
   readonly isClosed: boolean;
 };
 
-/** Groups the object keys of an epoch's folder into logs, oldest upload first. */
-export function readListing(folder: string, keys: readonly string[]): ArchivedLog[] {
+/**
+ * Groups the object keys under `folder` by the binary log that they belong to, oldest log first.
+ */
+export function groupKeysIntoLogs(folder: string, keys: readonly string[]): ArchivedLog[] {
   const logs = new Map<string, { chunks: ArchivedLog["chunks"][number][]; isClosed: boolean }>();
   for (const key of keys.toSorted()) {
     const [name = "", file = ""] = key.slice(folder.length + 1).split("/");

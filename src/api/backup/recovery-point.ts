@@ -1,4 +1,5 @@
-// The point that a restore reached, and the window of points that a Cluster can be restored to.
+// The point in time that a restore reached, and the range of times that a Cluster can be restored
+// to.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
@@ -6,30 +7,35 @@ import { timestamp } from "../conditions.ts";
 
 export const recoveryPointSchema = z.object({
   time: timestamp(
-    "The data includes every write acknowledged up to this time. For a backup by an earlier " +
-      "release restored without until: the end of the copy, whose last seconds may be missing.",
+    "The restored data includes every write acknowledged up to this time. Exception: if " +
+      "an earlier operator release took the backup and no binary logs were replayed, the " +
+      "last few seconds may be missing.",
   ),
   gtidExecuted: z.string().describe(
     "gtid_executed of the restored server; absent if it is longer than 1900 characters.",
   ).optional(),
-}).describe("The point that the restore reached, as read back from the restored server.");
+}).describe("The point in time that the restore reached, as read from the restored server.");
 
 export type RecoveryPoint = z.infer<typeof recoveryPointSchema>;
 
 export const recoveryWindowSchema = z.object({
   epoch: z.string().describe(
-    "The transaction history that the window covers. A Restore or an approved recovery plan " +
-      "starts a new epoch.",
+    "ID of the transaction history that the recovery window belongs to. A Restore or an " +
+      "approved recovery plan starts a new history.",
   ),
   earliest: timestamp(
-    "Time of the oldest backup from which the archive is unbroken; absent if there is none.",
+    "The earliest restorable time: that of the oldest backup after which the archived " +
+      "binary logs have no gap. Absent if there is no such backup.",
   ).optional(),
-  latest: timestamp("Time of the archive's newest checkpoint; updated about once a minute."),
+  latest: timestamp("The time up to which binary logs are archived. Updated about once a minute."),
 }).describe("The times that point-in-time recovery can restore.");
 
 export type RecoveryWindow = z.infer<typeof recoveryWindowSchema>;
 
-/** The kubelet divides 12 KiB of termination messages among a Pod's containers, here up to six. */
+/**
+ * A longer GTID set is left out of the termination message. The kubelet allows 12 KiB for the
+ * messages of all containers in a Pod, and a restore Pod has up to six containers.
+ */
 const MAX_SET_LENGTH = 1_900;
 
 /** The termination message of a restore Job. */
@@ -38,7 +44,10 @@ export function renderRecoveryPoint({ time, gtidExecuted }: RecoveryPoint): stri
   return JSON.stringify(fits ? { time, gtidExecuted } : { time });
 }
 
-/** Undefined for any other text, such as an error or the empty message of an older Job. */
+/**
+ * Parses a restore Job's termination message. Returns undefined for any other text, such as an
+ * error or the empty message of an older release's Job.
+ */
 export function parseRecoveryPoint(text: string | undefined): RecoveryPoint | undefined {
   return recoveryPointSchema.safeParse(parseJson(text ?? "")).data;
 }

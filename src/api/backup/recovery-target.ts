@@ -16,8 +16,9 @@ export const EXISTING_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP_YEAR
   `T${HOUR_AND_MINUTE}:[0-5][0-9]([.][0-9]+)?(Z|[+-]${HOUR_AND_MINUTE})$`;
 
 /**
- * Only the API server applies it to the whole spec. A running Cluster that was stored with such a
- * time must stay valid, so the controllers call describeUntilProblem when a restore starts.
+ * Rejects a time that does not exist, such as February 30. Only the API server enforces this rule.
+ * The operator's spec parser skips it, so that a running Cluster that was stored with such a time
+ * stays valid. The controllers check the time when a restore starts (describeRecoveryTargetProblem).
  */
 const TIME_EXISTS: Transition = {
   cel: `!has(self.time) || self.time.matches('${EXISTING_TIME_PATTERN}')`,
@@ -27,22 +28,25 @@ const TIME_EXISTS: Transition = {
     "use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00",
 };
 
-export const untilSchema = withRules(
+export const recoveryTargetSchema = withRules(
   z.object({
     time: z.string().max(40).regex(
       /^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$/,
     )
-      .describe("The last time to restore, such as 2026-01-02T03:04:05Z.").optional(),
+      .describe("Restore the data as it was at this time, such as 2026-01-02T03:04:05Z.")
+      .optional(),
     gtid: z.string().max(96).regex(
       /^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$/,
     )
       .describe(
-        "Stop before this transaction: UUID:5 or UUID:tag:5.",
+        "Stop the replay just before the transaction with this GTID, such as UUID:5 or " +
+          "UUID:tag:5.",
       ).optional(),
-    latest: z.boolean().describe("Replay the entire archive.").optional(),
+    latest: z.boolean().describe("Replay all archived binary logs.").optional(),
     encryptionKeySecret: localReference(
-      "Secret with the archive's key, if it differs from the backup's. Every entry is tried. " +
-        "Default for a Restore: the Secret in spec.archive.",
+      "Secret for decrypting the archived binary logs, if their encryption key differs from " +
+        "the backup's. Each value in the Secret is tried as an encryption key. Default for a " +
+        "Restore: the Secret in the Cluster's spec.archive.",
     ).optional(),
   }),
   [{
@@ -58,15 +62,20 @@ export const untilSchema = withRules(
   "Point-in-time recovery: replays archived binary logs up to this target. Default: no replay.",
 );
 
-/** Returns why a stored recovery target is invalid, if it is. `at` is its field path. */
-export function describeUntilProblem(until: UntilSpec | undefined, at: string): string | undefined {
+/**
+ * Returns why a recovery target is invalid, or undefined. `at` is the target's path in the spec.
+ */
+export function describeRecoveryTargetProblem(
+  until: RecoveryTargetSpec | undefined,
+  at: string,
+): string | undefined {
   if (until?.time === undefined || parseTime(until.time) !== undefined) return undefined;
   return `${at}.time ${until.time}: ${TIME_EXISTS.message}; ${TIME_EXISTS.remedy}`;
 }
 
 /** The value of the --until flag. "" means no replay. */
-export function renderUntil({ gtid, latest, time }: UntilSpec = {}): string {
+export function renderRecoveryTargetFlag({ gtid, latest, time }: RecoveryTargetSpec = {}): string {
   return time ?? gtid ?? (latest ? LATEST : "");
 }
 
-export type UntilSpec = z.output<typeof untilSchema>;
+export type RecoveryTargetSpec = z.output<typeof recoveryTargetSchema>;

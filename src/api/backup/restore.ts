@@ -1,5 +1,5 @@
 // The Restore kind: loads a dump into a running Cluster, or replaces a Cluster's data with a
-// physical backup. Fields of oracle/mysql-operator keep their names.
+// physical backup. Fields that also exist in oracle/mysql-operator have the same names here.
 
 import { z } from "zod";
 import type { KubeObject } from "../../kube/object.ts";
@@ -13,14 +13,17 @@ import { type Parsed, parseSpec } from "../parse-spec.ts";
 import { localReference } from "../cluster/pod-fields.ts";
 import { recoveryPointSchema } from "./recovery-point.ts";
 import { immutable, withRules } from "../rule.ts";
-import { untilSchema } from "./recovery-target.ts";
+import { recoveryTargetSchema } from "./recovery-target.ts";
 
 /** What happens to the members' existing data when a physical backup is restored. */
-export const PREVIOUS_DATA = ["Keep", "Delete"] as const;
-export type PreviousData = typeof PREVIOUS_DATA[number];
+export const PREVIOUS_DATA_POLICIES = ["Keep", "Delete"] as const;
+export type PreviousData = typeof PREVIOUS_DATA_POLICIES[number];
 
-/** First line of the termination message of `backup restore` if it deleted data to free space. */
-export const PREVIOUS_DATA_DELETED = "the previous data was deleted";
+/**
+ * The command `backup restore` starts its termination message with this line if it deleted the
+ * member's previous data to free space.
+ */
+export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
 
 export const restoreSpecSchema = withRules(
   z.object({
@@ -29,20 +32,22 @@ export const restoreSpecSchema = withRules(
       "The Backup to restore. A dump is loaded while the Cluster runs. A physical backup " +
         "stops all members and replaces their data.",
     ),
-    until: untilSchema.optional(),
-    previousData: z.enum(PREVIOUS_DATA).describe(
-      "For a physical backup: whether the members' volumes keep the previous data. Delete " +
-        "removes it once a server has run on the restored data. If the first member's volume " +
-        "cannot hold both, it is deleted there earlier, after the backup, settings and until " +
-        "are checked. Default: Keep.",
+    until: recoveryTargetSchema.optional(),
+    previousData: z.enum(PREVIOUS_DATA_POLICIES).describe(
+      'For a physical backup: whether the members\' volumes keep the previous data. "Delete" ' +
+        "removes the previous data once a server has run on the restored data. If the first " +
+        'member\'s volume is too small for both copies, "Delete" frees it before the download. ' +
+        "The backup, the server settings and the recovery target are checked first. Default: " +
+        "Keep.",
     ).default("Keep"),
     scheduledMember: z.string().max(253).describe(
-      "Written by oracle/mysql-operator. A Restore that has it is not run.",
+      "Do not set this field. oracle/mysql-operator sets it on the Restores that it starts, " +
+        "so a Restore with this field is refused.",
     ).optional(),
   }),
   [],
   [immutable("a Restore's spec is immutable", "revert the change, or create another Restore")],
-).describe("What to restore, and where. Databases in a dump replace those of the same name.");
+).describe("What to restore, and where. A dump replaces existing databases of the same name.");
 
 export const restoreStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,

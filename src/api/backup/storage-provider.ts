@@ -1,5 +1,5 @@
-// The `storageProvider` field: where backups are stored. The `s3` fields of oracle/mysql-operator
-// keep their names.
+// The `storageProvider` field: where backups are stored. The `s3` fields that also exist in
+// oracle/mysql-operator have the same names here.
 
 import { z } from "zod";
 import { localReference } from "../cluster/pod-fields.ts";
@@ -40,12 +40,12 @@ const s3Schema = withRules(
       "Use path-style URLs, which most S3-compatible services need. Default: false.",
     ).default(false),
     credentialsSecret: localReference(
-      "Secret with accessKey, secretKey and optionally sessionToken. Default: the " +
-        "ServiceAccount's cloud IAM role.",
+      'Secret with the keys "accessKey", "secretKey" and optionally "sessionToken". ' +
+        "Default: the ServiceAccount's cloud IAM role.",
     ).optional(),
     serviceAccountName: z.string().max(253).regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/).describe(
-      "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the " +
-        "agents' ServiceAccount.",
+      "ServiceAccount of the Pods that access the bucket. Set it to use that account's " +
+        "cloud IAM role. Default: the agents' ServiceAccount.",
     ).optional(),
     prefix: storagePath("Prefix of all object keys. Default: none.")
       .optional(),
@@ -83,8 +83,10 @@ export const storageProviderSchema = withRules(
 
 export type StorageProvider = z.output<typeof storageProviderSchema>;
 
-/** The prefix of all keys in this storage, with a trailing slash, or "". */
-export function prefixOf({ s3, persistentVolumeClaim }: StorageProvider): string {
+/**
+ * The prefix of all object keys in this backup storage, with a trailing slash. "" if it has none.
+ */
+export function storagePrefixOf({ s3, persistentVolumeClaim }: StorageProvider): string {
   const prefix = s3?.prefix ?? persistentVolumeClaim?.path;
   return prefix === undefined ? "" : `${prefix}/`;
 }

@@ -1,4 +1,5 @@
-// Addresses and CIDR blocks of a spec, in the canonical form that Kubernetes demands from 1.36 on.
+// Converts IP addresses and CIDR blocks to the canonical form that Kubernetes 1.36 and later
+// require.
 
 /**
  * Normalises an address or block: 10.1.2.3 becomes 10.1.2.3/32, and 10.1.2.3/16 becomes

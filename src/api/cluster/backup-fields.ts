@@ -1,7 +1,7 @@
 // The fields of Cluster.spec that use a backup storage: binary log archiving and initial data.
 
 import { z } from "zod";
-import { untilSchema } from "../backup/recovery-target.ts";
+import { recoveryTargetSchema } from "../backup/recovery-target.ts";
 import { storagePath, storageProviderSchema } from "../backup/storage-provider.ts";
 import { withRules } from "../rule.ts";
 import { localReference } from "./pod-fields.ts";
@@ -12,7 +12,8 @@ export const archiveSchema = z.object({
     'Secret whose entry "key" (at least 32 characters) encrypts the logs. Default: not encrypted.',
   ).optional(),
   intervalSeconds: z.int().min(1).max(3600).describe(
-    "Seconds between uploads, which bounds the writes not yet archived. Default: 10.",
+    "Seconds between uploads of binary logs. Writes since the last upload cannot be " +
+      "restored. Default: 10.",
   ).default(10),
 }).describe(
   "Archives binary logs for point-in-time recovery. Backups must use the same " +
@@ -21,15 +22,19 @@ export const archiveSchema = z.object({
 
 export const initFromSchema = withRules(
   z.object({
-    backup: localReference("The Backup to restore; it may still be running.").optional(),
+    backup: localReference(
+      "The Backup to restore. If it is still running, the Cluster waits for it.",
+    ).optional(),
     location: z.object({
       storageProvider: storageProviderSchema,
-      path: storagePath("The backup's path: status.outcome.location of its Backup."),
+      path: storagePath(
+        "The backup's path in the storage, as shown in the Backup's status.outcome.location.",
+      ),
       encryptionKeySecret: localReference(
         'Secret whose entry "key" decrypts the backup. Default: not encrypted.',
       ).optional(),
     }).describe("A backup given by its storage path, without a Backup object.").optional(),
-    until: untilSchema.optional(),
+    until: recoveryTargetSchema.optional(),
     clone: localReference(
       "Another Cluster in this namespace to copy. Not available in this version.",
     ).optional(),
@@ -42,7 +47,8 @@ export const initFromSchema = withRules(
     remedy: "set either backup or location",
   }],
 ).describe(
-  "Initial data of a new Cluster, which keeps its own passwords and settings. It can be " +
-    "changed until the data is restored, and removed at any time. A Cluster recreated with the " +
-    "same value reuses its retained volumes. Default: no data.",
+  "The backup that a new Cluster starts from. The Cluster uses its own passwords and " +
+    "settings, not those in the backup. This field can be changed until the data is " +
+    "restored, and removed at any time. A Cluster that is recreated with the same value " +
+    "reuses its retained volumes. Default: no data.",
 );

@@ -7,7 +7,7 @@ import type { z } from "zod";
 import type { KubeObject } from "../../kube/object.ts";
 import { type ClusterSpecInput, clusterSpecSchema } from "./spec.ts";
 import type { ClusterStatus } from "./status.ts";
-import { withEmptiedMaps } from "../emptied-maps.ts";
+import { replaceNullMapsWithEmpty } from "../emptied-maps.ts";
 import { CLUSTER_NAME_PATTERN, MAX_CLUSTER_NAME_LENGTH } from "../names.ts";
 import { type Parsed as ParsedOf, parseSpec, type SpecIssue } from "../parse-spec.ts";
 
@@ -43,7 +43,7 @@ export const UNAVAILABLE_FIELDS: Readonly<Record<string, string>> = {
 
 /** Validates a stored spec and applies defaults. An absent spec counts as empty. Never throws. */
 export function parseClusterSpec(spec: unknown): ParsedSpec {
-  const parsed = parseSpec(clusterSpecSchema, withEmptiedMaps(spec), "mysqlcluster");
+  const parsed = parseSpec(clusterSpecSchema, replaceNullMapsWithEmpty(spec), "mysqlcluster");
   if (!parsed.ok) return parsed;
   const issues = findUnavailableFields(parsed.spec);
   return issues.length > 0
@@ -71,7 +71,10 @@ export const NAME_RULES = [{
   remedy: "start with a letter and use only a-z, 0-9 and -",
 }];
 
-/** This rule is on the root object because it depends on the status. */
+/**
+ * Forbids changing spec.initFrom once the Cluster has its data. The CEL rule is attached to the
+ * whole object, not to the field, because it reads the status.
+ */
 export const INIT_FROM_RULE = {
   cel: "!has(self.spec) || !has(self.spec.initFrom) || !has(oldSelf.spec) || " +
     "!has(oldSelf.spec.initFrom) || self.spec.initFrom == oldSelf.spec.initFrom || " +

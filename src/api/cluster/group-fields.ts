@@ -5,23 +5,24 @@ import { withRules } from "../rule.ts";
 
 export const recoverySchema = z.object({
   completeOutage: z.enum(["Automatic", "Manual"]).describe(
-    "How to recover when all members are out of the group. Automatic: once all are up, the " +
-      "most up-to-date one reboots the group, unless that could lose a transaction. Manual, or " +
-      "if it could: approve the plan in status.plans. Default: Automatic.",
+    'How to recover when all members are out of the group. With "Automatic", the most ' +
+      "up-to-date member reboots the group once all members are up. If that could lose a " +
+      'transaction, the plan in status.plans must be approved first. With "Manual", a ' +
+      "reboot after an outage always needs that approval. Default: Automatic.",
   ).default("Automatic"),
   diverged: z.enum(["Report", "Reclone"]).describe(
-    "How to handle a member with errant transactions. Report: fence it until an " +
-      "administrator decides. Reclone: save those transactions on its volume, then clone it " +
-      "from the group. Default: Report.",
+    'How to handle a member with errant transactions. "Report" fences the member until an ' +
+      'administrator decides. "Reclone" saves those transactions on the member\'s volume, ' +
+      "then clones the member from the group. Default: Report.",
   ).default("Report"),
 }).describe("How to handle failures that may lose data.").prefault({});
 
 export const groupReplicationSchema = z.object({
   expelTimeoutSeconds: z.int().min(0).max(3600).describe(
     "Seconds before an unreachable member is expelled; until then it blocks writes. Any " +
-      "value above 0 makes failover take 20 s or more, because MySQL checks suspicions every " +
-      "15 s. Raise it only if networks or disks often stall; expelled members rejoin " +
-      "automatically. Default: 0.",
+      "value above 0 makes failover take 20 s or more, because MySQL checks suspected " +
+      "members only every 15 s. Raise it only if networks or disks often stall; expelled " +
+      "members rejoin automatically. Default: 0.",
   ).default(0),
   unreachableMajorityTimeoutSeconds: z.int().min(1).max(3600).describe(
     "Seconds after which a member cut off from the majority fails its pending writes and " +
@@ -40,8 +41,9 @@ export const groupReplicationSchema = z.object({
       "BEFORE_ON_PRIMARY_FAILOVER (a new primary first applies its backlog).",
   ).default("BEFORE_ON_PRIMARY_FAILOVER"),
   autoRejoinTries: z.int().min(0).max(2016).describe(
-    "Number of MySQL's own auto-rejoin attempts, five minutes apart. Each can delay the " +
-      "agent, which otherwise rejoins an expelled member immediately, by a minute. Default: 0.",
+    "Number of MySQL's own auto-rejoin attempts, five minutes apart. With 0, the agent " +
+      "rejoins an expelled member immediately. Each attempt by MySQL can delay the agent by " +
+      "a minute. Default: 0.",
   ).default(0),
   transactionSizeLimit: withRules(z.int().min(0).max(2_147_483_647), [{
     cel: "self == 0 || self >= 1000000",

@@ -1,7 +1,7 @@
-// `spec.mysqld`: server variables set in the Cluster's spec, and the rules that reject some.
+// The field `spec.mysqld`, which sets server variables, and its validation rules.
 //
-// The variables that the operator enforces are listed in mysql/config/my-cnf.ts. Setting one is an
-// error, because silently overriding it would mislead the user.
+// The variables that the operator enforces are listed in mysql/config/my-cnf.ts. Setting one of
+// them is an error, because silently overriding the user's value would be misleading.
 
 import { z } from "zod";
 import { enforcedSettings, normalizeOptionName } from "../../mysql/config/my-cnf.ts";
@@ -53,7 +53,8 @@ const settingSchema = z.union([
 ]).meta({ "x-kubernetes-int-or-string": true, maxLength: 1024, pattern: "^[^\\n\\r]*$" });
 
 export const mysqldSchema = withRules(boundedMap(settingSchema, 200), rules).describe(
-  "Server variables that override config: each a number or one line of text. Quote words " +
-    'such as "ON", which YAML reads as booleans. Variables that the operator manages are ' +
-    "rejected. A change causes a rolling restart. Default: none.",
+  "MySQL server variables, which override the my.cnf in spec.config. Each value is a " +
+    'number or one line of text. Quote words such as "ON", which YAML reads as booleans. ' +
+    "Variables that the operator manages are rejected. A change causes a rolling restart. " +
+    "Default: none.",
 );

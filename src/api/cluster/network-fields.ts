@@ -12,19 +12,23 @@ const serviceSchema = (description: string) =>
       .describe("Type of the Service. Default: ClusterIP.")
       .default("ClusterIP"),
     annotations: stringMap({ maxEntries: 32, maxLength: 4096 })
-      .describe("Added to the Service, for example for a cloud's load balancer.").optional(),
+      .describe("Annotations for the Service, for example to configure a cloud load balancer.")
+      .optional(),
     loadBalancerSourceRanges: z.array(z.string().max(49).regex(new RegExp(ADDRESS_PATTERN))).max(64)
       .meta({ "x-kubernetes-list-type": "atomic" })
       .describe("CIDR blocks that may use the load balancer. Default: all.").optional(),
     externalTrafficPolicy: z.enum(["Cluster", "Local"]).describe(
-      "For NodePort and LoadBalancer. Local preserves the client's address, which ipAllowlist needs, but only " +
-        "the nodes that run a selected member answer. Default: Cluster.",
+      'Applies to NodePort and LoadBalancer Services. "Local" preserves the client\'s ' +
+        'address, which ipAllowlist needs. With "Local", only nodes that run one of the ' +
+        "Service's Pods answer. Default: Cluster.",
     ).optional(),
   }).describe(description).prefault({});
 
 export const servicesSchema = z.object({
-  primary: serviceSchema("The Service NAME-primary: always the member that accepts writes."),
-  replicas: serviceSchema("The Service NAME-replicas: the ONLINE secondaries."),
+  primary: serviceSchema(
+    "The Service NAME-primary, which routes to the member that accepts writes.",
+  ),
+  replicas: serviceSchema("The Service NAME-replicas, which routes to the ONLINE secondaries."),
 }).describe("The Services for clients. Default: ClusterIP Services.")
   .prefault({});
 
@@ -41,6 +45,6 @@ export const ipAllowlistSchema = z.array(withRules(
 )).max(64).meta({ "x-kubernetes-list-type": "atomic" })
   .describe(
     "Addresses or CIDR blocks that may connect to the members; include your monitoring. " +
-      "Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Needs NetworkPolicy " +
-      "enforcement. Default: all.",
+      "Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Works only if the " +
+      "network plugin enforces NetworkPolicies. Default: all.",
   );

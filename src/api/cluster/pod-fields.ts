@@ -36,13 +36,16 @@ export const affinitySchema = z.object({
 
 const tolerationSchema = withRules(
   z.object({
-    key: z.string().max(316).describe("Taint key; empty with operator Exists means every taint.")
+    key: z.string().max(316).describe(
+      'Taint key. An empty key with the operator "Exists" matches every taint.',
+    )
       .optional(),
     operator: z.enum(["Exists", "Equal", "Lt", "Gt"]).describe(
       "How the value is compared. Default: Equal. Lt and Gt compare numbers, from Kubernetes 1.35 on.",
     )
       .optional(),
-    value: z.string().max(63).describe("Taint value; none with operator Exists.").optional(),
+    value: z.string().max(63).describe('Taint value. Omit it with the operator "Exists".')
+      .optional(),
     effect: z.enum(["NoSchedule", "PreferNoSchedule", "NoExecute"])
       .describe("Taint effect; absent means all.").optional(),
     tolerationSeconds: z.int().min(0)
@@ -94,8 +97,9 @@ type Resources = {
 };
 
 /**
- * The API server limits the cost of a CEL rule, so only these resources are compared here. It
- * checks the others itself when Pods are created.
+ * The resources for which validation checks that the request does not exceed the limit. The list is
+ * short because the API server limits the cost of a CEL rule. Kubernetes checks other resources
+ * when it creates the Pods.
  */
 const COMPARED_RESOURCES = ["cpu", "memory", "ephemeral-storage"];
 
@@ -127,8 +131,8 @@ const containerResources = (description: string) =>
 
 export const resourcesSchema = z.object({
   server: containerResources(
-    "Resources of mysqld. Default: requests of 100m CPU and 640Mi memory, no limits. With a " +
-      "lower memory limit, even an idle server is OOM-killed.",
+    "Resources of mysqld. Default: requests of 100m CPU and 640Mi memory, no limits. With " +
+      "a memory limit below 640Mi, even an idle server is OOM-killed.",
   )
     .optional(),
   agent: containerResources(
@@ -174,11 +178,13 @@ export const podMetadataSchema = z.object({
       pattern: "^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$",
     }),
     [noReservedKeys("label")],
-  ).describe("Extra Pod labels. Keys of the operator and Kubernetes are reserved.").optional(),
+  ).describe("Extra Pod labels. Keys that the operator or Kubernetes uses are rejected.")
+    .optional(),
   annotations: withRules(stringMap({ maxEntries: 32, maxLength: 4096 }), [
     noReservedKeys("annotation"),
   ])
-    .describe("Extra Pod annotations. The same keys are reserved.").optional(),
+    .describe("Extra Pod annotations. Keys that the operator or Kubernetes uses are rejected.")
+    .optional(),
 }).describe(
   "Labels and annotations added to the Pods. A change causes a rolling restart. Default: none.",
 );

@@ -1,9 +1,10 @@
 // Sidecars are the containers of a member's Pod other than mysqld and the agent: the metrics
-// exporter, and any that a webhook injects. One unready sidecar makes the Pod unready, although the
-// member still serves.
+// exporter, and any that a webhook injects. One unready sidecar makes the Pod unready, although
+// mysqld still serves clients.
 //
-// The Service NAME-primary then gets the readiness override: `publishNotReadyAddresses`, plus the
-// role label in its selector. Agents and operator share the rules here for when the override ends.
+// To keep such a primary reachable, the Service NAME-primary is told to ignore readiness: it gets
+// `publishNotReadyAddresses`, and the role label in its selector. This is called the readiness
+// override. The agents and the operator both use this file to decide when the override ends.
 
 import { parseTime } from "../../base/clock.ts";
 import type { Pod, Service } from "../kinds.ts";
@@ -12,12 +13,15 @@ import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../labels.ts";
 const ESSENTIAL_CONTAINERS = ["mysql", "agent"];
 
 /**
- * An unready Pod's status does not show the loss of its node for 40 s or more, so the agent's
- * heartbeat is used instead.
+ * An agent whose last heartbeat is older than this counts as dead. The heartbeat is needed because
+ * an unready Pod's status does not show the loss of its node for 40 s or more.
  */
 const HEARTBEAT_TIMEOUT_MS = 30_000;
-/** Exceeds the kubelet's longest backoff, because a crash-looping sidecar is briefly ready. */
-const SETTLED_MS = 600_000;
+/**
+ * How long the primary's Pod must stay Ready before its Service respects readiness again. This
+ * exceeds the kubelet's longest restart backoff, because a crash-looping sidecar is briefly ready.
+ */
+const MIN_READY_DURATION_MS = 600_000;
 
 export function hasSidecars({ spec: { containers, initContainers = [] } }: Pod): boolean {
   const nativeSidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
@@ -36,7 +40,10 @@ export function unreadySidecars({ status }: Pod): string[] {
   return isServing ? all.filter(({ ready }) => !ready).map(({ name }) => name) : [];
 }
 
-/** True if the Pod is Ready, or only sidecars are not and its agent is known to be alive. */
+/**
+ * True if the Pod is Ready. Also true if only sidecars are unready and the agent is known to be
+ * alive.
+ */
 export function isServing(pod: Pod, now: number): boolean {
   const { isReady, since } = readinessOf(pod);
   if (isReady) return true;
@@ -44,11 +51,11 @@ export function isServing(pod: Pod, now: number): boolean {
   return unreadySidecars(pod).length > 0 && now - Math.max(heartbeat, since) < HEARTBEAT_TIMEOUT_MS;
 }
 
-export function hasOverride({ spec }: Service): boolean {
+export function hasReadinessOverride({ spec }: Service): boolean {
   return spec.publishNotReadyAddresses === true && spec.selector?.[ROLE_LABEL] !== undefined;
 }
 
-/** The Pods that the Service routes to while it has the override. */
+/** The Pods that the primary Service routes to while it ignores readiness. */
 export function selectedPrimaries({ spec: { selector } }: Service, pods: readonly Pod[]): Pod[] {
   if (selector === undefined) return [];
   const wanted = Object.entries({ ...selector, [ROLE_LABEL]: "primary" });
@@ -57,17 +64,28 @@ export function selectedPrimaries({ spec: { selector } }: Service, pods: readonl
   );
 }
 
-/** Why the override must end, given the selected Pods; undefined if it may stay. */
-export function whyOverrideEnds(selected: readonly Pod[], now: number): string | undefined {
+/**
+ * Returns why the primary Service must stop ignoring readiness, or undefined if it may continue.
+ * `selected` are the Pods that the Service routes to.
+ */
+export function reasonToEndReadinessOverride(
+  selected: readonly Pod[],
+  now: number,
+): string | undefined {
   const failed = selected.find((pod) => !isServing(pod, now));
   if (failed !== undefined) return `${failed.metadata.name} does not serve`;
   const isSettled = selected.length > 0 &&
-    selected.map(readinessOf).every(({ isReady, since }) => isReady && now - since >= SETTLED_MS);
+    selected.map(readinessOf).every(({ isReady, since }) =>
+      isReady && now - since >= MIN_READY_DURATION_MS
+    );
   return isSettled ? "all containers are ready again" : undefined;
 }
 
-/** The merge patch of the Service's spec. A multi-primary Service always selects by role. */
-export function overridePatch(isOn: boolean, multiPrimary: boolean): object {
+/**
+ * The merge patch that makes the primary Service ignore readiness (`isOn`) or respect it again. In
+ * multi-primary mode the selector always has the role label, so it is not patched.
+ */
+export function readinessOverridePatch(isOn: boolean, multiPrimary: boolean): object {
   const selector = { [ROLE_LABEL]: isOn ? "primary" : null };
   return { publishNotReadyAddresses: isOn || null, ...(!multiPrimary && { selector }) };
 }

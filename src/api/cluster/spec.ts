@@ -1,9 +1,9 @@
 // The schema of Cluster.spec: every field with its default, limits and rules.
 //
-// It is the single source of the types, run-time validation and deploy/crds/mysqlclusters.yaml.
-// `kubectl explain` shows the descriptions, so each states the default, unit and trade-off. Fields
-// of oracle/mysql-operator keep their names, defaults and limits. An unset field means the safe
-// behaviour.
+// The types, the run-time validation and deploy/crds/mysqlclusters.yaml are all derived from this
+// schema. `kubectl explain` shows the descriptions, so each states the default, unit and trade-off.
+// Fields that also exist in oracle/mysql-operator have the same names, defaults and limits here.
+// Leaving a field unset selects the safe behaviour.
 
 import { z } from "zod";
 import { mysqldSchema } from "./mysqld-field.ts";
@@ -21,7 +21,7 @@ import {
 } from "./version.ts";
 import { volumeClaimSchema } from "./volume-claim.ts";
 
-/** The highest base with which the server IDs of nine members stay below 2^32. */
+/** The highest baseServerId with which the server IDs of nine members stay below 2^32. */
 const MAX_BASE_SERVER_ID = 4_294_967_286;
 
 const versionSchema = withRules(
@@ -62,9 +62,10 @@ const fields = {
   repository: z.string().min(1).max(255).regex(new RegExp(REPOSITORY_PATTERN), {
     error: "must be an image repository without a tag: [HOST[:PORT]/]PATH[@sha256:DIGEST]",
   }).describe(
-    "Repository of the server image REPOSITORY:VERSION. It may have a port and a digest, but " +
-      "no tag. Default: the operator's --mysql-server-image, otherwise " +
-      "docker.io/library/mysql; a Cluster that already runs Oracle's community-server keeps it.",
+    "Repository of the server image REPOSITORY:VERSION. It may have a port and a digest, " +
+      "but no tag. Default: the operator's --mysql-server-image, otherwise " +
+      "docker.io/library/mysql; a Cluster that already runs Oracle's community-server image " +
+      "keeps that repository.",
   ).optional(),
   imagePullSecret: pod.pullSecrets(
     "Legacy name of imagePullSecrets; set only one of them. Default: none.",
@@ -86,8 +87,9 @@ const fields = {
       "revert the change, or create a new Cluster and copy the data",
     ),
   ]).describe(
-    "server_id of the first member, 1 to 4294967286; the others count up. Clusters that " +
-      "replicate from each other need disjoint ranges. Immutable. Default: 1000.",
+    "server_id of the first member, 1 to 4294967286; each further member adds its " +
+      "ordinal. Clusters that replicate from each other need disjoint ranges. Immutable. " +
+      "Default: 1000.",
   ).default(1000),
   multiMaster: z.boolean().describe(
     "Legacy name of multiPrimary. Default: false.",
@@ -100,7 +102,8 @@ const fields = {
   ).optional(),
   backupVolumeClaimTemplate: volumeClaimSchema(
     DEFAULT_BACKUP_VOLUME,
-    "Staging space for backups, mounted into the agent; kept for old manifests. Default: none.",
+    "A volume for temporary backup files, mounted into the agent container. It is " +
+      "supported so that old manifests still apply. Default: none.",
   ).optional(),
   rootPasswordSecret: pod.localReference(
     'Secret whose entry "password" is root\'s password. A change takes effect within two ' +
@@ -108,9 +111,9 @@ const fields = {
       "generated as NAME-root-password.",
   ).optional(),
   config: pod.localReference(
-    "ConfigMap whose entry my.cnf overrides the operator's defaults, but not the settings it " +
-      "enforces. The condition Applied lists ignored lines. A change causes a rolling restart. " +
-      "Default: none.",
+    'ConfigMap with a "my.cnf" entry. That file overrides the operator\'s defaults, but ' +
+      "not the settings that the operator enforces. The condition Applied lists ignored " +
+      "lines. A change causes a rolling restart. Default: none.",
   ).optional(),
   sslSecret: pod.localReference(
     "Secret with the servers' ca.crt, tls.crt and tls.key. Renewed certificates are loaded " +
@@ -139,15 +142,15 @@ const fields = {
   recovery: recoverySchema,
   groupReplication: groupReplicationSchema,
   deletionPolicy: z.enum(["Retain", "Delete"]).describe(
-    "What happens to the data volumes when the Cluster is deleted. A new Cluster of the same " +
-      "name finds retained volumes. Default: Retain.",
+    "What happens to the data volumes when the Cluster is deleted. A new Cluster of the " +
+      "same name reuses the retained volumes. Default: Retain.",
   ).default("Retain"),
   paused: z.boolean().describe(
     "Pauses reconciliation; status updates and archiving continue. Default: false.",
   ).default(false),
   stopped: z.boolean().describe(
-    "Stops all members, the first one last, and keeps volumes, Services and Secrets. Unset " +
-      "it to restart the group. Default: false.",
+    "Stops all members, from the highest ordinal down. Volumes, Services and Secrets are " +
+      "kept. Unset this field to restart the group. Default: false.",
   ).default(false),
   initFrom: initFromSchema.optional(),
   archive: archiveSchema.optional(),

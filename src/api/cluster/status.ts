@@ -16,22 +16,28 @@ import {
 import { INSTANCE_STATES, waitReasons } from "../agent/instance-report.ts";
 import { recoveryPlanSchema } from "../agent/recovery-plan.ts";
 import { recoveryPointSchema, recoveryWindowSchema } from "../backup/recovery-point.ts";
-import { PREVIOUS_DATA } from "../backup/restore.ts";
+import { PREVIOUS_DATA_POLICIES } from "../backup/restore.ts";
 
 const bootstrapSchema = z.object({
   instance: z.string().describe("Pod that created the group, or is about to.").optional(),
-  serverUuid: z.string().describe("server_uuid of that instance.")
+  serverUuid: z.string().describe("server_uuid of the instance that created the group.")
     .optional(),
-  intentAt: timestamp("When that instance announced the bootstrap.").optional(),
+  intentAt: timestamp("When the instance recorded that it was about to create the group.")
+    .optional(),
   groupName: z.string().describe("Name (UUID) of the group.").optional(),
   at: timestamp("When the group was created. While set, no second group is created.")
     .optional(),
   restore: z.object({
     uid: z.string().describe("metadata.uid of the Restore."),
-    previousData: z.enum(PREVIOUS_DATA).describe("What happens to the members' previous data."),
-    endedGroup: z.string().describe("Name of the group that the Restore replaced.").optional(),
+    previousData: z.enum(PREVIOUS_DATA_POLICIES).describe(
+      "What happens to the members' previous data.",
+    ),
+    endedGroup: z.string().describe(
+      "Name (UUID) of the replication group that ran before the Restore.",
+    ).optional(),
   }).describe(
-    "The Restore that supplied this group's data. Setting it retires the previous group.",
+    "The Restore that supplied this group's data. Once it is set, members no longer start " +
+      "on their previous data.",
   ).optional(),
 }).describe(
   "Record of the group's creation, written once by the first member's agent.",
@@ -39,10 +45,14 @@ const bootstrapSchema = z.object({
 
 const restartSchema = z.object({
   at: timestamp("When the reboot started."),
-  serverUuid: z.string().describe("server_uuid of the seed."),
-  gtids: z.string().describe("The seed's GTID set."),
+  serverUuid: z.string().describe(
+    "server_uuid of the seed, the member that the group was rebooted from.",
+  ),
+  gtids: z.string().describe("GTID set of the member that the group was rebooted from."),
   without: z.array(z.string()).max(32).meta({
-    description: "server_uuids of the excluded members, whose extra transactions were given up.",
+    description:
+      "server_uuids of the members left out of the reboot. Transactions that only they had " +
+      "are lost to the group.",
     "x-kubernetes-list-type": "atomic",
   }),
 }).describe("One reboot of the group under an approved plan.");
@@ -50,12 +60,12 @@ const restartSchema = z.object({
 const recoverySchema = z.object({
   plan: z.string().describe("Hash of the plan."),
   instance: z.string().describe("The Pod whose agent executes the plan."),
-  at: timestamp("When execution started."),
-  completedAt: timestamp("When execution finished. A plan runs only once.").optional(),
+  at: timestamp("When the agent started to execute the plan."),
+  completedAt: timestamp("When the agent finished the plan. A plan runs only once.").optional(),
   restarts: z.array(restartSchema).max(32).meta({
     description:
-      "Past reboots, oldest first. Used to detect returning members that hold discarded " +
-      "transactions.",
+      "Past reboots of the group, oldest first. They are used to detect returning members " +
+      "that hold discarded transactions.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
 }).describe("The most recently started recovery plan, written by the agent that executes it.");
@@ -68,11 +78,12 @@ const instanceSchema = z.object({
     .optional(),
   version: z.string().describe("Version that the server reports.").optional(),
   since: timestamp("When the state was first seen.").optional(),
-  message: z.string().describe("The instance's current activity or blocking reason.").optional(),
+  message: z.string().describe("What the instance is doing, or why it is blocked.").optional(),
   waiting: z.enum(waitReasons).describe("Why the instance is blocked; absent if it is not.")
     .optional(),
   stopped: z.string().describe(
-    "Evidence that an unreachable mysqld has stopped, which lets a recovery plan exclude it.",
+    "How the operator knows that this unreachable mysqld has stopped. A recovery plan can " +
+      "leave the member out only if this is set.",
   ).optional(),
   restarts: z.int().describe("Restarts of mysqld within the Pod.").optional(),
 }).describe("One instance: mysqld in one Pod.");
@@ -82,7 +93,7 @@ const trialSchema = z.object({
     "Hash of the Pod spec, operator settings and my.cnf being checked.",
   ),
   state: z.enum(["Running", "Passed", "Failed"]).describe(
-    "The rolling restart starts after Passed.",
+    'State of the check. The rolling restart starts once it is "Passed".',
   ),
   message: z.string().describe("Why the check has not passed.").optional(),
 }).describe(
@@ -98,7 +109,7 @@ const stateChangeSchema = z.object({
 }).describe("One change of an instance's state or role.");
 
 const warningSchema = z.object({
-  reason: z.string().describe("One of the reasons of the conditions."),
+  reason: z.string().describe("Machine-readable cause; the conditions use the same reasons."),
   message: z.string().describe("The affected members, the cause and the remedy."),
 }).describe("One problem.");
 
@@ -108,12 +119,16 @@ export const clusterStatusSchema = z.object({
     .optional(),
   onlineMembers: z.int().describe("Members that are ONLINE in the partition with quorum.")
     .optional(),
-  membersSummary: z.string().describe("onlineMembers/members, for the MEMBERS column.").optional(),
+  membersSummary: z.string().describe(
+    'ONLINE and desired members, such as "2/3", for the MEMBERS column of kubectl get.',
+  ).optional(),
   primary: z.string().describe("Pod that accepts writes; several are separated by commas.")
     .optional(),
   version: z.string().describe('The running MySQL version, or "mixed".').optional(),
   image: z.string().describe("The desired server image.").optional(),
-  labelSelector: z.string().describe("Selects the Pods; for the scale subresource.").optional(),
+  labelSelector: z.string().describe(
+    "Label selector of the members' Pods, for the scale subresource.",
+  ).optional(),
   bootstrap: bootstrapSchema.optional(),
   recovery: recoverySchema.optional(),
   recoveryWindow: recoveryWindowSchema.optional(),
@@ -132,7 +147,8 @@ export const clusterStatusSchema = z.object({
     "x-kubernetes-list-type": "atomic",
   }).optional(),
   stopped: timestamp(
-    "When spec.stopped took full effect; cleared once all members are ONLINE again.",
+    "When all members had stopped because of spec.stopped. Cleared once all members are " +
+      "ONLINE again.",
   )
     .optional(),
   trial: trialSchema.optional(),
@@ -146,6 +162,6 @@ export const clusterStatusSchema = z.object({
 export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
 export type InstanceStatus = z.infer<typeof instanceSchema>;
 export type StateChange = z.infer<typeof stateChangeSchema>;
-export type Trial = z.infer<typeof trialSchema>;
+export type PreflightStatus = z.infer<typeof trialSchema>;
 export type RestartRecord = z.infer<typeof restartSchema>;
 export type BootstrapStatus = z.infer<typeof bootstrapSchema>;

@@ -1,7 +1,7 @@
 // Parses, validates and compares the MySQL versions in `spec.version`.
 //
-// The oldest supported 8.0 patch is the first that can form a group over the MySQL communication
-// stack with the current AdminAPI.
+// 8.0.34 is the oldest supported release. Older ones cannot form a group over the MySQL
+// communication stack with the current AdminAPI.
 
 /** Default of `spec.version`: the newest LTS that the tests run. */
 export const DEFAULT_VERSION = "9.7.4";
@@ -48,8 +48,9 @@ export function isSupportedVersion(text: string): boolean {
 }
 
 /**
- * Negative if a is older, positive if it is newer. Returns 0 if they are equal or have no order:
- * one is a floating tag of the same series, or they differ in a non-numeric revision (`-debian`).
+ * Compares two versions. The result is negative if `a` is older, and positive if `a` is newer. It
+ * is 0 if they are equal or cannot be ordered. That is the case within a series if one tag has no
+ * patch number (`8.4`), or if the tags differ only in a non-numeric revision (`-debian`).
  */
 export function compareVersions(a: MysqlVersion, b: MysqlVersion): number {
   if (a.major !== b.major) return a.major - b.major;

@@ -1,8 +1,8 @@
 // The claim template of a member's data volume, and of the legacy backup volume.
 //
 // Fields that Kubernetes cannot change on an existing claim are immutable here too, so that the
-// user gets an error with a remedy immediately. Only the size may change, in both directions: if
-// the storage class turns out not to support expansion, the user must be able to revert.
+// user immediately gets an error with a remedy. Only the size may change. It may also be lowered,
+// so that the user can revert an increase that the storage class does not support.
 
 import { z } from "zod";
 import { RESERVED_VOLUME_NAMES } from "../names.ts";
@@ -23,10 +23,11 @@ const NEW_CLUSTER_REMEDY = "to move the data, create a new Cluster and copy or r
 const resourcesSchema = withRules(
   z.object({
     requests: boundedMap(quantitySchema, 4).meta({
-      description: "Must have the key storage: the size of each volume.",
+      description:
+        'Requested resources. The entry "storage" is required and sets the size of each volume.',
     }),
     limits: boundedMap(quantitySchema, 4).meta({
-      description: "Upper limits, if the class needs them.",
+      description: "Resource limits, if the StorageClass needs them.",
     })
       .optional(),
   }),
@@ -53,7 +54,8 @@ const writable: Rule<readonly string[]> = {
 const IMMUTABLE_FIELDS = ["storageClassName", "accessModes", "volumeName"] as const;
 
 const fixedFields: readonly Transition[] = IMMUTABLE_FIELDS.map((field) => ({
-  // Not `self.?x == oldSelf.?x`: the API server's cost estimate for that is unbounded.
+  // The shorter `self.?x == oldSelf.?x` is not usable: the API server estimates its cost as
+  // unbounded.
   cel: `has(self.${field}) == has(oldSelf.${field}) && ` +
     `(!has(self.${field}) || self.${field} == oldSelf.${field})`,
   at: field,
@@ -68,7 +70,10 @@ const claimSpecSchema = withRules(
       .describe("How the volume is mounted. Default: [ReadWriteOnce].").default(["ReadWriteOnce"]),
     resources: resourcesSchema,
     storageClassName: z.string().max(253)
-      .describe("Class of the volume. Default: the cluster's default class; empty: no class.")
+      .describe(
+        "StorageClass of the volume. An empty string means no class. Default: the Kubernetes " +
+          "cluster's default class.",
+      )
       .optional(),
     volumeMode: z.literal("Filesystem").describe("Must be Filesystem.").optional(),
     volumeName: z.string().max(253)
@@ -77,7 +82,7 @@ const claimSpecSchema = withRules(
   }),
   [],
   fixedFields,
-).describe("As the spec of a PersistentVolumeClaim.");
+).describe("The same fields as in the spec of a PersistentVolumeClaim.");
 
 const nameSchema = (defaultName: string) =>
   withRules(
@@ -102,8 +107,12 @@ const nameSchema = (defaultName: string) =>
 /** A PersistentVolumeClaim template whose name defaults to `defaultName`. */
 export const volumeClaimSchema = (defaultName: string, description: string) =>
   z.object({
-    apiVersion: z.string().max(64).describe("Ignored; accepted for copied manifests.").optional(),
-    kind: z.string().max(64).describe("Ignored; accepted for copied manifests.").optional(),
+    apiVersion: z.string().max(64).describe(
+      "Ignored. It is accepted so that a PersistentVolumeClaim manifest can be pasted here.",
+    ).optional(),
+    kind: z.string().max(64).describe(
+      "Ignored. It is accepted so that a PersistentVolumeClaim manifest can be pasted here.",
+    ).optional(),
     metadata: z.object({
       name: nameSchema(defaultName),
       labels: stringMap({ maxEntries: 32, maxLength: 63 }).describe("Labels of the claims.")

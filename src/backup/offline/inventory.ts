@@ -1,7 +1,11 @@
 // `backup list`: lists the backups in a storage. It reads object listings, manifests and the
 // metadata of the binary log archive. It downloads no backup data, logs or dumps.
 
-import { catalogKey, parseCatalogEntry, rootOf } from "../../api/backup/log-archive.ts";
+import {
+  archiveRootOfBackup,
+  catalogKey,
+  parseCatalogEntry,
+} from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
@@ -201,7 +205,7 @@ function createWindowFinder(
   const indexes = new Map<string, Promise<ArchiveIndex>>();
   return async (location, source) => {
     const { epoch = "none" } = source;
-    const root = rootOf(location);
+    const root = archiveRootOfBackup(location);
     const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal);
     indexes.set(epoch, index);
     try {

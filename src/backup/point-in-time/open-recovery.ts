@@ -1,6 +1,6 @@
 // Opens a backup and its archive for a point-in-time recovery. It needs no server.
 
-import { rootOf } from "../../api/backup/log-archive.ts";
+import { archiveRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import { type FetchedLogs, fetchLogs, type FetchOptions } from "./download-logs.ts";
@@ -65,7 +65,7 @@ export async function prepareRecovery(
       return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
     }
     const keys = [...await readKeys(archiveKeyDirectory), ...backupKeys];
-    const place = { store, root: rootOf(path), keys };
+    const place = { store, root: archiveRootOfBackup(path), keys };
     return { ...await fetchLogs({ ...options, ...place, backup, until }, signal), backup };
   } finally {
     await store.close();

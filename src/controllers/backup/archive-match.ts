@@ -1,11 +1,11 @@
 // Checks that backups match the Cluster's binary log archive. Pure.
 //
-// A restore reads the archive from its backup's storage, so point-in-time recovery needs both
-// there.
+// A restore looks for the archived binary logs in the storage that holds the backup. Point-in-time
+// recovery therefore needs the backup and the archive in the same storage.
 
 import { type Backup, isDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { archiveRoot, rootOf } from "../../api/backup/log-archive.ts";
+import { archiveRoot, archiveRootOfBackup } from "../../api/backup/log-archive.ts";
 
 type Template = NonNullable<Backup["spec"]>;
 type Provider = Template["storageProvider"];
@@ -15,8 +15,11 @@ export type ArchiveMismatch = {
   readonly message: string;
 };
 
-/** Most serious first. Empty for a dump, which is never replayed, and without an archive. */
-export function findMismatches(
+/**
+ * Lists how a backup's storage and encryption conflict with the Cluster's binary log archive, most
+ * serious first. The list is empty for a dump, and for a Cluster without an archive.
+ */
+export function findArchiveMismatches(
   backup: Template | undefined,
   cluster: Cluster | undefined,
 ): ArchiveMismatch[] {
@@ -31,7 +34,7 @@ export function findMismatches(
           describe(backup.storageProvider)
         }, ` +
         `because the Cluster archives to ${describe(archive.storageProvider)}. ` +
-        "Unless this is an additional copy, use the same storageProvider for both",
+        "Unless this backup is an additional copy, give it the same storageProvider as the archive",
     });
   }
   if (backup.encryptionKeySecret !== undefined && archive.encryptionKeySecret === undefined) {
@@ -47,10 +50,13 @@ export function findMismatches(
 
 /** True if the backup is of this Cluster, and not of an earlier one with the same name. */
 export function isBackupOf({ status }: Backup, { metadata }: Cluster): boolean {
-  return rootOf(status?.path ?? "").endsWith(archiveRoot("", metadata));
+  return archiveRootOfBackup(status?.path ?? "").endsWith(archiveRoot("", metadata));
 }
 
-/** Returns an error if `latest` would miss writes because the Cluster now archives elsewhere. */
+/**
+ * Returns an error message if the Cluster now archives its binary logs to a storage other than the
+ * backup's. A restore with `until.latest` would then miss the newest writes.
+ */
 export function describeMovedArchive(
   backup: Backup | undefined,
   source: Cluster | undefined,
@@ -61,15 +67,21 @@ export function describeMovedArchive(
   if (mayBeSameStorage(stored, archive)) return undefined;
   return `Backup ${backup.metadata.name} cannot be restored to the latest time: it is in ` +
     `${describe(stored)}, and Cluster ${source.metadata.name} archives to ${describe(archive)}. ` +
-    "Use a backup from there, or an until.time within the window that `backup list` shows";
+    "Use a backup in the archive's storage, or set until.time to a time within the recovery " +
+    "window that the command `backup list` shows";
 }
 
-/** Credentials, region, addressing style and the spelling of the endpoint do not matter. */
+/**
+ * True if both providers name the same storage location. Credentials, region, addressing style and
+ * the spelling of the endpoint are ignored.
+ */
 export function isSameStorage(a: Provider, b: Provider): boolean {
   return describe(a) === describe(b);
 }
 
-/** Also true if only the endpoints differ: they may be two names of one service. */
+/**
+ * Like isSameStorage(), but ignores the S3 endpoints, because one service may have two addresses.
+ */
 export function mayBeSameStorage(a: Provider, b: Provider): boolean {
   return folderOf(a) === folderOf(b);
 }
@@ -85,7 +97,9 @@ function folderOf({ persistentVolumeClaim: claim, s3 }: Provider): string {
   return prefix === undefined ? root : `${root}/${prefix}`;
 }
 
-/** Undefined for AWS, where a bucket's name is unique. */
+/**
+ * Normalises an S3 endpoint. Returns undefined for AWS, where the name alone identifies a bucket.
+ */
 function serviceOf(endpoint: string | undefined): string | undefined {
   if (endpoint === undefined) return undefined;
   const url = URL.parse(/^https?:/.test(endpoint) ? endpoint : `https://${endpoint}`);

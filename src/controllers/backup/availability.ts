@@ -1,6 +1,6 @@
-// Detects whether the API server serves our Backup kind. Oracle's current operator has a CRD of the
-// same name with a different kind and version, so an installation alongside it omits ours. Only our
-// API version is requested, so Oracle's objects are never read.
+// Detects whether our Backup CRD is installed. Oracle's current operator has a CRD of the same
+// name, with a different kind and version. Our CRD is therefore left out when both operators are
+// installed. Only our API version is requested, so Oracle's objects are never read.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import { backups } from "../../api/group.ts";
@@ -10,12 +10,13 @@ import type { Logger } from "../../base/log.ts";
 import { isForbidden, isUnknownKind } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
 
-export const BACKUPS_DISABLED = "Backups are off: the operator is installed without its CRD " +
-  `${backups.plural}.${backups.group} or without permission to read it. Turn them on with the ` +
+export const BACKUPS_DISABLED_MESSAGE =
+  "Backups are off: the operator is installed without its CRD " +
+  `${backups.plural}.${backups.group} or without permission to read it. To turn backups on, use the ` +
   "complete installation, which needs a Kubernetes cluster without Oracle's CRD of that name";
 
-const RECHECK_MS = 10_000;
-const RETRY_MS = 2_000;
+const RECHECK_INTERVAL_MS = 10_000;
+const RETRY_DELAY_MS = 2_000;
 
 const meansDisabled = (error: unknown): boolean => isUnknownKind(error) || isForbidden(error);
 
@@ -45,7 +46,10 @@ type Options = {
   readonly log: Logger;
 };
 
-/** Polls until Backups are served, so that enabling them needs no operator restart. */
+/**
+ * Polls until the Backup CRD is installed and readable, so that installing it needs no operator
+ * restart.
+ */
 export class BackupAvailability {
   readonly #options: Options;
   readonly #checked = Promise.withResolvers<void>();
@@ -75,7 +79,7 @@ export class BackupAvailability {
       const pauseMs = await this.#check(signal);
       this.#checked.resolve();
       if (pauseMs === undefined) break;
-      await this.#options.clock.sleep(pauseMs, signal).catch(() => {}); // the loop sees the abort
+      await this.#options.clock.sleep(pauseMs, signal).catch(() => {}); // an abort ends the while loop
     }
     await untilAborted(signal);
   }
@@ -90,12 +94,12 @@ export class BackupAvailability {
     } catch (error) {
       if (!meansDisabled(error)) {
         log.debug("cannot check whether Backups are served", errorFields(error));
-        return RETRY_MS;
+        return RETRY_DELAY_MS;
       }
       if (this.#change(true)) {
-        log.warn("backups are off", { why: BACKUPS_DISABLED, ...errorFields(error) });
+        log.warn("backups are off", { why: BACKUPS_DISABLED_MESSAGE, ...errorFields(error) });
       }
-      return RECHECK_MS;
+      return RECHECK_INTERVAL_MS;
     }
     if (this.#change(false)) log.info("backups are on");
     this.#served.resolve();

@@ -1,4 +1,5 @@
-// The Backup controller: its watches, its reasons, and what each reconcile observes.
+// The Backup controller: its watches, the condition that each reason sets, and the objects that
+// each reconcile reads.
 
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { backups, clusters } from "../../api/group.ts";
@@ -9,15 +10,15 @@ import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import {
-  clusterFacts,
   createJobController,
-  JOBS_BY_OWNER,
+  JOBS_BY_OWNER_INDEX,
+  lookUpClusterObjects,
   ownersOf,
 } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../jobs/storage-job.ts";
-import { findMismatches } from "./archive-match.ts";
+import { findArchiveMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
 /** The watches are optional, so that the operator also runs with older CRDs or RBAC rules. */
@@ -30,7 +31,7 @@ export function backupWatches(namespaces: readonly string[], served: Promise<voi
       type: jobs,
       labelSelector: CLUSTER_LABEL,
       deferred: true,
-      indexes: { [JOBS_BY_OWNER]: ownersOf },
+      indexes: { [JOBS_BY_OWNER_INDEX]: ownersOf },
     },
   ];
 }
@@ -55,7 +56,10 @@ export function createBackupController(options: ControllerOptions): Controller {
       const parsed = parseBackupSpec(backup.spec);
       const clusterName = parsed.ok ? parsed.spec.cluster.name : "";
       const { client, stores } = reconciler;
-      const indexed = stores.of(jobs).byIndex(JOBS_BY_OWNER, `${backups.kind} ${keyOf(backup)}`);
+      const indexed = stores.of(jobs).byIndex(
+        JOBS_BY_OWNER_INDEX,
+        `${backups.kind} ${keyOf(backup)}`,
+      );
       const own = (indexed as readonly Job[]).filter((job) => isControlledBy(job, backup))
         .toSorted((a, b) => a.metadata.name.length - b.metadata.name.length);
       const references = parsed.ok && own.length === 0
@@ -63,7 +67,7 @@ export function createBackupController(options: ControllerOptions): Controller {
         : [];
       const { namespace } = backup.metadata;
       return {
-        ...clusterFacts(reconciler, backup, clusterName),
+        ...lookUpClusterObjects(reconciler, backup, clusterName),
         backup,
         parsed,
         jobs: own,
@@ -75,8 +79,9 @@ export function createBackupController(options: ControllerOptions): Controller {
 }
 
 /**
- * Wraps the recorder to emit a Warning for each archive mismatch after the Event Stored. Scheduled
- * Backups are skipped, because their schedule warns once for all of them.
+ * Wraps the Event recorder. After a Backup's "Stored" Event, it emits a Warning if the backup's
+ * storage or encryption does not match the binary log archive. Scheduled Backups are skipped,
+ * because their BackupSchedule warns once for all of them.
  */
 export function withArchiveWarnings(
   { recorder, stores }: Pick<ControllerOptions, "recorder" | "stores">,
@@ -87,7 +92,7 @@ export function withArchiveWarnings(
       const { metadata: { labels, namespace }, spec } = object as Backup;
       if (event.reason !== "Stored" || labels?.[SCHEDULE_LABEL] !== undefined) return;
       const cluster = stores.of(clusters).get(`${namespace}/${spec?.cluster.name}`);
-      for (const mismatch of findMismatches(spec, cluster)) {
+      for (const mismatch of findArchiveMismatches(spec, cluster)) {
         recorder.emit(object, { type: "Warning", ...mismatch });
       }
     },

@@ -7,8 +7,11 @@ import { parseTime } from "../../base/clock.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Stores } from "../../runtime/stores.ts";
 
-/** If all of a Cluster's Backups are deleted, the last value stays, so age alerts still fire. */
-export function reportBackups(metrics: MetricRegistry, stores: Pick<Stores, "of">): void {
+/**
+ * Registers the gauges for each Cluster's last backup and last restore test. A gauge keeps its last
+ * value when all Backups are deleted, so that alerts on the backup's age still fire.
+ */
+export function registerBackupMetrics(metrics: MetricRegistry, stores: Pick<Stores, "of">): void {
   const labels = ["namespace", "cluster"];
   const complete = metrics.gauge(
     "mysql_operator_backup_complete_seconds",

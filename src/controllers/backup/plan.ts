@@ -19,15 +19,15 @@ import type { BackupReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
-import { type JobPlan, readyCluster } from "../jobs/job-controller.ts";
-import { describeDelay, jobOutcome } from "../jobs/storage-job.ts";
-import { findMismatches } from "./archive-match.ts";
+import { type JobPlan, readyClusterOrReason } from "../jobs/job-controller.ts";
+import { describeJobDelay, jobOutcome } from "../jobs/storage-job.ts";
+import { findArchiveMismatches } from "./archive-match.ts";
 import { BACKUP_CONTAINER, pathOf, renderBackupJob } from "./render-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";
 
 export type BackupPlan = JobPlan<BackupReason> & { readonly result?: BackupResult };
 
-const RECHECK_MS = 5_000;
+const RECHECK_INTERVAL_MS = 5_000;
 
 export function planBackup(snapshot: BackupSnapshot): BackupPlan {
   const { jobs, parsed } = snapshot;
@@ -36,17 +36,17 @@ export function planBackup(snapshot: BackupSnapshot): BackupPlan {
     return { reason: "InvalidSpec", message };
   }
   const job = jobs.at(-1);
-  return job === undefined ? beginOrWait(snapshot) : follow(snapshot, job);
+  return job === undefined ? beginOrWait(snapshot) : planFromJobOutcome(snapshot, job);
 }
 
-function follow(snapshot: BackupSnapshot, job: Job): BackupPlan {
+function planFromJobOutcome(snapshot: BackupSnapshot, job: Job): BackupPlan {
   const outcome = jobOutcome(job, snapshot.pods, BACKUP_CONTAINER);
   const what = `Job ${job.metadata.name}`;
   switch (outcome.state) {
     case "running": {
       const reason = outcome.failure === undefined ? "Running" : "Retrying";
-      const message = `${what} is taking the backup${describeDelay(outcome)}`;
-      return { reason, message, recheckAfterMs: RECHECK_MS };
+      const message = `${what} is taking the backup${describeJobDelay(outcome)}`;
+      return { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS };
     }
     case "failed":
       return {
@@ -55,18 +55,19 @@ function follow(snapshot: BackupSnapshot, job: Job): BackupPlan {
       };
     case "succeeded": {
       const result = parseBackupResult(outcome.message ?? "");
-      // The Pod and its result are gone. A new Job will find the backup in the storage.
+      // The Job's Pod was deleted, and its result with it. Start a new Job, which finds the
+      // finished backup in the storage and reports it again.
       if (result === undefined) return beginOrWait(snapshot);
       const { leftOut = [], location } = result;
       const views = leftOut.length === 0
         ? ""
         : `, without the views ${leftOut.join(", ")}, whose tables or columns are gone`;
-      const warnings = findMismatches(snapshot.backup.spec, snapshot.cluster)
+      const warnings = findArchiveMismatches(snapshot.backup.spec, snapshot.cluster)
         .map(({ message }) => message);
       if (hasDifferingSchemas(snapshot.cluster?.status)) {
         warnings.push(
-          `The Cluster reports SchemasDiffer, so this copy of ${result.instance} lacks what ` +
-            "only another member has. Create another Backup after the repair",
+          `The Cluster reports SchemasDiffer, so this backup of ${result.instance} lacks any ` +
+            "tables that exist only on other members. Create another Backup after the repair",
         );
       }
       const message = [`The backup is stored at ${location}${views}`, ...warnings].join(". ");
@@ -78,15 +79,15 @@ function follow(snapshot: BackupSnapshot, job: Job): BackupPlan {
 function beginOrWait(snapshot: BackupSnapshot): BackupPlan {
   const { backup, missing, parsed } = snapshot;
   const wait = (reason: BackupReason, message: string) => (
-    { reason, message, recheckAfterMs: RECHECK_MS }
+    { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
   );
   const name = parsed.ok ? parsed.spec.cluster.name : "";
-  const ready = readyCluster(snapshot, `${backup.metadata.namespace}/${name}`);
+  const ready = readyClusterOrReason(snapshot, `${backup.metadata.namespace}/${name}`);
   if (typeof ready === "string") return wait("ClusterNotReady", ready);
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
   const create = renderBackupJob({ ...snapshot, ...ready });
   const message = `Job ${create.metadata.name} is taking the backup`;
-  return { reason: "Running", message, create, recheckAfterMs: RECHECK_MS };
+  return { reason: "Running", message, create, recheckAfterMs: RECHECK_INTERVAL_MS };
 }
 
 /** Derives the Backup's status without its conditions. */

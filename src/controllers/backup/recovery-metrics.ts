@@ -12,7 +12,7 @@ import type { Stores } from "../../runtime/stores.ts";
 
 type StoreReader = Pick<Stores, "of">;
 
-export function reportRecovery(metrics: MetricRegistry, stores: StoreReader): void {
+export function registerRecoveryMetrics(metrics: MetricRegistry, stores: StoreReader): void {
   const report = (name: string, help: string, measure: () => Measure): void => {
     const gauge = metrics.gauge(name, help, ["namespace", "cluster"]);
     metrics.beforeRender(() => {
@@ -31,8 +31,8 @@ export function reportRecovery(metrics: MetricRegistry, stores: StoreReader): vo
   );
   report(
     "mysql_operator_archived_until_seconds",
-    "Unix time of the archive's newest reported checkpoint, or of the group's creation if " +
-      "there is none.",
+    "Unix time up to which binary logs are archived. Until the first report, the time of " +
+      "the group's creation.",
     () => archivedUntil,
   );
   report(

@@ -7,8 +7,13 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { archiveRoot, epochOf } from "../../api/backup/log-archive.ts";
 import { backupJobName } from "../../api/names.ts";
-import { prefixOf } from "../../api/backup/storage-provider.ts";
-import { configContainer, containerOf, scratchServer, scratchVolume } from "../jobs/job-pod.ts";
+import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
+import {
+  configContainer,
+  containerOf,
+  temporaryDataVolume,
+  temporaryServerContainer,
+} from "../jobs/job-pod.ts";
 import { renderClientJob } from "../jobs/plain-job.ts";
 import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";
@@ -16,8 +21,8 @@ import type { BackupSnapshot } from "./snapshot.ts";
 export const BACKUP_CONTAINER = "backup";
 
 /**
- * Each finished Pod holds a volume as large as a member's. If the operator misses the result, the
- * next Job finds the backup in the storage.
+ * Finished backup Jobs are deleted soon, because each Pod holds a volume as large as a member's. If
+ * the operator has not read the result by then, a new Job finds the backup in the storage.
  */
 const BACKUP_JOB_TTL_SECONDS = 900;
 
@@ -54,20 +59,25 @@ export function renderBackupJob(
   const { container, volumes } = program(BACKUP_CONTAINER, ["create", ...createArgs]);
   const job = renderJob(metadata, template, spec, {
     initContainers: [
-      program("check", ["check"]).container, // fail on an unusable storage before a server starts
+      program("check", ["check"]).container, // test the storage before starting a server
       configContainer(template, cluster.metadata.name, JOB_RESOURCES),
       containerOf(template, "initialize"),
-      scratchServer(template),
+      temporaryServerContainer(template),
     ],
     containers: [container],
-    volumes: [...template.spec.volumes ?? [], ...scratchVolume(template, cluster), ...volumes],
+    volumes: [
+      ...template.spec.volumes ?? [],
+      ...temporaryDataVolume(template, cluster),
+      ...volumes,
+    ],
   });
   return { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: BACKUP_JOB_TTL_SECONDS } };
 }
 
 /**
- * The path prefix of all attempts, or the key of a dump. A dump's key starts and ends like those of
- * oracle/mysql-operator, and is unique among namespaces and Kubernetes clusters that share a
+ * Returns where a Backup is stored. For a physical backup, this is the path prefix that all upload
+ * attempts share. For a dump, it is the object key. That key starts and ends like the keys of
+ * oracle/mysql-operator, and stays unique if several namespaces or Kubernetes clusters share a
  * bucket.
  */
 export function pathOf(
@@ -77,7 +87,7 @@ export function pathOf(
   spec: BackupSpec,
 ): string {
   const time = creationTimestamp.replace(/[-:]/g, "");
-  const prefix = prefixOf(spec.storageProvider);
+  const prefix = storagePrefixOf(spec.storageProvider);
   if (isDump(spec)) {
     const unique = `${namespace}-${uid.slice(0, 8)}.${time.replace(/[TZ]/g, "")}`;
     return status?.path ?? `${prefix}${cluster.name}-${name}.${unique}.sql.gz`;

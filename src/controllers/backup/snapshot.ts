@@ -7,6 +7,9 @@ import type { JobFacts } from "../jobs/job-controller.ts";
 export type BackupSnapshot = JobFacts & {
   readonly backup: Backup;
   readonly parsed: Parsed<BackupSpec>;
-  /** One message for each missing reference. Checked only before a Job is created. */
+  /**
+   * One message for each referenced Secret, key or claim that is missing. Checked only before a Job
+   * is created.
+   */
   readonly missing: readonly string[];
 };

@@ -19,7 +19,7 @@ import { Controller, type WatchSource } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
-import { SeenSecrets } from "../seen-secrets.ts";
+import { SecretKeysCache } from "../seen-secrets.ts";
 import { WATCHED_KINDS } from "./model/owned-objects.ts";
 import { clusterKeyFromLabel, PODS_BY_CLUSTER_INDEX } from "./observe/observe.ts";
 import type { PlanOptions } from "./plan.ts";
@@ -51,7 +51,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     stores,
     recent: new RecentWrites(clock),
     overruled: new AdmissionOverrides(clock),
-    secrets: new SeenSecrets(clock, plan.resyncMs),
+    secrets: new SecretKeysCache(clock, plan.resyncMs),
   };
   const controller = new Controller({
     ...options,

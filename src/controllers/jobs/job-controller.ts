@@ -29,7 +29,10 @@ import { writeStatus } from "../write/status.ts";
 type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
 
-/** For one reason: the condition that it makes True, if any, and the type of its Event. */
+/**
+ * What a status reason leads to: the condition that becomes True ("waits" for none), and the type
+ * of the Event that is emitted.
+ */
 export type Verdict = readonly ["Running" | "Complete" | "Failed" | "waits", "Normal" | "Warning"];
 
 export type JobPlan<R extends string> = {
@@ -47,7 +50,7 @@ export type JobKind<T extends JobOwner, S, P extends JobPlan<R>, R extends strin
   readonly type: ResourceType<T>;
   readonly verdicts: Readonly<Record<R | "ReconcileFailed", Verdict>>;
   readonly observe: (reconciler: JobReconciler, object: T, signal: AbortSignal) => Promise<S>;
-  /** Pure. */
+  /** Decides what this reconcile does. Pure. */
   readonly plan: (snapshot: S, now: number) => P;
   /** Derives the status without its conditions. Pure. */
   readonly deriveStatus: (snapshot: S, plan: P | JobPlan<R>) => object;
@@ -66,9 +69,12 @@ export type JobFacts = {
   readonly pods: readonly Pod[];
 };
 
-export const JOBS_BY_OWNER = "owner";
+export const JOBS_BY_OWNER_INDEX = "owner";
 
-/** Index function for Jobs: the key of the controlling owner. */
+/**
+ * Returns "KIND NAMESPACE/NAME" of a Job's controlling owner. The Job cache is indexed by this
+ * string.
+ */
 export function ownersOf({ metadata: { namespace, ownerReferences = [] } }: KubeObject): string[] {
   return ownerReferences.filter(({ controller }) => controller)
     .map(({ kind, name }) => `${kind} ${namespace}/${name}`);
@@ -173,7 +179,7 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
   return requeueAfterMs === undefined ? {} : { requeueAfterMs };
 }
 
-/** The status of each condition type, given the one that the reason makes True. */
+/** Returns the status of every condition of a Backup or Restore. `active` is its current state. */
 function conditionStatuses(
   active: Verdict[0],
 ): { type: BackupConditionType; status: Condition["status"] }[] {
@@ -190,7 +196,7 @@ function conditionStatuses(
 type ClusterFacts = Pick<JobFacts, "cluster" | "statefulSet">;
 
 /** Looks up the named Cluster and its StatefulSet in the namespace of the given object. */
-export function clusterFacts(
+export function lookUpClusterObjects(
   { stores }: JobReconciler,
   { metadata: { namespace } }: KubeObject,
   name: string,
@@ -204,7 +210,7 @@ export function clusterFacts(
 }
 
 /** Returns the Cluster and its StatefulSet if a Job can start, or else a message why not. Pure. */
-export function readyCluster(
+export function readyClusterOrReason(
   { cluster, statefulSet }: ClusterFacts,
   name: string,
 ): { readonly cluster: Cluster; readonly statefulSet: StatefulSet } | string {

@@ -5,11 +5,18 @@
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../../api/kinds.ts";
 import { podName } from "../../api/names.ts";
-import { POD_PATHS, SCRATCH_ERRORS_FILE, SCRATCH_EXIT_FILE } from "../../api/agent/pod-paths.ts";
+import {
+  POD_PATHS,
+  TEMP_SERVER_ERRORS_FILE,
+  TEMP_SERVER_EXIT_CODE_FILE,
+} from "../../api/agent/pod-paths.ts";
 
 export type Resources = NonNullable<Container["resources"]>;
 
-/** Runs a POSIX sh script in the server image. Kubernetes expands `$$` in it to `$`. */
+/**
+ * A container that runs a POSIX sh script in the server image. Kubernetes turns `$$` in the script
+ * into `$`.
+ */
 export function serverContainer(
   template: PodTemplateSpec,
   script: string,
@@ -27,7 +34,9 @@ export function serverContainer(
   return { ...same, command: ["/bin/sh", "-c", `${path}; ${script}`], resources };
 }
 
-/** The init container that writes mysqld's configuration files, as for the first member. */
+/**
+ * The init container that writes mysqld's configuration files. It uses the first member's settings.
+ */
 export function configContainer(
   template: PodTemplateSpec,
   clusterName: string,
@@ -48,10 +57,11 @@ export function containerOf({ spec }: PodTemplateSpec, name: string): Container 
 }
 
 /**
- * The data volume of a temporary server: an ephemeral volume with the name and size of a member's.
- * Returns none if the Cluster has no claim template, because the Pod template then has an emptyDir.
+ * The data volume of a temporary server: an ephemeral volume with the same name and size as a
+ * member's data volume. Returns an empty list if the Cluster has no claim template, because the Pod
+ * template then already has an emptyDir.
  */
-export function scratchVolume(template: PodTemplateSpec, cluster: Cluster): Volume[] {
+export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster): Volume[] {
   const parsed = parseClusterSpec(cluster.spec);
   const claim = parsed.ok ? parsed.spec.volumeClaimTemplate : undefined;
   if (claim === undefined) return [];
@@ -66,7 +76,7 @@ export function scratchVolume(template: PodTemplateSpec, cluster: Cluster): Volu
   return [{ name, ephemeral: { volumeClaimTemplate: { spec } } } as Volume];
 }
 
-/** An empty directory in place of each claim of a member. */
+/** One emptyDir volume for each of the StatefulSet's volume claim templates. */
 export function emptyClaimVolumes({ spec }: StatefulSet): Volume[] {
   const claims = spec.volumeClaimTemplates ?? [];
   return claims.map((claim) => ({ name: claim.metadata?.name ?? "", emptyDir: {} }));
@@ -97,7 +107,7 @@ const SCRATCH_OPTIONS = [
  * which Kubernetes expands.
  */
 function renderScratchScript(more: readonly string[]): string {
-  const ended = `${POD_PATHS.run}/${SCRATCH_EXIT_FILE}`;
+  const ended = `${POD_PATHS.run}/${TEMP_SERVER_EXIT_CODE_FILE}`;
   const options = [`--defaults-file=${POD_PATHS.run}/my.cnf`, ...SCRATCH_OPTIONS, ...more].join(
     " ",
   );
@@ -106,7 +116,7 @@ function renderScratchScript(more: readonly string[]): string {
     `done; echo $code > ${ended}.new`;
   const copyErrors = `set --; while IFS= read -r line; do printf '%s\\n' "$line" >&2; ` +
     `case $line in *'[ERROR]'*) [ $# -lt 20 ] && set -- "$@" x && ` +
-    `printf '%s\\n' "$line" >> ${POD_PATHS.run}/${SCRATCH_ERRORS_FILE};; esac; done`;
+    `printf '%s\\n' "$line" >> ${POD_PATHS.run}/${TEMP_SERVER_ERRORS_FILE};; esac; done`;
   return `{ ${serve}; } 2>&1 | { ${copyErrors}; }; mv ${ended}.new ${ended}; ` +
     "trap 'exit 0' TERM; while :; do sleep 5; done";
 }
@@ -115,7 +125,7 @@ function renderScratchScript(more: readonly string[]): string {
  * A temporary mysqld of the members' version. It is a native sidecar, so it stops when the Pod's
  * main container exits. `options` are additional mysqld options.
  */
-export function scratchServer(
+export function temporaryServerContainer(
   template: PodTemplateSpec,
   options: readonly string[] = [],
 ): Container {

@@ -2,11 +2,23 @@
 // moves the data into place when it starts (src/agent/init/scripts.ts). Pure.
 
 import type { Container, Job, PodTemplateSpec } from "../../api/kinds.ts";
-import { PERMANENT_FAILURE, POD_PATHS, replayingDirectory } from "../../api/agent/pod-paths.ts";
+import {
+  PERMANENT_FAILURE_EXIT_CODE,
+  POD_PATHS,
+  replayingDirectory,
+} from "../../api/agent/pod-paths.ts";
 import type { PreviousData } from "../../api/backup/restore.ts";
-import { renderUntil, type UntilSpec } from "../../api/backup/recovery-target.ts";
+import {
+  type RecoveryTargetSpec,
+  renderRecoveryTargetFlag,
+} from "../../api/backup/recovery-target.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { configContainer, containerOf, scratchServer, serverContainer } from "./job-pod.ts";
+import {
+  configContainer,
+  containerOf,
+  serverContainer,
+  temporaryServerContainer,
+} from "./job-pod.ts";
 import { provisioningAffinity } from "../placement.ts";
 import { JOB_RESOURCES, renderJob, storageContainer } from "./storage-job.ts";
 import type { Storage } from "./storage-volumes.ts";
@@ -20,8 +32,8 @@ export type RestoreTarget = {
   /** The name of the data volume in the template. */
   readonly volume: string;
   readonly claimName: string;
-  readonly until?: UntilSpec | undefined;
-  /** The Restore, if the volume holds the data of a stopped Cluster. */
+  readonly until?: RecoveryTargetSpec | undefined;
+  /** Set if a Restore replaces the data of an existing, stopped Cluster. */
   readonly inPlace?: { readonly uid: string; readonly previousData: PreviousData };
 };
 
@@ -31,18 +43,21 @@ export const RESTORE_CONTAINER = "restore";
 export const UNPACK_CONTAINER = "unpack";
 /** Options of the temporary server that replays archived binary logs. */
 export const REPLAY_SETTINGS = [
-  // The restored data must not get the old group's metadata.
+  // Do not replay changes to the InnoDB Cluster metadata, which describes the old group.
   "--replicate-wild-ignore-table=mysql_innodb_cluster_metadata%.%",
-  // No member has this ID. A server skips transactions that carry its own server ID.
+  // Use a server ID that no member has, because a server skips transactions that carry its own ID.
   `--server-id=${2 ** 32 - 1}`,
   "--replica-parallel-workers=4",
   "--innodb-flush-log-at-trx-commit=0",
 ];
 
 /**
- * The containers write mysqld's configuration, download the backup, start a temporary server on it
- * with the members' version and settings, and then replay and verify. The server first sets this
- * Cluster's passwords, because those in the backup are unknown.
+ * Renders the Job that restores a physical backup. Its containers run these steps in order:
+ * 1. Write mysqld's configuration.
+ * 2. Download the backup.
+ * 3. Start a temporary server on the data, with the members' version and settings. It first sets
+ * this Cluster's passwords, because the passwords in the backup are unknown.
+ * 4. Replay the archived binary logs, if requested, and verify the result.
  */
 export function renderRestoreJob(
   metadata: ObjectMeta,
@@ -53,7 +68,7 @@ export function renderRestoreJob(
   const inPlaceArgs = inPlace === undefined
     ? []
     : ["--beside", inPlace.uid, "--previous-data", inPlace.previousData];
-  const args = ["--path", source.path, "--until", renderUntil(until), ...inPlaceArgs];
+  const args = ["--path", source.path, "--until", renderRecoveryTargetFlag(until), ...inPlaceArgs];
   const program = (name: string, command: readonly string[]) =>
     storageContainer(template, {
       name,
@@ -61,13 +76,14 @@ export function renderRestoreJob(
       mounts: containerOf(template, "config").volumeMounts ?? [],
     }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
   const unpack = program(UNPACK_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
-  const server = scratchServer(template, [
+  const server = temporaryServerContainer(template, [
     `--datadir=${replayingDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
     ...REPLAY_SETTINGS,
   ]);
   const job = renderJob(metadata, template, source, {
-    // A restore test has no claim, and the volume of an in-place restore already exists.
+    // Pod affinity matters only if this Pod causes a member's volume to be provisioned. A restore
+    // test uses no member's volume, and an in-place restore uses one that already exists.
     ...(claimName !== "" && inPlace === undefined && { affinity: provisioningAffinity(template) }),
     initContainers: [
       configContainer(template, clusterName, JOB_RESOURCES),
@@ -83,12 +99,15 @@ export function renderRestoreJob(
     ],
   });
   // A retry after a permanent failure would only download the backup and fail again.
-  const onExitCodes = { operator: "In", values: [PERMANENT_FAILURE] };
+  const onExitCodes = { operator: "In", values: [PERMANENT_FAILURE_EXIT_CODE] };
   const podFailurePolicy = { rules: [{ action: "FailJob", onExitCodes }] };
   return { ...job, spec: { ...job.spec, podFailurePolicy } };
 }
 
-/** Finds an image that cannot be pulled, or a refused setting, before any data is deleted. */
+/**
+ * An init container that validates mysqld's configuration. It fails before any data is deleted if
+ * the server image cannot be pulled or mysqld rejects a setting.
+ */
 function validateContainer(template: PodTemplateSpec): Container {
   const script = `exec mysqld --defaults-file=${POD_PATHS.run}/my.cnf --validate-config`;
   return { ...serverContainer(template, script, JOB_RESOURCES), name: "validate" };

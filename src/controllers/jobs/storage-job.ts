@@ -17,11 +17,11 @@ import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
 import { containerOf, type Resources } from "./job-pod.ts";
 import { basePodSpec, sharedMetadata } from "../placement.ts";
-import { causeOf, podProblem } from "../pod-problem.ts";
+import { failureCauseFromLog, podProblem } from "../pod-problem.ts";
 import { type Mount, type Storage, storageVolumes } from "./storage-volumes.ts";
 
 /** Retries after the first attempt. They take about five minutes if each fails immediately. */
-const RETRIES = 4;
+const MAX_JOB_RETRIES = 4;
 /** Kubernetes stops a hung Job after 48 hours. */
 const JOB_DEADLINE_SECONDS = 172_800;
 const JOB_TTL_SECONDS = 86_400;
@@ -77,7 +77,7 @@ export function renderJob(
     kind: "Job",
     metadata,
     spec: {
-      backoffLimit: RETRIES,
+      backoffLimit: MAX_JOB_RETRIES,
       activeDeadlineSeconds: JOB_DEADLINE_SECONDS,
       ttlSecondsAfterFinished: JOB_TTL_SECONDS,
       template: {
@@ -91,7 +91,8 @@ export function renderJob(
           terminationGracePeriodSeconds: 5,
           ...(account !== undefined && { serviceAccountName: account }),
           ...pod,
-          // The template may have archive volumes of the same names. The later ones win.
+          // Remove duplicate volumes, keeping the last of each name. The members' template may
+          // already have volumes with these names for the binary log archive.
           volumes: [...new Map(pod.volumes?.map((volume) => [volume.name, volume])).values()],
         },
       },
@@ -114,7 +115,9 @@ export type JobOutcome =
   | { readonly state: "succeeded"; readonly message: string | undefined }
   | { readonly state: "failed"; readonly failure: string };
 
-/** True if the Job is running or has failed. Only then do its Pods have details to report. */
+/**
+ * True if the Job is running or has failed. Only such a Job's Pods can have a problem to report.
+ */
 export function isIncomplete({ status }: Job): boolean {
   return !status?.conditions?.some(({ type, status }) => type === "Complete" && status === "True");
 }
@@ -150,18 +153,18 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   const failed = attempts.findLast(({ end, pod }) =>
     end?.exitCode || pod.status?.phase === "Failed"
   );
-  const cause = failed?.end && causeOf(failed.end.message ?? "");
+  const cause = failed?.end && failureCauseFromLog(failed.end.message ?? "");
   const failure = failed && (cause || podProblem(failed.pod) || "its Pod has failed");
   const end = is("Failed");
   if (end !== undefined) {
     const fallback = end.message ?? end.reason ?? "no cause was reported";
     return { state: "failed", failure: failure ?? fallback };
   }
-  // Kubernetes is about to fail the Job, so no retry is announced.
+  // Kubernetes is about to mark the Job as failed, so do not report that it is retrying.
   if (failed !== undefined && isPermanentFailure(job, failed.pod)) return { state: "running" };
   const last = attempts.at(-1)?.pod;
   const problem = last === failed?.pod ? undefined : last && podProblem(last);
-  // The scheduler briefly reports this for every Pod with an ephemeral volume.
+  // Ignore this scheduler message: it appears briefly for every Pod with an ephemeral volume.
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
     : problem ?? (last && describeBlockingSidecar(last, container));
@@ -185,7 +188,7 @@ function isPermanentFailure({ spec }: Job, { status }: Pod): boolean {
 }
 
 /** A suffix for the message about a running Job: its last failure and what blocks it, if any. */
-export function describeDelay({ failure, obstacle }: JobOutcome & { state: "running" }): string {
+export function describeJobDelay({ failure, obstacle }: JobOutcome & { state: "running" }): string {
   return [
     failure === undefined ? "" : `; retrying after the error: ${failure}`,
     obstacle === undefined ? "" : `; blocked: ${obstacle}`,

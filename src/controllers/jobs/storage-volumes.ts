@@ -13,7 +13,7 @@ export type Storage = {
   readonly encryptionKeySecret?: { readonly name: string } | undefined;
   /** True if the Pod may start without the encryption key's Secret. */
   readonly isKeyOptional?: boolean;
-  /** Further keys for the archived binary logs. */
+  /** A Secret with additional encryption keys, for decrypting the archived binary logs. */
   readonly archiveKeySecret?: { readonly name: string } | undefined;
 };
 

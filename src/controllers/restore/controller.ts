@@ -1,21 +1,22 @@
-// The Restore controller: its watches, its reasons, and what each reconcile observes.
+// The Restore controller: its watch, the condition that each reason sets, and the objects that each
+// reconcile reads.
 
 import { clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup/backup.ts";
 import { jobs, type Pod, pods } from "../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../api/labels.ts";
-import { loadJobName, ordinalOf, podName } from "../../api/names.ts";
+import { ordinalOf, podName, restoreResourceJobName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { parseRestoreSpec } from "../../api/backup/restore.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
-import { clusterFacts, createJobController } from "../jobs/job-controller.ts";
+import { createJobController, lookUpClusterObjects } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
 import { podsOf } from "../jobs/storage-job.ts";
-import { effectiveUntil } from "./in-place.ts";
+import { recoveryTargetWithDefaults } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
 
 /** The watch is optional, so that the operator also runs with older CRDs or RBAC rules. */
@@ -50,11 +51,11 @@ export function createRestoreController(options: ControllerOptions): Controller 
       if (!parsed.ok) return none;
       const { spec } = parsed;
       const of = (name: string) => ({ namespace, name });
-      // Read from the API server, not the cache. A missed Job would load a dump twice, and a missed
-      // member would have its data replaced while it runs.
+      // Read from the API server, because the watch cache may be stale. Overlooking an existing Job
+      // would load a dump twice. Overlooking a running member would replace its data while it runs.
       const [cluster, job, { areBackupsDisabled, backup }, members] = await Promise.all([
         client.of(clusters).get(of(spec.cluster.name), signal),
-        client.of(jobs).get(of(loadJobName(metadata)), signal),
+        client.of(jobs).get(of(restoreResourceJobName(metadata)), signal),
         findBackup(client, of(spec.backup.name), signal),
         membersOf(client, { namespace, name: spec.cluster.name }, signal),
       ]);
@@ -66,11 +67,11 @@ export function createRestoreController(options: ControllerOptions): Controller 
       const references = own.length === 0 && backupSpec.ok
         ? [
           ...storageReferences(backupSpec.spec, "its Backup's spec"),
-          ...archiveKeyReferences(effectiveUntil(spec, cluster), keyField),
+          ...archiveKeyReferences(recoveryTargetWithDefaults(spec, cluster), keyField),
         ]
         : [];
-      const { statefulSet } = clusterFacts(reconciler, restore, spec.cluster.name);
-      const source = clusterFacts(reconciler, restore, backup?.spec?.cluster.name ?? "");
+      const { statefulSet } = lookUpClusterObjects(reconciler, restore, spec.cluster.name);
+      const source = lookUpClusterObjects(reconciler, restore, backup?.spec?.cluster.name ?? "");
       return {
         areBackupsDisabled,
         sourceCluster: source.cluster,

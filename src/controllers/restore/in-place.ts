@@ -7,30 +7,35 @@
 //
 // The previous data is kept until a server has run on the restored data, so after a failure the
 // Cluster restarts on its old data. The one exception is `previousData: Delete` on a volume that
-// cannot hold both.
+// cannot hold both the previous and the restored data.
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
-import { dataClaimName, loadJobName, podName } from "../../api/names.ts";
-import { POD_PATHS, previousDirectory } from "../../api/agent/pod-paths.ts";
+import { dataClaimName, podName, restoreResourceJobName } from "../../api/names.ts";
+import { POD_PATHS, previousDataDirectory } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
-import type { UntilSpec } from "../../api/backup/recovery-target.ts";
+import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
 import type { Action } from "../write/apply.ts";
 import { podProblem } from "../pod-problem.ts";
 import { renderRestoreJob, RESTORE_CONTAINER, type RestoreSource } from "../jobs/restore-job.ts";
-import { describePoint, renderPointPatch } from "../jobs/restored-point.ts";
-import { describeDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import { describeRecoveryPoint, renderRecoveryPointPatch } from "../jobs/restored-point.ts";
+import { describeJobDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import { describePreviousData } from "./previous-data.ts";
-import { RECHECK_MS, type RestorePlan, type RestoreSnapshot, RETRY_ADVICE } from "./snapshot.ts";
+import {
+  RECHECK_INTERVAL_MS,
+  type RestorePlan,
+  type RestoreSnapshot,
+  RETRY_ADVICE,
+} from "./snapshot.ts";
 
 const MEMBERS_STARTING = "The data is restored, and the members are starting";
 
 const running = (message: string, more: Partial<RestorePlan> = {}): RestorePlan => (
-  { reason: "Running", message, recheckAfterMs: RECHECK_MS, ...more }
+  { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS, ...more }
 );
 
 /** True once the Cluster's status tells its members to start on this Restore's data. */
@@ -43,18 +48,21 @@ export function isPhysicalRestoreJob({ spec }: Job): boolean {
   return spec.template.spec?.containers.some(({ name }) => name === RESTORE_CONTAINER) === true;
 }
 
-/** `spec.until` with its default key, which is that of the Cluster's archive. */
-export function effectiveUntil(
+/**
+ * Returns the Restore's recovery target, the field `spec.until`. If that names no encryption key
+ * Secret, the Secret in the Cluster's `spec.archive` is filled in.
+ */
+export function recoveryTargetWithDefaults(
   { until }: RestoreSpec,
   cluster: Cluster | undefined,
-): UntilSpec | undefined {
+): RecoveryTargetSpec | undefined {
   if (until === undefined || until.encryptionKeySecret !== undefined) return until;
   const parsed = parseClusterSpec(cluster?.spec);
   const encryptionKeySecret = parsed.ok ? parsed.spec.archive?.encryptionKeySecret : undefined;
   return encryptionKeySecret === undefined ? until : { ...until, encryptionKeySecret };
 }
 
-export function followStartup(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan {
+export function planStartupAfterRestore(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan {
   const { cluster, members, restore } = snapshot;
   const { bootstrap, conditions, instances = [], restoredTo } = cluster?.status ?? {};
   if (bootstrap?.groupName !== undefined && bootstrap.groupName === bootstrap.restore?.endedGroup) {
@@ -62,20 +70,22 @@ export function followStartup(snapshot: RestoreSnapshot, spec: RestoreSpec): Res
       `previous data and not on the backup: ${RETRY_ADVICE}`;
     return { reason: "JobFailed", message };
   }
-  // Only the first member's volume got the restored data.
+  // Wait for the first member, because only its volume has the restored data.
   const isFirstOffline = instances.some(({ ordinal, state }) =>
     ordinal === 0 && state !== "Online"
   );
   if (bootstrap?.at === undefined || !isTrue(conditions, "Available") || isFirstOffline) {
     return { ...whileStarting(cluster, members), restoredTo };
   }
-  const folder = previousDirectory(POD_PATHS.volume, restore.metadata.uid ?? "");
+  const folder = previousDataDirectory(POD_PATHS.volume, restore.metadata.uid ?? "");
   const before = spec.previousData === "Delete"
     ? ""
     : `. Each member's previous data stays in ${folder} until you delete it`;
-  const point = restoredTo === undefined ? "" : `, restored to ${describePoint(restoredTo)}`;
+  const point = restoredTo === undefined
+    ? ""
+    : `, restored to ${describeRecoveryPoint(restoredTo)}`;
   const others = instances.some(({ state }) => state !== "Online")
-    ? ". The other members are cloned next: until the Cluster is Ready, it tolerates fewer failures"
+    ? ". The other members are cloned next. Until the Cluster is Ready, it tolerates fewer failures"
     : "";
   return {
     reason: "Restored",
@@ -94,7 +104,10 @@ const TRANSIENT_REASONS: readonly string[] = [
   "AllMembersOnline",
 ];
 
-/** Reports the cause if the members do not start. The Restore completes once that is fixed. */
+/**
+ * The plan while the members start on the restored data. If they cannot start, the message gives
+ * the cause, and the Restore completes once the user has fixed it.
+ */
 function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): RestorePlan {
   const problems = members.flatMap((pod) => {
     const problem = podProblem(pod);
@@ -110,10 +123,10 @@ function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): R
   }
   const message = `The data is restored, but the Cluster does not run on it yet: ${cause}. ` +
     `Remove the cause, or ${RETRY_ADVICE}`;
-  return { reason: "ClusterNotReady", message, recheckAfterMs: RECHECK_MS };
+  return { reason: "ClusterNotReady", message, recheckAfterMs: RECHECK_INTERVAL_MS };
 }
 
-export function followPhysicalRestore(
+export function planPhysicalRestoreProgress(
   snapshot: RestoreSnapshot,
   job: Job,
   { previousData }: RestoreSpec,
@@ -134,15 +147,15 @@ export function followPhysicalRestore(
     );
   }
   if (outcome.state === "running") {
-    return running(`${what} is restoring the data to the first member${describeDelay(outcome)}`);
+    return running(`${what} is restoring the data to the first member${describeJobDelay(outcome)}`);
   }
   if (members.length > 0) return running("The data is restored; waiting for all members to stop");
   const { groupName, restore } = cluster.status?.bootstrap ?? {};
   const endedGroup = groupName ?? restore?.endedGroup;
   const none = { instance: null, serverUuid: null, intentAt: null, groupName: null, at: null };
   const bootstrap = { ...none, restore: { uid, previousData, ...(endedGroup && { endedGroup }) } };
-  // Recorded in the same write, so that the recovery point outlives the Job.
-  const restoredTo = renderPointPatch(parseRecoveryPoint(outcome.message));
+  // Store the recovery point in the same status patch, so that it is kept when the Job is deleted.
+  const restoredTo = renderRecoveryPointPatch(parseRecoveryPoint(outcome.message));
   const patch: Action = {
     type: "patch",
     resource: clusters,
@@ -154,7 +167,7 @@ export function followPhysicalRestore(
   return running(MEMBERS_STARTING, { patch });
 }
 
-/** Stops the members, and creates the restore Job once none is left. */
+/** Stops the members, and creates the restore Job once all their Pods are gone. */
 export function startPhysicalRestore(
   snapshot: RestoreSnapshot,
   spec: RestoreSpec,
@@ -163,7 +176,7 @@ export function startPhysicalRestore(
   const { cluster, members, missing, restore, statefulSet } = snapshot;
   const what = `Cluster ${restore.metadata.namespace}/${spec.cluster.name}`;
   const wait = (why: string): RestorePlan => (
-    { reason: "ClusterNotReady", message: `${what} ${why}`, recheckAfterMs: RECHECK_MS }
+    { reason: "ClusterNotReady", message: `${what} ${why}`, recheckAfterMs: RECHECK_INTERVAL_MS }
   );
   if (cluster === undefined) return wait("does not exist");
   if (cluster.metadata.deletionTimestamp !== undefined) return wait("is being deleted");
@@ -193,17 +206,17 @@ export function startPhysicalRestore(
   if (holder !== name) return wait(`is in use by Restore ${holder}`);
   if (members.length > 0 || replicas !== 0) return running(`Stopping the members of ${what}`);
   const clusterName = cluster.metadata.name;
-  const metadata = jobMetadata(loadJobName(restore.metadata), restore, clusterName);
+  const metadata = jobMetadata(restoreResourceJobName(restore.metadata), restore, clusterName);
   const job = renderRestoreJob(metadata, {
     clusterName,
     template,
     volume,
-    until: effectiveUntil(spec, cluster),
+    until: recoveryTargetWithDefaults(spec, cluster),
     claimName: dataClaimName(volume, podName(clusterName, 0)),
     inPlace: { uid, previousData: spec.previousData },
   }, source);
-  // The Job has no TTL, because it is the record of this attempt. It retries only once, because the
-  // Cluster is down meanwhile.
+  // The Job has no TTL, because its existence shows that this Restore has run. It retries only
+  // once, because the Cluster is down while it runs.
   const { ttlSecondsAfterFinished: _, ...kept } = job.spec;
   return running(`Job ${metadata.name} is restoring the data to the first member`, {
     create: { ...job, spec: { ...kept, backoffLimit: 1 } },

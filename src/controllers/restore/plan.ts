@@ -14,26 +14,31 @@
 import { isDump, parseBackupSpec } from "../../api/backup/backup.ts";
 import { findCondition, isTrue, type RestoreReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
-import { loadJobName } from "../../api/names.ts";
+import { restoreResourceJobName } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { RestoreSpec, RestoreStatus } from "../../api/backup/restore.ts";
-import { describeUntilProblem } from "../../api/backup/recovery-target.ts";
+import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { describeMovedArchive } from "../backup/archive-match.ts";
-import { BACKUPS_DISABLED } from "../backup/availability.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 import { renderClientJob } from "../jobs/plain-job.ts";
-import { readyCluster } from "../jobs/job-controller.ts";
-import { describeDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import { readyClusterOrReason } from "../jobs/job-controller.ts";
+import { describeJobDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import {
-  followPhysicalRestore,
-  followStartup,
   isPhysicalRestoreJob,
   isStartupRequested,
+  planPhysicalRestoreProgress,
+  planStartupAfterRestore,
   startPhysicalRestore,
 } from "./in-place.ts";
-import { RECHECK_MS, type RestorePlan, type RestoreSnapshot, RETRY_ADVICE } from "./snapshot.ts";
+import {
+  RECHECK_INTERVAL_MS,
+  type RestorePlan,
+  type RestoreSnapshot,
+  RETRY_ADVICE,
+} from "./snapshot.ts";
 
-const CONTAINER = "load";
+const LOAD_CONTAINER = "load";
 const START_DEADLINE_MS = 3_600_000;
 
 export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan {
@@ -41,23 +46,26 @@ export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan
   const refuse = (message: string): RestorePlan => ({ reason: "Refused", message });
   if (!parsed.ok) return refuse(`${describeIssues(parsed.issues)}. Then ${RETRY_ADVICE}`);
   const { spec } = parsed;
-  if (isStartupRequested(snapshot)) return followStartup(snapshot, spec);
+  if (isStartupRequested(snapshot)) return planStartupAfterRestore(snapshot, spec);
   if (status?.restoredTo !== undefined) {
-    const message = "The data was restored, but before the Cluster ran on it, a later Restore " +
-      "replaced it or the Cluster was deleted";
+    const message =
+      "The data was restored, but the Cluster never ran on it: a later Restore replaced the " +
+      "data, or the Cluster was deleted";
     return { reason: "JobFailed", message };
   }
   if (job !== undefined) {
     return isPhysicalRestoreJob(job)
-      ? followPhysicalRestore(snapshot, job, spec)
-      : follow(snapshot, job);
+      ? planPhysicalRestoreProgress(snapshot, job, spec)
+      : planFromJobOutcome(snapshot, job);
   }
   if (status?.timeStarted !== undefined) {
     const risk = spec.previousData === "Delete"
-      ? ". If the volume could not hold both, the first member's previous data may be gone"
+      ? ". The first member's previous data may be gone, if its volume was too small to hold " +
+        "the restored data as well"
       : "";
     const message =
-      "Its Job was deleted, so it is unknown how much was restored: check the data, and " +
+      "The Restore's Job was deleted, so it is unknown how much was restored: check the " +
+      "data, and " +
       `${RETRY_ADVICE}${risk}`;
     return { reason: "JobFailed", message };
   }
@@ -66,7 +74,7 @@ export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan
       `spec.scheduledMember shows that another operator started this Restore: ${RETRY_ADVICE}`,
     );
   }
-  const problem = describeUntilProblem(spec.until, "spec.until");
+  const problem = describeRecoveryTargetProblem(spec.until, "spec.until");
   if (problem !== undefined) return refuse(`${problem}. Then ${RETRY_ADVICE}`);
   const next = beginOrWait(snapshot, spec);
   if (now - (parseTime(metadata.creationTimestamp) ?? 0) <= START_DEADLINE_MS) return next;
@@ -76,13 +84,13 @@ export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan
   );
 }
 
-function follow({ pods }: RestoreSnapshot, job: Job): RestorePlan {
-  const outcome = jobOutcome(job, pods, CONTAINER);
+function planFromJobOutcome({ pods }: RestoreSnapshot, job: Job): RestorePlan {
+  const outcome = jobOutcome(job, pods, LOAD_CONTAINER);
   const what = `Job ${job.metadata.name}`;
   switch (outcome.state) {
     case "running": {
-      const message = `${what} is loading the dump${describeDelay(outcome)}`;
-      return { reason: "Running", message, recheckAfterMs: RECHECK_MS };
+      const message = `${what} is loading the dump${describeJobDelay(outcome)}`;
+      return { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS };
     }
     case "succeeded":
       return { reason: "Loaded", message: "The dump is fully loaded" };
@@ -99,10 +107,10 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
   const { backup, missing, restore } = snapshot;
   const { namespace } = restore.metadata;
   const wait = (reason: RestoreReason, message: string): RestorePlan => (
-    { reason, message, recheckAfterMs: RECHECK_MS }
+    { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
   );
   const source = `Backup ${namespace}/${spec.backup.name}`;
-  if (snapshot.areBackupsDisabled) return wait("BackupsDisabled", BACKUPS_DISABLED);
+  if (snapshot.areBackupsDisabled) return wait("BackupsDisabled", BACKUPS_DISABLED_MESSAGE);
   if (backup === undefined) return wait("BackupNotReady", `${source} does not exist`);
   const { conditions, outcome, sha256 } = backup.status ?? {};
   const backupMessage = findCondition(conditions, "Complete")?.message ?? "it has no status yet";
@@ -132,21 +140,25 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
       message: `${message}, or use a physical backup. Then ${RETRY_ADVICE}`,
     };
   }
-  const ready = readyCluster(snapshot, `${namespace}/${spec.cluster.name}`);
+  const ready = readyClusterOrReason(snapshot, `${namespace}/${spec.cluster.name}`);
   if (typeof ready === "string") return wait("ClusterNotReady", ready);
   const { cluster, statefulSet } = ready;
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
-  const metadata = jobMetadata(loadJobName(restore.metadata), restore, cluster.metadata.name);
+  const metadata = jobMetadata(
+    restoreResourceJobName(restore.metadata),
+    restore,
+    cluster.metadata.name,
+  );
   const job = renderClientJob(metadata, statefulSet.spec.template, {
-    name: CONTAINER,
+    name: LOAD_CONTAINER,
     args: ["backup", "load", "--path", outcome.location, ...sha256 ? ["--sha256", sha256] : []],
     storage: backupSpec.spec,
   });
-  // The Job has no TTL, because it is the record that the dump was loaded.
+  // The Job has no TTL, because its existence prevents the dump from being loaded a second time.
   const { ttlSecondsAfterFinished: _, ...once } = job.spec;
   const create = { ...job, spec: { ...once, backoffLimit: 0 } };
   const message = `Job ${metadata.name} is loading the dump`;
-  return { reason: "Running", message, create, recheckAfterMs: RECHECK_MS };
+  return { reason: "Running", message, create, recheckAfterMs: RECHECK_INTERVAL_MS };
 }
 
 /** Derives the Restore's status without its conditions. */

@@ -1,35 +1,42 @@
 // Reports whether the Cluster's previous data survived a failed restore Job. Pure.
 
 import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
-import { PREVIOUS_DATA_DELETED, type PreviousData } from "../../api/backup/restore.ts";
+import { PREVIOUS_DATA_DELETED_MESSAGE, type PreviousData } from "../../api/backup/restore.ts";
 import { UNPACK_CONTAINER } from "../jobs/restore-job.ts";
 
 const OTHER_MEMBERS = "Other members, if there are any, still have their copies; " +
   "the Cluster's conditions say whether it can start from them";
 
-/** A sentence for the Restore's message. It says that the data is kept only if that is certain. */
+/**
+ * Returns a sentence for a failed Restore's message that says whether the Cluster's previous data
+ * still exists. It claims that the data is kept only if that is certain.
+ */
 export function describePreviousData(
   previousData: PreviousData,
   job: Job,
   pods: readonly Pod[],
 ): string {
   const states = pods.map(unpackState);
-  if (states.some((state) => state?.terminated?.message?.includes(PREVIOUS_DATA_DELETED))) {
+  if (states.some((state) => state?.terminated?.message?.includes(PREVIOUS_DATA_DELETED_MESSAGE))) {
     return "The first member's previous data is gone: it was deleted because the volume could not " +
-      `hold both. ${OTHER_MEMBERS}`;
+      `hold both the previous and the restored data. ${OTHER_MEMBERS}`;
   }
   const tries = (job.status?.failed ?? 0) + (job.status?.succeeded ?? 0);
   const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive);
   if (previousData === "Keep" || isKnown) return "The Cluster keeps the data of its members";
   return "The first member's previous data may be gone: it is deleted if the volume cannot hold " +
-    `both, and the Job's Pods do not report whether that happened. ${OTHER_MEMBERS}`;
+    "both the previous and the restored data. The Job's Pods do not report whether that " +
+    `happened. ${OTHER_MEMBERS}`;
 }
 
 function unpackState({ status }: Pod): ContainerStatus["state"] {
   return status?.initContainerStatuses?.find(({ name }) => name === UNPACK_CONTAINER)?.state;
 }
 
-/** The container never started, or the kubelet has read its termination message. */
+/**
+ * True if the container's state shows whether it deleted data: either the container never started,
+ * or the kubelet has read its termination message.
+ */
 function isConclusive(state: ContainerStatus["state"]): boolean {
   if (state?.terminated === undefined) return state?.waiting !== undefined;
   return state.terminated.reason !== "ContainerStatusUnknown";

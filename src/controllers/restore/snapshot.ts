@@ -14,7 +14,7 @@ export type RestoreSnapshot = JobFacts & {
   readonly parsed: Parsed<RestoreSpec>;
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
-  /** The Cluster that the Backup names. */
+  /** The Cluster that the Backup was taken from. */
   readonly sourceCluster?: Cluster | undefined;
   /** One message for each missing Secret, key or claim that the Backup's storage needs. */
   readonly missing: readonly string[];
@@ -26,5 +26,5 @@ export type RestorePlan = JobPlan<RestoreReason> & {
   readonly restoredTo?: RecoveryPoint | undefined;
 };
 
-export const RECHECK_MS = 5_000;
+export const RECHECK_INTERVAL_MS = 5_000;
 export const RETRY_ADVICE = "create another Restore";

@@ -10,7 +10,7 @@ import {
 import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
 import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
-import { isDrill, statefulSetName } from "../../api/names.ts";
+import { isRestoreTestJobName, statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import { describeError } from "../../base/errors.ts";
@@ -20,23 +20,26 @@ import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { Watched } from "../../runtime/stores.ts";
 import { perform, type WriteContext } from "../write/apply.ts";
-import { JOBS_BY_OWNER } from "../jobs/job-controller.ts";
+import { JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { isIncomplete, podsOf } from "../jobs/storage-job.ts";
 import { deriveDisabledStatus } from "./disabled.ts";
-import { isRecorded, lastDrills } from "./drills.ts";
+import { isTestResultInStatus, latestRestoreTestJobs } from "./drills.ts";
 import { eventsOf } from "./events.ts";
-import { handledBefore, planSchedule } from "./plan.ts";
+import { handledTimesFromStatus, planSchedule } from "./plan.ts";
 import { byCreation } from "./removals.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
-/** The longest requeue delay. The system clock may jump, and Job Pods are not watched. */
-const MAX_REQUEUE_MS = 30_000;
-const SYNC_POLL_MS = 500;
+/**
+ * Every schedule is reconciled at least this often, because the system clock may jump and Job Pods
+ * are not watched.
+ */
+const MAX_REQUEUE_DELAY_MS = 30_000;
+const CACHE_SYNC_POLL_INTERVAL_MS = 500;
 
 export function scheduleWatches(namespaces: readonly string[]): Watched[] {
   return [{ namespaces, isOptional: true, type: backupSchedules }];
@@ -51,7 +54,8 @@ export function createScheduleController(options: ControllerOptions): Controller
     sources: [
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
       { type: jobs, keys: schedulesOf },
-      // Listed only so that no reconcile starts before these caches sync: retention needs them.
+      // These two kinds trigger no reconcile. They are listed so that the controller waits for
+      // their caches to sync, because retention reads them.
       { type: clusters, keys: () => [] },
       { type: statefulSets, keys: () => [] },
     ],
@@ -62,14 +66,15 @@ export function createScheduleController(options: ControllerOptions): Controller
       const reconciler = { ...options, ...caches, log };
       if (availability.isDisabled) {
         await publish(reconciler, schedule, deriveDisabledStatus(schedule, clock.now()), signal);
-        return { requeueAfterMs: MAX_REQUEUE_MS };
+        return { requeueAfterMs: MAX_REQUEUE_DELAY_MS };
       }
       // Retention must not run on an incomplete list of Backups.
-      if (!stores.of(backups).synced) return { requeueAfterMs: SYNC_POLL_MS };
+      if (!stores.of(backups).synced) return { requeueAfterMs: CACHE_SYNC_POLL_INTERVAL_MS };
       return await reconcileSchedule(reconciler, schedule, signal);
     },
   });
-  // Backups are not in `sources`, or the controller would never start while they are disabled.
+  // Backups are watched here instead of in `sources`. Otherwise the controller would wait for their
+  // cache, and never start while the Backup CRD is not installed.
   stores.follow(backups, ({ after, before }) => {
     for (const key of [before, after].flatMap((backup) => backup ? schedulesOf(backup) : [])) {
       controller.enqueue(key, "Backup changed");
@@ -83,7 +88,10 @@ export function createScheduleController(options: ControllerOptions): Controller
   return controller;
 }
 
-/** The key of the schedule that created an object, as a list of zero or one. */
+/**
+ * The "namespace/name" of the BackupSchedule that created an object, as a list with at most one
+ * item.
+ */
 function schedulesOf({ metadata }: KubeObject): string[] {
   const owner = metadata.ownerReferences?.find(({ kind }) => kind === backupSchedules.kind)?.name;
   const name = owner ?? metadata.labels?.[SCHEDULE_LABEL];
@@ -101,14 +109,14 @@ async function reconcileSchedule(
   const snapshot = await observe(reconciler, schedule, signal);
   const planned = planSchedule(snapshot, now);
   const { failure } = await perform(planned.actions, reconciler, signal);
-  // After a failed write, keep the old times so that the work stays due.
+  // After a failed write, do not advance `lastBackup` and `lastDrill`, so that the work is retried.
   const plan = failure === undefined
     ? planned
-    : { ...planned, handled: handledBefore(schedule), late: describeError(failure.error) };
+    : { ...planned, handled: handledTimesFromStatus(schedule), late: describeError(failure.error) };
   await publish(reconciler, schedule, deriveScheduleStatus(snapshot, plan, now), signal);
   if (failure !== undefined) throw failure.error;
   const nextMs = (plan.nextBackup ?? Infinity) - now;
-  return { requeueAfterMs: Math.min(MAX_REQUEUE_MS, Math.max(1000, nextMs)) };
+  return { requeueAfterMs: Math.min(MAX_REQUEUE_DELAY_MS, Math.max(1000, nextMs)) };
 }
 
 async function publish(
@@ -122,8 +130,11 @@ async function publish(
   for (const event of eventsOf(schedule.status, status)) reconciler.recorder.emit(schedule, event);
 }
 
-/** Removals usually fail for the same cause, so only the newest few Jobs' Pods are read. */
-const REPORTED_REMOVALS = 3;
+/**
+ * How many of the newest unsuccessful backup removal Jobs have their Pods read for an error
+ * message. A few are enough, because removals usually fail for the same cause.
+ */
+const MAX_INSPECTED_REMOVAL_JOBS = 3;
 
 async function observe(
   { client, stores }: Reconciler,
@@ -132,15 +143,18 @@ async function observe(
 ): Promise<ScheduleSnapshot> {
   const parsed = parseScheduleSpec(schedule.spec);
   const { name, namespace } = schedule.metadata;
-  const own = stores.of(jobs).byIndex(JOBS_BY_OWNER, `${backupSchedules.kind} ${keyOf(schedule)}`)
+  const own = stores.of(jobs).byIndex(
+    JOBS_BY_OWNER_INDEX,
+    `${backupSchedules.kind} ${keyOf(schedule)}`,
+  )
     .filter((job) => isControlledBy(job, schedule));
   const cluster = parsed.ok ? parsed.spec.backupTemplate.cluster.name : "";
   const allBackups = stores.of(backups).list() as readonly Backup[];
-  const { finished, running } = lastDrills(own);
+  const { finished, running } = latestRestoreTestJobs(own);
   const reported = [
-    ...own.filter((job) => !isDrill(job.metadata.name) && isIncomplete(job))
-      .toSorted(byCreation).slice(-REPORTED_REMOVALS),
-    ...finished === undefined || isRecorded(finished, schedule.status) ? [] : [finished],
+    ...own.filter((job) => !isRestoreTestJobName(job.metadata.name) && isIncomplete(job))
+      .toSorted(byCreation).slice(-MAX_INSPECTED_REMOVAL_JOBS),
+    ...finished === undefined || isTestResultInStatus(finished, schedule.status) ? [] : [finished],
     ...running === undefined ? [] : [running],
   ];
   const pods = await podsOf(client, reported, signal);

@@ -7,16 +7,20 @@ import {
   type ScheduleReason,
   setCondition,
 } from "../../api/conditions.ts";
-import { BACKUPS_DISABLED } from "../backup/availability.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 
-/** Keeps the status fields that earlier backups have set. */
+/** Sets Healthy=False and Stalled=True. The status fields about earlier backups are kept. */
 export function deriveDisabledStatus(
   { metadata: { generation }, status }: BackupSchedule,
   now: number,
 ): ScheduleStatus {
   const { conditions = [], nextBackup: _never, ...kept } = status ?? {};
   const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const why = { reason: "BackupsDisabled", message: BACKUPS_DISABLED, ...observed } as const;
+  const why = {
+    reason: "BackupsDisabled",
+    message: BACKUPS_DISABLED_MESSAGE,
+    ...observed,
+  } as const;
   const next: NewCondition<ScheduleConditionType, ScheduleReason>[] = [
     { type: "Healthy", status: "False", ...why },
     { type: "Stalled", status: "True", ...why },

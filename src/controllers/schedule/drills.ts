@@ -1,33 +1,33 @@
 // Restore tests (`spec.drill`): picks the backup to test, and derives the condition Verified. Pure.
 //
-// Testing the newest backup proves only the end of the recovery window, because its replay skips
-// the older logs. So tests alternate between it and the oldest backup of the window, whose replay
-// reads every log. After a failure the same end is tested again, so that a pass at the other end
-// cannot hide the failure.
+// A test of the newest backup replays only the binary logs written after that backup. So tests
+// alternate between the newest backup and the oldest backup of the recovery window, whose test
+// replays every log. After a failure the choice does not alternate, so that a successful test of
+// the other backup cannot hide the failure.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { findCondition, isTrue } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
-import { isDrill } from "../../api/names.ts";
+import { isRestoreTestJobName } from "../../api/names.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { parseTime } from "../../base/clock.ts";
 import { isBackupOf, isSameStorage } from "../backup/archive-match.ts";
-import { describeDelay, jobOutcome } from "../jobs/storage-job.ts";
+import { describeJobDelay, jobOutcome } from "../jobs/storage-job.ts";
 import { isOfCurrentHistory } from "./history.ts";
-import { type Drill, DRILL_ANNOTATIONS, drillContainer } from "./render-jobs.ts";
+import { type Drill, RESTORE_TEST_ANNOTATIONS, restoreTestContainerName } from "./render-jobs.ts";
 import { completedAt } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import type { Verdict } from "./verdict.ts";
 
 /** Picks the next restore test. Undefined if no backup is complete or a test is running. */
-export function chooseDrill(
+export function chooseRestoreTest(
   snapshot: ScheduleSnapshot,
   removing: readonly Backup[],
 ): Drill | undefined {
   const { backups, cluster, jobs } = snapshot;
-  if (lastDrills(jobs).running !== undefined) return undefined;
+  if (latestRestoreTestJobs(jobs).running !== undefined) return undefined;
   const complete = backups
     .filter((backup) => isTrue(backup.status?.conditions, "Complete") && !removing.includes(backup))
     .toSorted((a, b) => completedAt(a) - completedAt(b));
@@ -35,13 +35,16 @@ export function chooseDrill(
   if (newest === undefined) return undefined;
   const earliest = parseTime(cluster?.status?.recoveryWindow?.earliest) ?? Infinity;
   const oldest = complete.find((one) => completedAt(one) >= earliest && canReplay(one, cluster));
-  const isOldestNext = judgeDrills(snapshot).lastVerifiedFrom === "Newest";
+  const isOldestNext = deriveRestoreTestResult(snapshot).lastVerifiedFrom === "Newest";
   return isOldestNext && oldest !== undefined && oldest !== newest
     ? { backup: oldest, from: "Oldest", replays: true }
     : { backup: newest, from: "Newest", replays: canReplay(newest, cluster) };
 }
 
-/** True if the Cluster's current archive is in the backup's storage and continues its history. */
+/**
+ * True if the Cluster's archived binary logs can be replayed on the backup. The backup must be in
+ * the archive's storage, and belong to this Cluster's current transaction history.
+ */
 function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
   const archive = cluster?.spec?.archive;
   if (cluster === undefined || archive === undefined || backup.spec === undefined) return false;
@@ -50,10 +53,10 @@ function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
     isOfCurrentHistory(backup, cluster);
 }
 
-export function lastDrills(
+export function latestRestoreTestJobs(
   jobs: readonly Job[],
 ): { readonly finished: Job | undefined; readonly running: Job | undefined } {
-  const drills = jobs.filter(({ metadata }) => isDrill(metadata.name))
+  const drills = jobs.filter(({ metadata }) => isRestoreTestJobName(metadata.name))
     .toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
   const isRunning = (job: Job): boolean => jobOutcome(job, [], "").state === "running";
   return {
@@ -62,29 +65,32 @@ export function lastDrills(
   };
 }
 
-export type DrillResult = Pick<ScheduleStatus, "lastVerified" | "lastVerifiedFrom"> & {
+export type RestoreTestResult = Pick<ScheduleStatus, "lastVerified" | "lastVerifiedFrom"> & {
   /** The condition Verified. */
   readonly verdict: Verdict;
 };
 
-/** A result outlives its Job, and holds until the next test finishes, fails or is blocked. */
-export function judgeDrills(snapshot: ScheduleSnapshot): DrillResult {
+/**
+ * Derives the condition Verified from the restore test Jobs. A test's result stays in the status
+ * after its Job is deleted. It is replaced when the next test passes, fails or is blocked.
+ */
+export function deriveRestoreTestResult(snapshot: ScheduleSnapshot): RestoreTestResult {
   const { jobs, pods, schedule: { spec, status } } = snapshot;
-  const { finished, running } = lastDrills(jobs);
+  const { finished, running } = latestRestoreTestJobs(jobs);
   const hasPassed = finished !== undefined && jobOutcome(finished, [], "").state === "succeeded";
-  const from = finished?.metadata.annotations?.[DRILL_ANNOTATIONS.from];
-  const passed: Omit<DrillResult, "verdict"> = hasPassed
+  const from = finished?.metadata.annotations?.[RESTORE_TEST_ANNOTATIONS.from];
+  const passed: Omit<RestoreTestResult, "verdict"> = hasPassed
     ? {
       lastVerified: finished.status?.completionTime ?? status?.lastVerified,
       lastVerifiedFrom: from === "Oldest" ? from : "Newest",
     }
     : { lastVerified: status?.lastVerified, lastVerifiedFrom: status?.lastVerifiedFrom };
   const stored = spec?.drill === undefined ? undefined : storedVerdict(snapshot);
-  const result = finished === undefined ? stored : judgeFinished(snapshot, finished);
-  const outcome = running && jobOutcome(running, pods, drillContainer(running));
-  if (outcome?.state === "running" && (result === undefined || describeDelay(outcome) !== "")) {
+  const result = finished === undefined ? stored : deriveFinishedTestCondition(snapshot, finished);
+  const outcome = running && jobOutcome(running, pods, restoreTestContainerName(running));
+  if (outcome?.state === "running" && (result === undefined || describeJobDelay(outcome) !== "")) {
     const message = `Job ${running?.metadata.name} is running a restore test${
-      describeDelay(outcome)
+      describeJobDelay(outcome)
     }`;
     return { ...passed, verdict: { status: "False", reason: "Running", message } };
   }
@@ -99,7 +105,7 @@ export function judgeDrills(snapshot: ScheduleSnapshot): DrillResult {
 const resultPrefix = ({ metadata }: Job): string => `Job ${metadata.name}`;
 
 /** True if the status already has this test's result, so that its Pod need not be read again. */
-export function isRecorded(job: Job, status: ScheduleStatus | undefined): boolean {
+export function isTestResultInStatus(job: Job, status: ScheduleStatus | undefined): boolean {
   const { message = "", reason } = findCondition(status?.conditions, "Verified") ?? {};
   return (reason === "DrillPassed" || reason === "DrillFailed") &&
     [" ", ":"].some((separator) => message.startsWith(resultPrefix(job) + separator));
@@ -111,19 +117,19 @@ function storedVerdict({ schedule: { status } }: ScheduleSnapshot): Verdict | un
   return reason === "DrillFailed" ? { status: "False", reason, message } : undefined;
 }
 
-function judgeFinished(snapshot: ScheduleSnapshot, job: Job): Verdict {
+function deriveFinishedTestCondition(snapshot: ScheduleSnapshot, job: Job): Verdict {
   const stored = storedVerdict(snapshot);
-  if (stored !== undefined && isRecorded(job, snapshot.schedule.status)) return stored;
+  if (stored !== undefined && isTestResultInStatus(job, snapshot.schedule.status)) return stored;
   const { annotations = {} } = job.metadata;
-  const backupName = annotations[DRILL_ANNOTATIONS.backup];
+  const backupName = annotations[RESTORE_TEST_ANNOTATIONS.backup];
   const backup = backupName === undefined ? "a backup" : `Backup ${backupName}`;
-  const outcome = jobOutcome(job, snapshot.pods, drillContainer(job));
+  const outcome = jobOutcome(job, snapshot.pods, restoreTestContainerName(job));
   if (outcome.state !== "succeeded") {
     const message = `${resultPrefix(job)} could not restore ${backup}: ${outcome.failure}`;
     return { status: "False", reason: "DrillFailed", message };
   }
   const reached = parseRecoveryPoint(outcome.message)?.time;
-  const rest = annotations[DRILL_ANNOTATIONS.replays] === "true"
+  const rest = annotations[RESTORE_TEST_ANNOTATIONS.replays] === "true"
     ? `replayed the archive to ${reached ?? "its end"}`
     : "started a server on it, without replaying an archive";
   const message = `${resultPrefix(job)} restored ${backup} and ${rest}`;

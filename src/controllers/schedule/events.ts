@@ -10,7 +10,10 @@ import type { EventContent } from "../write/recorder.ts";
 
 type EventTypes = Partial<Record<ScheduleReason, EventContent["type"]>>;
 
-/** Reasons not listed get no Event: they report no change, or repeat another condition. */
+/**
+ * The type of the Event for each condition and reason. Unlisted reasons get no Event, because they
+ * need no attention or repeat another condition.
+ */
 const EVENT_TYPES: Record<ScheduleConditionType, EventTypes> = {
   Healthy: {
     Stored: "Normal",

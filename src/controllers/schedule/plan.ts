@@ -18,23 +18,26 @@ import { formatTime, parseTime } from "../../base/clock.ts";
 import type { Action } from "../write/apply.ts";
 import { mayBeSameStorage } from "../backup/archive-match.ts";
 import { isFinished } from "../jobs/job-controller.ts";
-import { chooseDrill } from "./drills.ts";
+import { chooseRestoreTest } from "./drills.ts";
 import {
+  currentHistoryStartTime,
   EXTRA_BACKUP_ANNOTATION,
   HISTORY_ANNOTATION,
-  historyStart,
   isOfCurrentHistory,
 } from "./history.ts";
 import { planRemovals } from "./removals.ts";
-import { renderDrill } from "./render-jobs.ts";
+import { renderRestoreTestJob } from "./render-jobs.ts";
 import { completedAt } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
-import { parseSchedule, type Times } from "./times.ts";
+import { type DueTimes, parseSchedule } from "./times.ts";
 import type { Verdict } from "./verdict.ts";
 
 export type SchedulePlan = {
   readonly actions: readonly Action[];
-  /** The scheduled times that have been handled, including by this plan. */
+  /**
+   * The due times of the last backup and restore test that were started or skipped, including by
+   * this plan.
+   */
   readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
   /** Why the schedule expression is invalid. */
@@ -45,14 +48,16 @@ export type SchedulePlan = {
   readonly pruned?: Verdict;
 };
 
-export function newestComplete(backups: readonly Backup[]): Backup | undefined {
+export function newestCompleteBackup(backups: readonly Backup[]): Backup | undefined {
   const timeOf = ({ status }: Backup) => status?.timeCompleted ?? "";
   return backups.filter(({ status }) => isTrue(status?.conditions, "Complete"))
     .toSorted((a, b) => timeOf(a) < timeOf(b) ? -1 : 1).at(-1);
 }
 
-/** The scheduled times that the status records as handled. */
-export function handledBefore({ status }: BackupSchedule): SchedulePlan["handled"] {
+/**
+ * The due times of the last backup and restore test that were started or skipped, from the status.
+ */
+export function handledTimesFromStatus({ status }: BackupSchedule): SchedulePlan["handled"] {
   const { lastBackup, lastDrill, outOfTurnFor } = status ?? {};
   return {
     ...(lastBackup !== undefined && { lastBackup }),
@@ -64,14 +69,14 @@ export function handledBefore({ status }: BackupSchedule): SchedulePlan["handled
 export function planSchedule(snapshot: ScheduleSnapshot, now: number): SchedulePlan {
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
-  const handled = handledBefore(schedule);
+  const handled = handledTimesFromStatus(schedule);
   // Archiving has recovered, so the next failure may trigger an extra backup again.
   if (isTrue(snapshot.cluster?.status?.conditions, "Archiving")) delete handled.outOfTurnFor;
   if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], handled };
   const { spec } = parsed;
   const since = parseTime(metadata.creationTimestamp) ?? now;
-  let times: Times;
-  let drills: Times | undefined;
+  let times: DueTimes;
+  let drills: DueTimes | undefined;
   try {
     times = parseSchedule(spec.schedule, { timeZone: spec.timeZone, since });
     drills = spec.drill === undefined
@@ -100,9 +105,15 @@ export function planSchedule(snapshot: ScheduleSnapshot, now: number): ScheduleP
 type Due = Pick<SchedulePlan, "actions" | "handled" | "late">;
 const NOTHING: Due = { actions: [], handled: {} };
 
-/** The primary's agent gets this long to report a new backup before an extra one is taken. */
-const SETTLE_MS = 600_000;
-/** A working agent reports a new backup within this time, plus the archive's interval. */
+/**
+ * After a backup, no extra backup is taken for this long. The primary's agent needs time to find
+ * the new backup and report that the binary log archive is usable.
+ */
+const EXTRA_BACKUP_DELAY_MS = 600_000;
+/**
+ * The primary's agent normally reports a new backup within this time plus
+ * spec.archive.intervalSeconds.
+ */
 const REPORT_DELAY_MS = 30_000;
 
 /** Whether the Cluster's archive has no backup from which it can be replayed. */
@@ -111,8 +122,8 @@ export function lacksBackup(cluster: Cluster | undefined): boolean {
 }
 
 /**
- * Takes an extra backup when the archive has none to replay from. At most one is taken for each
- * failure, because a second would not help if the first did not.
+ * Plans a backup outside the schedule if the binary log archive has no backup to replay from. At
+ * most one is taken each time this happens, because a second would not help if the first did not.
  */
 function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: number): Due {
   const { backups, cluster, schedule: { status } } = snapshot;
@@ -125,14 +136,16 @@ function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: nu
   }
   if (archive === undefined || isDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
-  // A backup from well before the failure was already known to the agent, so it cannot help.
+  // Wait only for backups that the agent may not have seen yet. It already knew the older ones when
+  // it reported that no backup is usable.
   const archiving = findCondition(cluster?.status?.conditions, "Archiving");
   const failedAt = parseTime(archiving?.lastTransitionTime) ?? -Infinity;
   const seenUntil = failedAt - REPORT_DELAY_MS - (archive.intervalSeconds ?? 0) * 1000;
-  const isRecent = (time: number): boolean => now - time <= SETTLE_MS && time >= seenUntil;
+  const isRecent = (time: number): boolean =>
+    now - time <= EXTRA_BACKUP_DELAY_MS && time >= seenUntil;
   // Check the status too, because the watch may not have delivered the last Backup yet.
   const last = parseTime(status?.lastBackup) ?? now;
-  const mayHelpYet = isRecent(last) && last >= (historyStart(cluster) ?? 0) ||
+  const mayHelpYet = isRecent(last) && last >= (currentHistoryStartTime(cluster) ?? 0) ||
     backups.some((backup) =>
       !isFinished(backup) || isOfCurrentHistory(backup, cluster) && isRecent(completedAt(backup))
     );
@@ -145,7 +158,7 @@ function dueBackup(
   snapshot: ScheduleSnapshot,
   { now, since, spec, times }: {
     readonly spec: ScheduleSpec;
-    readonly times: Times;
+    readonly times: DueTimes;
     readonly since: number;
     readonly now: number;
   },
@@ -183,7 +196,7 @@ function createBackup(
   },
 ): Action {
   const { name, namespace } = schedule.metadata;
-  const start = historyStart(cluster);
+  const start = currentHistoryStartTime(cluster);
   const object: Backup = {
     apiVersion: `${backupType.group}/${backupType.version}`,
     kind: backupType.kind,
@@ -209,11 +222,11 @@ function dueDrill(
 ): Due {
   const { schedule: { status }, statefulSet } = snapshot;
   if (slot === undefined || slot <= (parseTime(status?.lastDrill) ?? 0)) return NOTHING;
-  const drill = chooseDrill(snapshot, removing);
+  const drill = chooseRestoreTest(snapshot, removing);
   // The restore test stays due until it can start.
   if (drill === undefined || statefulSet === undefined) return NOTHING;
   const at = formatTime(slot);
-  const object = renderDrill(snapshot, { ...drill, statefulSet, at });
+  const object = renderRestoreTestJob(snapshot, { ...drill, statefulSet, at });
   return {
     actions: [{ type: "create", resource: jobType, object, reason: "it is due", mayExist: true }],
     handled: { lastDrill: at },

@@ -13,8 +13,8 @@ import { formatTime, parseTime } from "../../base/clock.ts";
 import type { Action } from "../write/apply.ts";
 import { isFinished } from "../jobs/job-controller.ts";
 import { jobOutcome } from "../jobs/storage-job.ts";
-import { historyStart, historyStarts } from "./history.ts";
-import { isDrillOf, REMOVAL_CONTAINER, renderRemoval } from "./render-jobs.ts";
+import { currentHistoryStartTime, historyStartTimes } from "./history.ts";
+import { isRestoreTestOf, REMOVAL_CONTAINER, renderRemovalJob } from "./render-jobs.ts";
 import { findExpired, keptUntil } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import type { Verdict } from "./verdict.ts";
@@ -27,12 +27,18 @@ export type RemovalPlan = {
   readonly verdict: Verdict;
 };
 
-/** The wait after the first failed Job. It triples with each further one that still exists. */
-const FIRST_RETRY_MS = 600_000;
-/** More Jobs than this cannot exist for one Backup, given those waits. */
-const MAX_JOBS = 8;
-const STALLED_MS = 3_600_000;
-const REASON = "it has expired under spec.retention";
+/**
+ * The delay before a failed removal Job is retried. It triples with each further failed Job that
+ * still exists.
+ */
+const FIRST_RETRY_DELAY_MS = 600_000;
+/**
+ * The most removal Jobs that can exist for one Backup. The retry delays grow, and finished Jobs are
+ * deleted after a day.
+ */
+const MAX_REMOVAL_JOBS = 8;
+const REMOVAL_TIMEOUT_MS = 3_600_000;
+const REMOVAL_REASON = "it has expired under spec.retention";
 
 export function planRemovals(
   snapshot: ScheduleSnapshot,
@@ -40,12 +46,13 @@ export function planRemovals(
   now: number,
 ): RemovalPlan {
   const { backups, cluster } = snapshot;
-  const starts = historyStarts(backups, cluster);
+  const starts = historyStartTimes(backups, cluster);
   const expired = findExpired(backups, { retention, now });
   const jobsByName = new Map(snapshot.jobs.map((job) => [job.metadata.name, job]));
   const jobsOf = (backup: Backup): Job[] =>
     jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(byCreation);
-  // Once its removal has started, a backup is no longer complete in the storage.
+  // Expired backups of an earlier transaction history are kept for a while, unless a removal Job
+  // has already started to delete their data.
   const kept = expired.filter((one) => keptUntil(one, starts) > now && jobsOf(one).length === 0);
   const removing = expired.filter((backup) => !kept.includes(backup));
   const inUse = findInUse(snapshot);
@@ -55,7 +62,7 @@ export function planRemovals(
     planRemoval(snapshot, { backup, jobs: jobsOf(backup), mayStart: obstacle === undefined, now })
   );
   const failures = due.flatMap((backup) => describeFailure(snapshot, jobsOf(backup), now) ?? []);
-  const verdict = judge({
+  const verdict = derivePrunedCondition({
     failures,
     obstacle: due.length > 0 ? obstacle : undefined,
     keptUntil: kept.map((backup) => keptUntil(backup, starts)),
@@ -65,7 +72,7 @@ export function planRemovals(
 
 function jobNames({ metadata: { name, uid } }: Backup): string[] {
   return Array.from(
-    { length: MAX_JOBS },
+    { length: MAX_REMOVAL_JOBS },
     (_, retry) => removalJobName({ name: retry === 0 ? name : `retry-${retry}-${name}`, uid }),
   );
 }
@@ -82,36 +89,40 @@ function planRemoval(
 ): Action[] {
   const states = jobs.map((job) => jobOutcome(job, [], REMOVAL_CONTAINER).state);
   if (states.includes("succeeded") || backup.status?.path === undefined) {
-    return [{ type: "delete", resource: backupType, object: backup, reason: REASON }];
+    return [{ type: "delete", resource: backupType, object: backup, reason: REMOVAL_REASON }];
   }
   const { statefulSet } = snapshot;
   if (!mayStart || statefulSet === undefined || states.includes("running")) return [];
   const last = jobs.at(-1);
-  if (last !== undefined && now < endedAt(last) + FIRST_RETRY_MS * 3 ** (jobs.length - 1)) {
+  if (last !== undefined && now < endedAt(last) + FIRST_RETRY_DELAY_MS * 3 ** (jobs.length - 1)) {
     return [];
   }
   const name = jobNames(backup).find((one) => jobs.every(({ metadata }) => metadata.name !== one));
   if (name === undefined) return [];
-  const object = renderRemoval(snapshot, {
+  const object = renderRemovalJob(snapshot, {
     backup,
     statefulSet,
     name,
     isRetry: last !== undefined,
   });
-  return [{ type: "create", resource: jobType, object, reason: REASON, mayExist: true }];
+  return [{ type: "create", resource: jobType, object, reason: REMOVAL_REASON, mayExist: true }];
 }
 
-/** The precondition for removals that is not met, if any. */
+/**
+ * If backups cannot be removed now, returns the text that completes "Expired backups are kept
+ * until".
+ */
 function findObstacle(
   { cluster, areRestoresSynced, statefulSet }: ScheduleSnapshot,
 ): string | undefined {
   if (!areRestoresSynced) {
     return "the operator has listed all Restores; check its permissions and CRDs if this lasts";
   }
-  if (statefulSet === undefined || historyStart(cluster) === undefined) {
+  if (statefulSet === undefined || currentHistoryStartTime(cluster) === undefined) {
     return "the Cluster exists and has a group";
   }
-  // The advertised window would still name a backup that is gone.
+  // Only the primary's agent updates status.recoveryWindow. Without a primary, the window would
+  // still start at a backup that was removed.
   const { primary, recoveryWindow } = cluster?.status ?? {};
   return recoveryWindow !== undefined && primary === undefined
     ? "the Cluster has a primary, which keeps its recovery window up to date"
@@ -119,9 +130,9 @@ function findObstacle(
 }
 
 /**
- * Returns a test for whether a new Cluster, a Restore or a restore test needs a backup, even if it
- * has not started yet. Other namespaces refer to it by location, directly or through their own
- * Backup object.
+ * Returns a predicate that is true for a backup that a new Cluster, a Restore or a restore test
+ * needs, even if that restore has not started yet. Storage paths are compared as well as names,
+ * because objects in other namespaces refer to a backup by its path.
  */
 function findInUse(snapshot: ScheduleSnapshot): (backup: Backup) => boolean {
   const { allBackups, clusters, jobs, restores } = snapshot;
@@ -143,18 +154,25 @@ function findInUse(snapshot: ScheduleSnapshot): (backup: Backup) => boolean {
     if (names.has(`${metadata.namespace}/${metadata.name}`)) return true;
     const location = status?.outcome?.location;
     return location !== undefined &&
-      (locations.has(lastSegment(location)) || running.some((job) => isDrillOf(job, location)));
+      (locations.has(lastSegment(location)) ||
+        running.some((job) => isRestoreTestOf(job, location)));
   };
 }
 
-/** Identifies a backup even if another mount of the storage puts it under another prefix. */
+/**
+ * The last segment of a backup's path. It identifies the backup even if another namespace reaches
+ * the same storage under a different prefix.
+ */
 function lastSegment(location: string): string {
   return location.slice(location.lastIndexOf("/") + 1);
 }
 
 type Failure = { readonly at: number; readonly message: string };
 
-/** A failure stays reported while its retry runs. */
+/**
+ * Describes the newest failure among a Backup's removal Jobs. It is still reported while a retry
+ * runs.
+ */
 function describeFailure(
   { pods }: ScheduleSnapshot,
   jobs: readonly Job[],
@@ -163,7 +181,7 @@ function describeFailure(
   for (const job of jobs.toReversed()) {
     const outcome = jobOutcome(job, pods, REMOVAL_CONTAINER);
     if (outcome.state === "succeeded") return undefined;
-    const isStalled = outcome.state === "running" && now - createdAt(job) > STALLED_MS;
+    const isStalled = outcome.state === "running" && now - createdAt(job) > REMOVAL_TIMEOUT_MS;
     const cause = outcome.failure ??
       (isStalled ? outcome.obstacle ?? "it has not finished within an hour" : undefined);
     if (cause !== undefined) {
@@ -173,7 +191,7 @@ function describeFailure(
   return undefined;
 }
 
-function judge({ failures, keptUntil, obstacle }: {
+function derivePrunedCondition({ failures, keptUntil, obstacle }: {
   readonly failures: readonly Failure[];
   readonly obstacle: string | undefined;
   readonly keptUntil: readonly number[];

@@ -3,10 +3,10 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
-import { drillJobName } from "../../api/names.ts";
+import { restoreTestJobName } from "../../api/names.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { configContainer, containerOf, scratchVolume } from "../jobs/job-pod.ts";
+import { configContainer, containerOf, temporaryDataVolume } from "../jobs/job-pod.ts";
 import { renderClientJob } from "../jobs/plain-job.ts";
 import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
 import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
@@ -16,16 +16,20 @@ const SERVER_RESOURCES = { requests: { cpu: "100m", memory: "640Mi" } };
 
 export const REMOVAL_CONTAINER = "remove";
 
-/** Annotations on a restore test's Job, which record the fields of its `Drill`. */
-export const DRILL_ANNOTATIONS = {
+/**
+ * Annotations on a restore test's Job. They record which Backup is tested, whether it is the newest
+ * or the oldest one, and whether binary logs are replayed.
+ */
+export const RESTORE_TEST_ANNOTATIONS = {
   backup: "mysql.oracle.com/drill-backup",
   from: "mysql.oracle.com/drill-from",
   replays: "mysql.oracle.com/drill-replays",
 } as const;
 
+/** One restore test. The API calls it a "drill" (`spec.drill`). */
 export type Drill = {
   readonly backup: Backup;
-  /** Which end of the recovery window the backup is. */
+  /** Whether this is the newest or the oldest backup of the recovery window. */
   readonly from: "Newest" | "Oldest";
   /** Whether the archive is replayed to its end. */
   readonly replays: boolean;
@@ -33,31 +37,34 @@ export type Drill = {
 
 type Subject = { readonly backup: Backup; readonly statefulSet: StatefulSet };
 
-export function renderDrill(
+export function renderRestoreTestJob(
   snapshot: ScheduleSnapshot,
   drill: Drill & Subject & { readonly at: string },
 ): Job {
   const { schedule } = snapshot;
   const { at, backup, from, replays } = drill;
   const metadata = {
-    ...jobMetadata(drillJobName(schedule.metadata, at), schedule, clusterOf(backup)),
+    ...jobMetadata(restoreTestJobName(schedule.metadata, at), schedule, clusterOf(backup)),
     annotations: {
-      [DRILL_ANNOTATIONS.backup]: backup.metadata.name,
-      [DRILL_ANNOTATIONS.from]: from,
-      [DRILL_ANNOTATIONS.replays]: String(replays),
+      [RESTORE_TEST_ANNOTATIONS.backup]: backup.metadata.name,
+      [RESTORE_TEST_ANNOTATIONS.from]: from,
+      [RESTORE_TEST_ANNOTATIONS.replays]: String(replays),
     },
   };
-  return (replays ? renderReplay : renderStart)(metadata, snapshot, drill);
+  return (replays ? renderTestWithReplay : renderTestWithoutReplay)(metadata, snapshot, drill);
 }
 
 /** The container that reports a restore test's result. */
-export function drillContainer({ metadata }: Job): string {
-  const replays = metadata.annotations?.[DRILL_ANNOTATIONS.replays] === "true";
+export function restoreTestContainerName({ metadata }: Job): string {
+  const replays = metadata.annotations?.[RESTORE_TEST_ANNOTATIONS.replays] === "true";
   return replays ? RESTORE_CONTAINER : "initialize";
 }
 
-/** The Job of a real restore, with a scratch volume in place of the first member's. */
-function renderReplay(
+/**
+ * Renders a restore test that replays binary logs. It is the same Job as for a real restore, but
+ * uses a temporary volume instead of the first member's volume.
+ */
+function renderTestWithReplay(
   metadata: ObjectMeta,
   { cluster }: ScheduleSnapshot,
   { backup, statefulSet: { spec: { template } } }: Subject,
@@ -71,7 +78,7 @@ function renderReplay(
     { ...storageOf(backup), path: backup.status?.outcome?.location ?? "" },
   );
   const [scratch = { name: volume, emptyDir: {} }] = cluster
-    ? scratchVolume(template, cluster)
+    ? temporaryDataVolume(template, cluster)
     : [];
   const pod = job.spec.template?.spec;
   if (pod === undefined) throw new Error("the restore Job has no Pod");
@@ -80,7 +87,7 @@ function renderReplay(
   return { ...job, spec: { ...job.spec, template: withScratch } };
 }
 
-function renderStart(
+function renderTestWithoutReplay(
   metadata: ObjectMeta,
   { cluster }: ScheduleSnapshot,
   { backup, statefulSet }: Subject,
@@ -98,17 +105,17 @@ function renderStart(
     containers: [{ ...server, resources: SERVER_RESOURCES }],
     volumes: [
       ...template.spec.volumes ?? [],
-      ...cluster === undefined ? [] : scratchVolume(template, cluster),
+      ...cluster === undefined ? [] : temporaryDataVolume(template, cluster),
       ...volumes,
     ],
   });
 }
 
 /** True if the Job downloads the backup at this location. */
-export const isDrillOf = ({ spec }: Job, location: string): boolean =>
+export const isRestoreTestOf = ({ spec }: Job, location: string): boolean =>
   spec.template?.spec?.initContainers?.some(({ args }) => args?.includes(location)) ?? false;
 
-export function renderRemoval(
+export function renderRemovalJob(
   { schedule }: ScheduleSnapshot,
   { backup, isRetry, name, statefulSet }: Subject & {
     readonly name: string;
@@ -121,7 +128,8 @@ export function renderRemoval(
     args: ["backup", "remove", "--path", backup.status?.path ?? ""],
     storage: { ...storageOf(backup), isKeyOptional: true },
   });
-  // One Pod for each retry: a lasting failure must not fill the namespace with failed Pods.
+  // A retry Job runs only one Pod, so that a lasting failure does not fill the namespace with
+  // failed Pods.
   return isRetry ? { ...job, spec: { ...job.spec, backoffLimit: 0 } } : job;
 }
 

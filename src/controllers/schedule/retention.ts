@@ -1,8 +1,9 @@
 // Decides which Backups of a schedule have expired. Pure. Removal is final, so a backup is kept in
 // case of doubt.
 //
-// A backup expires when it is older than keepDays and keepLast newer scheduled backups are
-// complete. When a new history starts, every earlier backup is kept for another 30 days.
+// A backup expires when it is older than `keepDays`, and at least `keepLast` newer scheduled
+// backups are complete. A Restore, a recovery plan or a recreated Cluster starts a new transaction
+// history. Every backup from before that is kept for another 30 days.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
@@ -13,7 +14,10 @@ import { isExtraBackup, startedAt } from "./history.ts";
 const DAY_MS = 86_400_000;
 const ENDED_HISTORY_RETENTION_MS = 30 * DAY_MS;
 
-/** The Backups that have expired by count and age, ignoring histories. */
+/**
+ * The Backups that have expired under `keepLast` and `keepDays`. Some may still be kept, because
+ * they precede a Restore or a recovery plan; see keptUntil().
+ */
 export function findExpired(
   backups: readonly Backup[],
   { retention, now }: { readonly retention: ScheduleSpec["retention"]; readonly now: number },
@@ -34,9 +38,12 @@ export function findExpired(
   return [...old, ...failed];
 }
 
-/** Until when a backup of an ended history is kept; 0 for the current history or a failed one. */
-export function keptUntil(backup: Backup, historyStarts: readonly number[]): number {
-  const endedAt = historyStarts.find((start) => start > startedAt(backup));
+/**
+ * Returns the time until which a backup is kept because its transaction history has ended, for
+ * example through a Restore. Returns 0 if the backup is of the current history, or is not complete.
+ */
+export function keptUntil(backup: Backup, historyStartTimes: readonly number[]): number {
+  const endedAt = historyStartTimes.find((start) => start > startedAt(backup));
   const isComplete = isTrue(backup.status?.conditions, "Complete");
   return endedAt === undefined || !isComplete ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
 }

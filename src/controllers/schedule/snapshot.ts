@@ -16,7 +16,7 @@ export type ScheduleSnapshot = {
   readonly jobs: readonly Job[];
   /** The Pods of the Jobs that the status reports on. */
   readonly pods: readonly Pod[];
-  /** This list and the next two cover all watched namespaces. */
+  /** `clusters`, `restores` and `allBackups` cover all watched namespaces. */
   readonly clusters: readonly Cluster[];
   readonly restores: readonly Restore[];
   readonly allBackups: readonly Backup[];

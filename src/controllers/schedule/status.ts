@@ -14,9 +14,9 @@ import {
 } from "../../api/conditions.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { formatTime } from "../../base/clock.ts";
-import { findMismatches } from "../backup/archive-match.ts";
-import { judgeDrills } from "./drills.ts";
-import { lacksBackup, newestComplete, type SchedulePlan } from "./plan.ts";
+import { findArchiveMismatches } from "../backup/archive-match.ts";
+import { deriveRestoreTestResult } from "./drills.ts";
+import { lacksBackup, newestCompleteBackup, type SchedulePlan } from "./plan.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import type { Verdict } from "./verdict.ts";
 
@@ -32,11 +32,11 @@ export function deriveScheduleStatus(
   now: number,
 ): ScheduleStatus {
   const { backups, schedule: { metadata: { generation }, status = {} } } = snapshot;
-  const newest = newestComplete(backups)?.status?.timeCompleted ?? status.lastComplete;
-  const { lastVerified, lastVerifiedFrom, verdict: verified } = judgeDrills(snapshot);
+  const newest = newestCompleteBackup(backups)?.status?.timeCompleted ?? status.lastComplete;
+  const { lastVerified, lastVerifiedFrom, verdict: verified } = deriveRestoreTestResult(snapshot);
   const pruned = plan.pruned ?? INVALID_SPEC;
-  const matches = judgeArchive(snapshot);
-  const backedUp = judgeBackups(snapshot, plan);
+  const matches = deriveArchiveCondition(snapshot);
+  const backedUp = deriveBackupHealth(snapshot, plan);
   // Complete backups are not enough for Healthy if pruning fails or the archive cannot use them.
   const isArchiveUnusable = matches.reason === "ArchiveElsewhere" && lacksBackup(snapshot.cluster);
   const trouble = isArchiveUnusable
@@ -74,7 +74,7 @@ export function deriveScheduleStatus(
   };
 }
 
-function judgeBackups({ backups, parsed }: ScheduleSnapshot, plan: SchedulePlan): Verdict {
+function deriveBackupHealth({ backups, parsed }: ScheduleSnapshot, plan: SchedulePlan): Verdict {
   const no = (reason: ScheduleReason, message: string): Verdict => (
     { status: "False", reason, message }
   );
@@ -101,14 +101,14 @@ function judgeBackups({ backups, parsed }: ScheduleSnapshot, plan: SchedulePlan)
   return { status: "True", reason: "Stored", message: `Backup ${last.metadata.name} is complete` };
 }
 
-function judgeArchive({ cluster, parsed }: ScheduleSnapshot): Verdict {
+function deriveArchiveCondition({ cluster, parsed }: ScheduleSnapshot): Verdict {
   if (!parsed.ok) return INVALID_SPEC;
   const { backupTemplate } = parsed.spec;
   if (cluster?.spec?.archive === undefined || isDump(backupTemplate)) {
     const message = "Point-in-time recovery needs physical backups and a Cluster with spec.archive";
     return { status: "False", reason: "NoArchive", message };
   }
-  const mismatches = findMismatches(backupTemplate, cluster);
+  const mismatches = findArchiveMismatches(backupTemplate, cluster);
   const [mostSerious] = mismatches;
   if (mostSerious === undefined) {
     const message = "The backups are in the same storage as the Cluster's archive";

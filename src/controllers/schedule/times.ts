@@ -4,7 +4,7 @@ import { Cron } from "croner";
 import { parseDurationMs } from "../../base/duration.ts";
 
 /** The due times of a schedule, in Unix milliseconds. */
-export type Times = {
+export type DueTimes = {
   /** The latest due time at or before `now`; undefined if there has been none. */
   lastDue(now: number): number | undefined;
   nextAfter(now: number): number | undefined;
@@ -12,11 +12,14 @@ export type Times = {
 
 const MIN_INTERVAL_MS = 60_000;
 
-/** Parses a schedule. @every counts from `since`. @throws if the text is invalid */
+/**
+ * Parses a cron expression or "@every DURATION". Intervals are counted from the time `since`.
+ * @throws if the text is invalid
+ */
 export function parseSchedule(
   text: string,
   { timeZone, since }: { readonly timeZone: string; readonly since: number },
-): Times {
+): DueTimes {
   const [, every] = /^@every\s+(\S+)$/.exec(text.trim()) ?? [];
   if (every !== undefined) return readEvery(every, since);
   const cron = readCron(text.trim(), timeZone);
@@ -27,7 +30,7 @@ export function parseSchedule(
   };
 }
 
-function readEvery(text: string, since: number): Times {
+function readEvery(text: string, since: number): DueTimes {
   const ms = parseDurationMs(text) ?? 0;
   if (ms < MIN_INTERVAL_MS) {
     throw new Error(`"@every ${text}" needs a duration of a minute or more, such as 90m or 6h`);

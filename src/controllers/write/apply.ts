@@ -32,8 +32,9 @@ export type Action = {
   /** The reason of the Event to emit on success. */
   readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced";
   /**
-   * For `evict`: omits the resourceVersion precondition. Kubernetes charges the budget before it
-   * checks the version, so a conflict would block the next eviction for two minutes.
+   * For `evict`: omits the resourceVersion precondition. Kubernetes counts an eviction against the
+   * PodDisruptionBudget before it checks the version. A version conflict would therefore block the
+   * next eviction for two minutes.
    */
   readonly anyVersion?: boolean;
   /** For `patch`: the merge patch. */
@@ -41,7 +42,10 @@ export type Action = {
   readonly subresource?: string;
   /** For `patch`: a fallback patch to send if the API server rejects or does not support `body`. */
   readonly refused?: PatchBody;
-  /** For `patch`: its key in `AdmissionOverrides`, in case admission changes the sent `spec`. */
+  /**
+   * For `patch`: identifies the requested change. If an admission webhook alters the patch, this ID
+   * is remembered in `AdmissionOverrides`, so that the same patch is not sent again.
+   */
   readonly intent?: string;
   /** For `create`: treats AlreadyExists as success. */
   readonly mayExist?: boolean;
@@ -123,7 +127,10 @@ async function performOne(
   }
 }
 
-/** Forbidden, not supported by this Kubernetes version (404, 405), or invalid. */
+/**
+ * HTTP statuses that reject a patch: forbidden (403), not supported by this Kubernetes version
+ * (404, 405), or invalid (422).
+ */
 const REJECTION_STATUSES = [403, 404, 405, 422];
 
 async function patch(
@@ -201,7 +208,8 @@ async function evict(
     if (isNotFound(error) || isTooManyRequests(error)) return false;
     throw error;
   }
-  // The response does not include the Pod, but the next reconcile must see that it is terminating.
+  // Read the Pod again, so that the next reconcile sees that it is terminating. The eviction's
+  // response does not include the Pod.
   const stopping = await client.of(pods).get(pod.metadata, signal).catch(() => undefined);
   if (stopping !== undefined) recent.note(stopping);
   return true;

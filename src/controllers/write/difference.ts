@@ -23,7 +23,10 @@ const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {
   volumes: ["name"],
 };
 
-/** For example `spec.replicas 1 → 3`. Undefined if the live object has all desired values. */
+/**
+ * Describes the first difference, such as `spec.replicas 1 → 3`. Returns undefined if the live
+ * object has all desired values.
+ */
 export function firstDifference(desired: object, live: object): string | undefined {
   return compare(desired, live, "");
 }

@@ -1,8 +1,8 @@
-// The fingerprint is a hash of an object as it was applied, stored in an annotation on the object.
+// The fingerprint is a hash of an object as the operator applied it, stored in an annotation on the
+// object. It does not depend on the order of keys.
 //
-// Comparing the live object with the desired one cannot detect a field that is no longer desired,
-// because the live object also has defaults and other writers' fields. The fingerprint detects it,
-// because it changes with anything that we send. It does not depend on the order of keys.
+// It detects that a field was removed from the desired object. A comparison with the live object
+// cannot detect that, because the live object also has defaults and other writers' fields.
 
 import { shortHash } from "../../base/hash.ts";
 import type { KubeObject } from "../../kube/object.ts";
@@ -16,7 +16,7 @@ export function withFingerprint<T extends KubeObject>(object: T): T {
   return { ...object, metadata: { ...metadata, annotations } };
 }
 
-/** Equal for objects with the same fields. */
+/** Hashes an object's content, regardless of the order of its keys. */
 export function fingerprint(object: object): string {
   return shortHash(JSON.stringify(ordered(object)));
 }

@@ -1,7 +1,7 @@
-// Remembers the writes that admission changed, such as a webhook that raises a memory request.
-// Repeating such a write has the same result, so it counts as done until the object or the desired
-// state changes. An entry expires, because the webhook may have been removed. Losing an entry costs
-// one repeated write.
+// Remembers the writes that an admission webhook altered, for example by raising a memory request.
+// Repeating such a write would have the same result, so it is skipped until the object or the
+// desired state changes. Entries expire, because the webhook may have been removed. A lost entry
+// only causes one repeated write.
 
 import type { Clock } from "../../base/clock.ts";
 import type { KubeObject } from "../../kube/object.ts";
@@ -30,14 +30,19 @@ export class AdmissionOverrides {
     if (this.#known.size > MAX_ENTRIES) this.#known.delete(oldest);
   }
 
-  /** The intent recorded for this object, unless it has expired or the object has changed. */
+  /**
+   * Returns the ID of the last request for this object that admission altered. Returns undefined if
+   * the entry has expired or the object has changed since.
+   */
   intentOf(live: KubeObject): string | undefined {
     const known = this.#known.get(live.metadata.uid ?? "");
     if (known === undefined || this.#clock.monotonic() - known.at >= ENTRY_TTL_MS) return undefined;
     return known.content === contentOf(live) ? known.intent : undefined;
   }
 
-  /** `intentOf` for several objects, keyed by `keyOf`. */
+  /**
+   * Calls intentOf() for each object, and returns the results under the keys that `keyOf` gives.
+   */
   intentsOf(
     objects: readonly KubeObject[],
     keyOf: (object: KubeObject) => string,
@@ -49,7 +54,10 @@ export class AdmissionOverrides {
   }
 }
 
-/** Hashes the object without its status. The resourceVersion would change with every status. */
+/**
+ * Hashes the object without its status. The resourceVersion cannot be used to detect changes,
+ * because every status update changes it too.
+ */
 function contentOf(object: KubeObject & { status?: unknown }): string {
   const { apiVersion: _version, kind: _kind, status: _status, metadata, ...rest } = object;
   const { annotations, labels, ownerReferences } = metadata;

@@ -1,9 +1,10 @@
 // Caches the responses to our own writes until the watch catches up. Otherwise a reconcile could
 // see the state from before its last write, and repeat the write, its log line and its Event.
 //
-// A response is used while the store has an older resourceVersion. It is dropped when the store
-// catches up, when the versions cannot be compared, or after a timeout, because an API server
-// restored from a backup goes back to lower versions. Dropping one costs at most a repeated write.
+// A response is used while the watch cache has an older resourceVersion. It is dropped when the
+// watch cache catches up, or when the versions cannot be compared. It also expires, because an API
+// server that was restored from a backup goes back to lower versions. Dropping a response causes at
+// most a repeated write.
 
 import type { Clock } from "../../base/clock.ts";
 import type { KubeObject } from "../../kube/object.ts";
@@ -30,14 +31,17 @@ export class RecentWrites {
     const now = this.#clock.monotonic();
     this.#writes.delete(uid);
     this.#writes.set(uid, { result, at: now });
-    // Evict here, because an entry may never be read again and objects are large.
+    // Drop old entries on every write, because an entry may never be read again and objects are
+    // large.
     for (const [old, { at }] of this.#writes) {
       if (this.#writes.size <= MAX_ENTRIES && now - at < ENTRY_TTL_MS) break;
       this.#writes.delete(old);
     }
   }
 
-  /** Returns the stored object, or the response to our last write if that is newer. */
+  /**
+   * Returns the object from the watch cache, or the response to our last write if that is newer.
+   */
   latest<T extends KubeObject>(stored: T): T {
     const { uid = "", resourceVersion } = stored.metadata;
     const write = this.#writes.get(uid);

@@ -34,8 +34,8 @@ const RATE_LIMIT = { burst: 10, everyMs: 600_000 };
 const MAX_RATE_LIMITERS = 1024;
 const MAX_MESSAGE_BYTES = 1024;
 const MAX_NAME_LENGTH = 253;
-const ATTEMPTS = 12; // covers an API server outage of two minutes
-const RETRY_MS = 10_000;
+const MAX_ATTEMPTS = 12; // covers an API server outage of two minutes
+const RETRY_DELAY_MS = 10_000;
 
 export class EventRecorder {
   readonly #options: RecorderOptions;
@@ -84,11 +84,11 @@ export class EventRecorder {
     const { clock } = this.#options;
     const { signal } = this.#stop;
     for (let event = this.#queue.shift(); event !== undefined; event = this.#queue.shift()) {
-      for (let attempt = 1; attempt <= ATTEMPTS && !signal.aborted; attempt++) {
+      for (let attempt = 1; attempt <= MAX_ATTEMPTS && !signal.aborted; attempt++) {
         if (await this.#write(event)) break;
         // The first delay is random, so that clients do not all retry at once.
-        const waitMs = attempt === 1 ? RETRY_MS * clock.random() : RETRY_MS;
-        await clock.sleep(waitMs, signal).catch(() => {}); // the loop sees the abort
+        const waitMs = attempt === 1 ? RETRY_DELAY_MS * clock.random() : RETRY_DELAY_MS;
+        await clock.sleep(waitMs, signal).catch(() => {}); // an abort ends the retry loop
       }
     }
     this.#sending = undefined; // synchronously after the empty-queue check, so no Event is missed

@@ -18,7 +18,7 @@ import {
 } from "../../../src/api/agent/pod-paths.ts";
 import { parseRecoveryPoint } from "../../../src/api/backup/recovery-point.ts";
 import type { StorageProvider } from "../../../src/api/backup/storage-provider.ts";
-import { renderUntil } from "../../../src/api/backup/recovery-target.ts";
+import { renderRecoveryTargetFlag } from "../../../src/api/backup/recovery-target.ts";
 import { replayLogs } from "../../../src/backup/point-in-time/replay.ts";
 import { restoreBackup } from "../../../src/backup/restore.ts";
 import { systemClock } from "../../../src/base/clock.ts";
@@ -88,7 +88,7 @@ export class LocalRestorer {
     const options = {
       storage: this.#storage,
       path: backup.location,
-      until: renderUntil(until),
+      until: renderRecoveryTargetFlag(until),
       volumeDirectory: volume,
       dataDirectory: replayingDirectory(volume),
       keysDirectory: `${directory}/storage`,

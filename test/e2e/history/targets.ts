@@ -1,7 +1,7 @@
 // Pure: the targets of restores, what a restore to each must contain, and which ones the Cluster's
 // recovery window has promised.
 
-import type { UntilSpec } from "../../../src/api/backup/recovery-target.ts";
+import type { RecoveryTargetSpec } from "../../../src/api/backup/recovery-target.ts";
 import type { Chance } from "../../model/chance.ts";
 import type { Entry, Ledger, Prefixes } from "./ledger.ts";
 
@@ -14,7 +14,7 @@ export type StoredBackup = Period & { readonly name: string; readonly location: 
 export type Target = {
   readonly backup: StoredBackup;
   /** Undefined: the backup alone. */
-  readonly until?: UntilSpec;
+  readonly until?: RecoveryTargetSpec;
 };
 
 export type Past = {

@@ -2,9 +2,9 @@
 
 import t from "tap";
 import {
-  describeUntilProblem,
+  describeRecoveryTargetProblem,
   EXISTING_TIME_PATTERN,
-  untilSchema,
+  recoveryTargetSchema,
 } from "../../../src/api/backup/recovery-target.ts";
 import { parseTime } from "../../../src/base/clock.ts";
 
@@ -28,7 +28,7 @@ t.test("a time that does not exist is refused", async (t) => {
   for (const [time, exists] of rows) {
     t.equal(pattern.test(time), exists, `${time}: the API server`);
     t.equal(
-      describeUntilProblem({ time }, "spec.until") === undefined,
+      describeRecoveryTargetProblem({ time }, "spec.until") === undefined,
       exists,
       `${time}: the operator`,
     );
@@ -66,6 +66,6 @@ t.test("a GTID may have a tag", async (t) => {
   ];
   for (const [rest, isValid] of rows) {
     const gtid = `3e11fa47-71ca-11e1-9e33-c80aa9429562:${rest}`;
-    t.equal(untilSchema.safeParse({ gtid }).success, isValid, rest);
+    t.equal(recoveryTargetSchema.safeParse({ gtid }).success, isValid, rest);
   }
 });

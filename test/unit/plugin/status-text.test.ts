@@ -70,6 +70,6 @@ t.test("the recovery window, and archiving unless it is off or healthy", async (
   });
   t.match(healthy, /\n\nRecovery window: A to B\n$/);
   const lacking = text(condition("Archiving", "False", "NoBackup", "create one"), { latest: "B" });
-  t.match(lacking, /Recovery window: none .* until B\n\nArchiving +NoBackup +create one\n$/);
+  t.match(lacking, /Recovery window: none .* up to B\n\nArchiving +NoBackup +create one\n$/);
   t.notMatch(text(condition("Archiving", "False", "NoArchive", "off")), /Archiving|window/);
 });

@@ -37,7 +37,7 @@ import type { Store } from "../../../kube/store.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import type { AdmissionOverrides } from "../../write/overruled.ts";
 import type { RecentWrites } from "../../write/recent-writes.ts";
-import type { SeenSecrets } from "../../seen-secrets.ts";
+import type { SecretKeysCache } from "../../seen-secrets.ts";
 import { EXPORTER } from "../render/exporter.ts";
 import { SETTINGS_KEY } from "../render/objects.ts";
 import { expandedClaimSizes } from "../operations/expand-volumes.ts";
@@ -71,7 +71,7 @@ export type Observer = {
   readonly stores: ClusterStores;
   readonly recent: RecentWrites;
   readonly overruled: AdmissionOverrides;
-  readonly secrets: SeenSecrets;
+  readonly secrets: SecretKeysCache;
 };
 
 /** The name of the Pod cache index that finds Pods by their Cluster's `namespace/name`. */

@@ -1,7 +1,7 @@
 // The result of planning one reconcile: the writes to perform, and the state of each operation,
 // from which the status is derived.
 
-import type { Trial } from "../../../api/cluster/status.ts";
+import type { PreflightStatus } from "../../../api/cluster/status.ts";
 import type { Action } from "../../write/apply.ts";
 import type { PendingOperation } from "../model/snapshot.ts";
 import type { ClusterVerdict } from "../model/verdict.ts";
@@ -19,7 +19,7 @@ export type ClusterPlan = {
   /** The rolling restart that is needed, if any. */
   readonly rollout?: Rollout;
   /** The state of the preflight check, which validates a change before the rolling restart. */
-  readonly trial?: Trial;
+  readonly trial?: PreflightStatus;
   /** Changes that are waiting for Kubernetes, such as a volume expansion. */
   readonly waits?: readonly PendingOperation[];
   /** Reconcile again after this time, even if no watch event arrives. */

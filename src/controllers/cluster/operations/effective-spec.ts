@@ -7,7 +7,7 @@
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
-import { BACKUPS_DISABLED } from "../../backup/availability.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
 import { firstDifference } from "../../write/difference.ts";
 import { withLiveSizeAndLabels } from "./expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
@@ -22,7 +22,7 @@ import { upgradeObstacles, versionsOf, whyVersionChangeRefused } from "./upgrade
 
 const ARCHIVE_WITHOUT_BACKUPS_WARNING =
   "Without Backups, spec.archive allows no point-in-time recovery " +
-  `and is never pruned. ${BACKUPS_DISABLED}`;
+  `and is never pruned. ${BACKUPS_DISABLED_MESSAGE}`;
 
 export type EffectiveSpecSettings = RenderSettings & {
   /** True if the operator was started without the `--mysql-server-image` flag. */

@@ -3,7 +3,7 @@
 // an image that cannot be pulled, an unknown option or an invalid value before a member is taken
 // down for it.
 
-import type { Trial } from "../../../api/cluster/status.ts";
+import type { PreflightStatus } from "../../../api/cluster/status.ts";
 import { configMaps, type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
 import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, preflightPodName } from "../../../api/names.ts";
@@ -19,7 +19,7 @@ import { type RestartBlocker, type Rollout, waiting } from "./rolling-restart.ts
 import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
 
 export type PreflightPlan = {
-  readonly trial?: Trial;
+  readonly trial?: PreflightStatus;
   readonly actions: readonly Action[];
   /** Why the rolling restart must wait. Set until the preflight check has passed. */
   readonly blocker?: RestartBlocker;

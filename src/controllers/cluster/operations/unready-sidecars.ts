@@ -3,11 +3,11 @@
 import { type Pod, type Service, services } from "../../../api/kinds.ts";
 import { primaryServiceName } from "../../../api/names.ts";
 import {
-  hasOverride,
-  overridePatch,
+  hasReadinessOverride,
+  readinessOverridePatch,
+  reasonToEndReadinessOverride,
   selectedPrimaries,
   unreadySidecars,
-  whyOverrideEnds,
 } from "../../../api/cluster/sidecars.ts";
 import type { Action } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
@@ -45,10 +45,10 @@ export function endReadinessOverride(
 ): Action[] {
   const id = idOf(services.kind, primaryServiceName(cluster.metadata.name));
   const object = live.get(id) as Service | undefined;
-  if (object === undefined || !hasOverride(object)) return [];
-  const why = whyOverrideEnds(selectedPrimaries(object, pods), now);
+  if (object === undefined || !hasReadinessOverride(object)) return [];
+  const why = reasonToEndReadinessOverride(selectedPrimaries(object, pods), now);
   if (why === undefined) return [];
-  const body = { spec: overridePatch(false, multiPrimary) };
+  const body = { spec: readinessOverridePatch(false, multiPrimary) };
   const reason = `the readiness override ends: ${why}`;
   return [{ type: "patch", resource: services, object, body, reason }];
 }

@@ -25,7 +25,7 @@ import {
   type ReconcileOutcome,
 } from "./member-health.ts";
 import { describePendingChanges } from "./pending-changes.ts";
-import { describePoint } from "../../jobs/restored-point.ts";
+import { describeRecoveryPoint } from "../../jobs/restored-point.ts";
 import { describeProblems, filterByEffect } from "./problems.ts";
 import {
   type ConditionState,
@@ -113,7 +113,9 @@ function ready(facts: ConditionFacts): ConditionState {
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
   if (effective?.scaleDown !== undefined) return no("Leaving", `${count}. ${effective.scaleDown}`);
   const { restoredTo } = facts.snapshot.cluster.status ?? {};
-  const restored = restoredTo === undefined ? "" : `Restored to ${describePoint(restoredTo)}`;
+  const restored = restoredTo === undefined
+    ? ""
+    : `Restored to ${describeRecoveryPoint(restoredTo)}`;
   const sentences = [count, describeMembers(facts), restored].filter((sentence) => sentence !== "");
   return yes("AllMembersOnline", sentences.join(". "));
 }

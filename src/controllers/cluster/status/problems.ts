@@ -5,8 +5,8 @@
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import type { Reason } from "../../../api/conditions.ts";
 import {
-  FINDING_EFFECTS,
-  type FindingEffect,
+  CONDITION_IMPACT_BY_REASON,
+  type ConditionImpact,
   isKnownFinding,
 } from "../../../api/agent/findings.ts";
 import { parseTime } from "../../../base/clock.ts";
@@ -17,7 +17,7 @@ import type { ClusterPlan } from "../operations/cluster-plan.ts";
 export type Problem = {
   readonly reason: Reason;
   readonly message: string;
-  readonly effect: FindingEffect;
+  readonly effect: ConditionImpact;
 };
 
 type ProblemInput = {
@@ -31,7 +31,7 @@ type ProblemInput = {
   readonly now: number;
 };
 
-const EFFECTS_BY_SEVERITY: readonly FindingEffect[] = [
+const EFFECTS_BY_SEVERITY: readonly ConditionImpact[] = [
   "unready",
   "degraded",
   "unapplied",
@@ -83,7 +83,11 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
     if (first === undefined) return [];
     const names = group.map(({ name }) => name).join(", ");
     const { reason, message } = first;
-    return [{ reason, message: `${names}: ${message}`, effect: FINDING_EFFECTS[reason] }];
+    return [{
+      reason,
+      message: `${names}: ${message}`,
+      effect: CONDITION_IMPACT_BY_REASON[reason],
+    }];
   });
 }
 
@@ -144,7 +148,7 @@ function warning(reason: Reason, message: string): Problem {
 
 export function filterByEffect(
   problems: readonly Problem[],
-  ...effects: FindingEffect[]
+  ...effects: ConditionImpact[]
 ): Problem[] {
   return problems.filter(({ effect }) => effects.includes(effect));
 }

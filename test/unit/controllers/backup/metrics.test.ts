@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
-import { reportBackups } from "../../../../src/controllers/backup/metrics.ts";
+import { registerBackupMetrics } from "../../../../src/controllers/backup/metrics.ts";
 
 t.test("the newest complete backup and the last drill have a time for each Cluster", async (t) => {
   const backup = (cluster: string, timeCompleted?: string) => ({
@@ -23,7 +23,7 @@ t.test("the newest complete backup and the last drill have a time for each Clust
   const list = (kind: string) => kind === "Backup" ? made : [schedule];
   const stores = { of: ({ kind }: { kind: string }) => ({ list: () => list(kind) }) };
   const metrics = new MetricRegistry();
-  reportBackups(metrics, stores as never);
+  registerBackupMetrics(metrics, stores as never);
   const labels = String.raw`\{namespace="db",cluster="main"\}`;
   t.match(metrics.render(), new RegExp(`backup_complete_seconds${labels} 60\n`));
   t.match(metrics.render(), new RegExp(`backup_verified_seconds${labels} 120\n`));

@@ -3,7 +3,7 @@
 import t from "tap";
 import type { ContainerStatus, Event, Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { deriveInstances } from "../../../../src/controllers/cluster/model/instances.ts";
-import { causeOf, podProblem } from "../../../../src/controllers/pod-problem.ts";
+import { failureCauseFromLog, podProblem } from "../../../../src/controllers/pod-problem.ts";
 import {
   latestWarnings,
   observeWarnings,
@@ -19,15 +19,18 @@ const UNKNOWN =
 2026-12-22T09:30:14.4Z 0 [ERROR] [MY-010119] [Server] Aborting
 initialize: mysqld --initialize-insecure failed with exit code 1; its messages are above`;
 
-t.test("causeOf() finds what mysqld died of", async (t) => {
-  t.equal(causeOf(UNKNOWN), "MY-000067 unknown variable 'default_authentication_plugin=x'.");
+t.test("failureCauseFromLog() finds what mysqld died of", async (t) => {
   t.equal(
-    causeOf("initialize: /data belongs to another Cluster\n"),
+    failureCauseFromLog(UNKNOWN),
+    "MY-000067 unknown variable 'default_authentication_plugin=x'.",
+  );
+  t.equal(
+    failureCauseFromLog("initialize: /data belongs to another Cluster\n"),
     "initialize: /data belongs to another Cluster",
   );
-  t.equal(causeOf("x 0 [ERROR] [MY-010119] [Server] Aborting"), "MY-010119 Aborting");
-  t.equal(causeOf(""), "");
-  t.equal(causeOf("x".repeat(2000)).length, 500);
+  t.equal(failureCauseFromLog("x 0 [ERROR] [MY-010119] [Server] Aborting"), "MY-010119 Aborting");
+  t.equal(failureCauseFromLog(""), "");
+  t.equal(failureCauseFromLog("x".repeat(2000)).length, 500);
 });
 
 const ended = (exitCode: number, reason: string, message = "") => ({

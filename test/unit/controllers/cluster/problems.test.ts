@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
-import { FINDING_EFFECTS } from "../../../../src/api/agent/findings.ts";
+import { CONDITION_IMPACT_BY_REASON } from "../../../../src/api/agent/findings.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../../src/api/labels.ts";
 import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
@@ -60,7 +60,7 @@ const reporting = (...reasons: string[]): Pod[] =>
   );
 
 t.test("every finding shows in its condition, in status.warnings and in one Event", async (t) => {
-  for (const [reason, effect] of Object.entries(FINDING_EFFECTS)) {
+  for (const [reason, effect] of Object.entries(CONDITION_IMPACT_BY_REASON)) {
     const status = statusOf(reporting(reason));
     const expected = {
       unready: [`False ${reason}`, `True ${reason}`, "True AsExpected"],

@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
-import type { Trial } from "../../../../src/api/cluster/status.ts";
+import type { PreflightStatus } from "../../../../src/api/cluster/status.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import {
   HASH_WITHOUT_RESOURCES_ANNOTATION,
@@ -39,7 +39,9 @@ const CHANGED = {
 };
 
 /** One pass over a Cluster whose members were made for another spec. */
-function pass(more: { trial?: Trial; preflightPod?: Pod; userText?: string; made?: string } = {}) {
+function pass(
+  more: { trial?: PreflightStatus; preflightPod?: Pod; userText?: string; made?: string } = {},
+) {
   const { made = asked(DATA_VOLUME), trial, ...seen } = more;
   const cluster = aCluster(CHANGED, bootstrapped(trial && { trial }));
   const live = liveObjects(cluster).map((object) =>

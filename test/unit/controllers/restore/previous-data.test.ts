@@ -2,7 +2,7 @@
 
 import t from "tap";
 import type { Job, Pod } from "../../../../src/api/kinds.ts";
-import { PREVIOUS_DATA_DELETED } from "../../../../src/api/backup/restore.ts";
+import { PREVIOUS_DATA_DELETED_MESSAGE } from "../../../../src/api/backup/restore.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
@@ -53,7 +53,7 @@ function unpacked(state: object): Pod {
 t.test("a failed Restore says what is left of the previous data", async (t) => {
   const kept = unpacked({ terminated: { exitCode: 0, message: "" } });
   const deleted = unpacked({
-    terminated: { exitCode: 137, message: `${PREVIOUS_DATA_DELETED}\n` },
+    terminated: { exitCode: 137, message: `${PREVIOUS_DATA_DELETED_MESSAGE}\n` },
   });
   const lost = unpacked({ terminated: { exitCode: 137, reason: "ContainerStatusUnknown" } });
   const rows: [name: string, previousData: string, pods: Pod[], tries: number, said: RegExp][] = [

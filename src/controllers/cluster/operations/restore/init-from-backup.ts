@@ -17,18 +17,18 @@ import {
 } from "../../../../api/kinds.ts";
 import { restoreJobName } from "../../../../api/names.ts";
 import { parseRecoveryPoint } from "../../../../api/backup/recovery-point.ts";
-import { describeUntilProblem } from "../../../../api/backup/recovery-target.ts";
+import { describeRecoveryTargetProblem } from "../../../../api/backup/recovery-target.ts";
 import type { Action } from "../../../write/apply.ts";
 import { describeMovedArchive } from "../../../backup/archive-match.ts";
-import { BACKUPS_DISABLED } from "../../../backup/availability.ts";
+import { BACKUPS_DISABLED_MESSAGE } from "../../../backup/availability.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
 import {
   renderRestoreJob,
   RESTORE_CONTAINER,
   type RestoreSource,
 } from "../../../jobs/restore-job.ts";
-import { describePoint, recordPoint } from "../../../jobs/restored-point.ts";
-import { describeDelay, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
+import { describeRecoveryPoint, recordRecoveryPoint } from "../../../jobs/restored-point.ts";
+import { describeJobDelay, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
 import { expandClaims } from "../expand-volumes.ts";
 import { classifyClaims, markRestored, renderFirstClaim } from "./claims.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
@@ -103,12 +103,12 @@ export function planRestore(
     // Write `status.restoredTo` before marking the claim. Once that field is set, the API server
     // rejects further changes to `spec.initFrom`.
     const actions = [
-      ...reached ? [recordPoint(cluster, reached)] : [],
+      ...reached ? [recordRecoveryPoint(cluster, reached)] : [],
       markRestored(claim, effective),
     ];
     return restoreStep(
       "Restoring",
-      point ? `Restored to ${describePoint(point)}` : "The data is restored",
+      point ? `Restored to ${describeRecoveryPoint(point)}` : "The data is restored",
       actions,
     );
   }
@@ -117,7 +117,7 @@ export function planRestore(
       ? `is restoring ${sourceOf(effective.context.spec, restore.backup)?.path ?? "the backup"}`
       : "was created for an earlier spec. A new Job starts when it ends or is deleted. " +
         "It is still running";
-    return restoreStep("Restoring", `Job ${job.metadata.name} ${what}${describeDelay(outcome)}`);
+    return restoreStep("Restoring", `Job ${job.metadata.name} ${what}${describeJobDelay(outcome)}`);
   }
   if (isCurrent && outcome?.state === "failed") {
     const { name } = job.metadata;
@@ -190,11 +190,11 @@ function startRestoreJob(
   const { cluster } = snapshot;
   const { spec } = effective.context;
   const until = spec.initFrom?.until;
-  const problem = describeUntilProblem(until, "spec.initFrom.until");
+  const problem = describeRecoveryTargetProblem(until, "spec.initFrom.until");
   if (problem !== undefined) return restoreStep("RestoreFailed", problem);
   if (snapshot.restore?.areBackupsDisabled) {
     const remedy = "spec.initFrom.backup needs a Backup; spec.initFrom.location does not";
-    return restoreStep("BackupsDisabled", `${remedy}. ${BACKUPS_DISABLED}`);
+    return restoreStep("BackupsDisabled", `${remedy}. ${BACKUPS_DISABLED_MESSAGE}`);
   }
   const source = sourceOf(spec, backup);
   if (source === undefined) return { ...describeUnusableBackup(snapshot, backup), actions: [] };
