@@ -18,7 +18,7 @@ export const EXISTING_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP_YEAR
 /**
  * Rejects a time that does not exist, such as February 30. Only the API server enforces this rule.
  * The operator's spec parser skips it, so that a running Cluster that was stored with such a time
- * stays valid. The controllers check the time when a restore starts (describeRecoveryTargetProblem).
+ * stays valid. The controllers check the time when a restore starts.
  */
 const TIME_EXISTS: Transition = {
   cel: `!has(self.time) || self.time.matches('${EXISTING_TIME_PATTERN}')`,

@@ -79,7 +79,7 @@ export class BackupAvailability {
       const pauseMs = await this.#check(signal);
       this.#checked.resolve();
       if (pauseMs === undefined) break;
-      await this.#options.clock.sleep(pauseMs, signal).catch(() => {}); // an abort ends the while loop
+      await this.#options.clock.sleep(pauseMs, signal).catch(() => {}); // an abort ends the loop
     }
     await untilAborted(signal);
   }
