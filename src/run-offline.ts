@@ -53,7 +53,7 @@ export const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/ from this Pod/, ""],
   [/get, put, delete and list objects/, "get and list objects"],
   [/request a larger volume in volumeClaimTemplate/, "choose another --output"],
-  [/user 27 may not write there/, "permission is denied"],
+  [/UID 27 \(mysql\) has no permission/, "permission is denied"],
   [/leave out until/, "leave out --until"],
 ];
 

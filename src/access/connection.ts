@@ -15,14 +15,14 @@ import { chooseProxy, openTunnel } from "./proxy.ts";
 import { Renewable } from "./renewable.ts";
 
 const REREAD_INTERVAL_MS = 10_000;
-const PLUGIN_MIN_INTERVAL_MS = 5_000;
+const MIN_PLUGIN_RUN_INTERVAL_MS = 5_000;
 
 export type AccessOptions = LookupOptions & {
-  /** Replaces the server's address. */
+  /** Overrides the API server's address from the kubeconfig or the Pod's environment. */
   master?: string | undefined;
   clock: Clock;
   log: Logger;
-  /** Needed only where a kubeconfig has a credential plugin. */
+  /** Starts a credential plugin. Required only if the kubeconfig has one. */
   run?: RunProgram;
 };
 
@@ -64,9 +64,9 @@ function connectionOf(access: ServerAccess, options: AccessOptions): Connection 
   };
 }
 
-type Sources = Partial<Omit<ServerAccess, "server" | "namespace">>;
+type CredentialSources = Partial<Omit<ServerAccess, "server" | "namespace">>;
 
-function credentialsOf(access: Sources, options: AccessOptions): Renewable<Credentials> {
+function credentialsOf(access: CredentialSources, options: AccessOptions): Renewable<Credentials> {
   const plugin = pluginOf(access, options);
   let fromPlugin: UserCredential | undefined;
   let last: Credentials = { tls: { insecure: false } };
@@ -92,24 +92,24 @@ function credentialsOf(access: Sources, options: AccessOptions): Renewable<Crede
 }
 
 /**
- * If the kubeconfig has both token and tokenFile, the inline token is a fallback for the first
- * read.
+ * Returns the bearer token, if one is configured. If the kubeconfig has both `token` and
+ * `tokenFile`, `token` is used only until the file has been read successfully.
  */
 async function readToken(
-  { token, spareToken }: Sources,
+  { token, fallbackToken }: CredentialSources,
   last: Credentials,
 ): Promise<string | undefined> {
   if (token === undefined) return undefined;
   const text = await read(token).catch((error: unknown) => {
-    if (spareToken === undefined || last.token !== undefined) throw error;
-    return spareToken.reveal();
+    if (fallbackToken === undefined || last.token !== undefined) throw error;
+    return fallbackToken.reveal();
   });
-  if (text.trim() === "") throw new Error("the token is empty");
+  if (text.trim() === "") throw new Error("the bearer token for the API server is empty");
   return text.trim();
 }
 
 function pluginOf(
-  { exec, ca }: Sources,
+  { exec, ca }: CredentialSources,
   { env, run, ...deps }: AccessOptions,
 ): Renewable<UserCredential> | undefined {
   if (!exec) return undefined;
@@ -123,12 +123,13 @@ function pluginOf(
       return await runExecPlugin({ ...exec, ...cluster }, env, { run, clock: deps.clock });
     },
     deps,
-    PLUGIN_MIN_INTERVAL_MS,
+    MIN_PLUGIN_RUN_INTERVAL_MS,
   );
 }
 
 /**
- * Reuses the old objects where nothing changed, so that callers can detect a change by identity.
+ * Returns the current credentials, but reuses each object of `old` that has not changed. Callers
+ * can then detect a change with `===`.
  */
 function reuseUnchanged(old: Credentials, now: Credentials): Credentials {
   if (!isDeepStrictEqual(old.tls, now.tls)) return now;

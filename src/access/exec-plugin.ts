@@ -24,18 +24,18 @@ export type RunProgram = (
 
 export type ExecPlugin = {
   apiVersion: string;
-  /** A name to be looked up in PATH, or an absolute path. */
+  /** The plugin's executable: an absolute path, or a name to look up in PATH. */
   command: string;
   args: readonly string[];
   env: Readonly<Record<string, string>>;
   installHint?: string | undefined;
-  /** The cluster details for the plugin, if provideClusterInfo is set. */
+  /** The cluster details to pass to the plugin, if the kubeconfig sets `provideClusterInfo`. */
   cluster?: Readonly<Record<string, unknown>> | undefined;
 };
 
 export type UserCredential = { token?: Secret | undefined; cert?: string; key?: string };
 
-const TIMEOUT_MS = 60_000;
+const PLUGIN_TIMEOUT_MS = 60_000;
 // A credential is renewed this long before it expires, or at half of its lifetime if that is later.
 const RENEW_MARGIN_MS = 60_000;
 const MIN_VALID_MS = 1_000;
@@ -65,7 +65,7 @@ export async function runExecPlugin(
     file: plugin.command,
     args: plugin.args,
     env: { ...Object.fromEntries(given), KUBERNETES_EXEC_INFO: renderExecInfo(plugin) },
-    timeoutMs: TIMEOUT_MS,
+    timeoutMs: PLUGIN_TIMEOUT_MS,
     killAfterMs: 5_000,
   }, new AbortController().signal);
   const what = `credential plugin ${plugin.command}`;
@@ -88,7 +88,7 @@ export function renderExecInfo({ apiVersion, cluster }: ExecPlugin): string {
   });
 }
 
-/** Pure: parses the plugin's output. Errors never quote it, because it holds the credential. */
+/** Pure: parses the plugin's output. Errors never quote the output, which holds the credential. */
 export function parseExecCredential(
   stdout: string,
   { apiVersion }: Pick<ExecPlugin, "apiVersion">,
@@ -108,8 +108,10 @@ export function parseExecCredential(
     );
   }
   const { token, clientCertificateData: cert, clientKeyData: key } = status;
-  if (!cert !== !key) throw new Error(`${what} gave a certificate or a key without the other`);
-  if (!token && !cert) throw new Error(`${what} gave neither a token nor a client certificate`);
+  if (!cert !== !key) {
+    throw new Error(`${what} returned a client certificate or a key without the other`);
+  }
+  if (!token && !cert) throw new Error(`${what} returned neither a token nor a client certificate`);
   const expiresAt = parseTime(status.expirationTimestamp ?? undefined);
   if (status.expirationTimestamp && expiresAt === undefined) {
     throw new Error(`${what}: its expirationTimestamp is not a valid time`);
@@ -120,7 +122,7 @@ export function parseExecCredential(
 
 function describeExit({ code, stderr, timedOut, error }: Awaited<ReturnType<RunProgram>>): string {
   if (error) return "it could not be started";
-  if (timedOut) return `it did not exit within ${TIMEOUT_MS} ms`;
+  if (timedOut) return `it did not exit within ${PLUGIN_TIMEOUT_MS} ms`;
   const output = stderr.trim().slice(-1000);
   return `it exited with code ${code}${output ? `: ${output}` : ""}`;
 }

@@ -15,8 +15,9 @@ export type LookupOptions = {
 };
 
 /**
- * Finds the API server: kubeconfig (explicit; must exist), else $KUBECONFIG, else the Pod's service
- * account, else ~/.kube/config.
+ * Returns the API server's address and credentials from the first source that is set: the
+ * `kubeconfig` option (the file must exist), $KUBECONFIG, the Pod's service account, or the file
+ * ~/.kube/config.
  */
 export async function findAccess(options: LookupOptions): Promise<ServerAccess> {
   const { env, kubeconfig } = options;

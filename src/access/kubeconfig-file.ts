@@ -1,12 +1,16 @@
-// Pure: parses and merges kubeconfig files, and returns the entries of the current context. The
-// first file that defines a name wins. kubeconfig.ts interprets the fields.
+// Pure: parses and merges kubeconfig files, and returns the entries of the current context. If
+// several files define a cluster, user or context of the same name, the first file wins.
+// kubeconfig.ts interprets the fields.
 
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
 
 export type ConfigFile = { path: string; directory: string; text: string };
 
-/** An entry's fields, and the directory that its relative paths are resolved against. */
+/**
+ * A cluster, user or context of a kubeconfig. Relative paths in its fields are resolved against
+ * `directory`.
+ */
 export type NamedEntry<F> = { name: string; fields: F; directory: string };
 export type ClusterFields = z.infer<typeof clusterSchema>;
 export type UserFields = z.infer<typeof userSchema>;

@@ -12,7 +12,7 @@ import {
   type UserFields,
 } from "./kubeconfig-file.ts";
 
-/** A credential in the kubeconfig itself, or a file that is read again when it is needed. */
+/** Where a token, key or certificate comes from: inline in the kubeconfig, or from a file. */
 export type TextSource = { inline: Secret } | { file: string };
 
 export type ServerAccess = {
@@ -22,12 +22,12 @@ export type ServerAccess = {
   clientCert?: TextSource | undefined;
   clientKey?: TextSource | undefined;
   token?: TextSource | undefined;
-  /** The inline token, used if the token file cannot be read at first. */
-  spareToken?: Secret | undefined;
+  /** The kubeconfig's inline `token`. It is used until `tokenFile` has been read successfully. */
+  fallbackToken?: Secret | undefined;
   exec?: ExecPlugin | undefined;
-  /** Headers for every request: impersonation, and disable-compression. */
+  /** HTTP headers for every request. They implement impersonation and `disable-compression`. */
   headers?: Record<string, string | string[]> | undefined;
-  /** A Secret, because it may hold a password. */
+  /** The kubeconfig's `proxy-url`. It is wrapped in a Secret because it may hold a password. */
   proxyUrl?: Secret | undefined;
   /** Name to expect in the server's certificate instead of the host of `server`. */
   serverName?: string | undefined;
@@ -74,9 +74,9 @@ function userAccess(
   // As in kubectl, an explicit token or certificate takes precedence over the plugin.
   const exec = token || clientCert ? undefined : execPlugin(user, cluster);
   const { tokenFile, token: inline } = user.fields;
-  const spareToken = tokenFile && inline ? new Secret(inline) : undefined;
+  const fallbackToken = tokenFile && inline ? new Secret(inline) : undefined;
   const headers = impersonation(user.fields, what);
-  return { clientCert, clientKey, token, spareToken, exec, headers };
+  return { clientCert, clientKey, token, fallbackToken, exec, headers };
 }
 
 function tokenSource({ fields, directory }: NamedEntry<UserFields>): TextSource | undefined {
@@ -153,7 +153,8 @@ function encodeHeaderKey(key: string): string {
     .replace(/[()@,;:\\"/[\]?={}]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-// Inline data wins over a file, as in kubectl. An absolute path stays as it is.
+// Returns where to read a certificate or key from. As in kubectl, the inline field `NAME-data`
+// takes precedence over the file in the field `NAME`.
 function source(
   name: "certificate-authority" | "client-certificate" | "client-key",
   { fields, directory }: NamedEntry<Record<string, unknown>>,

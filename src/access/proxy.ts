@@ -8,21 +8,21 @@ import type { Clock } from "../base/clock.ts";
 type Env = Readonly<Record<string, string | undefined>>;
 
 /**
- * Returns the kubeconfig's proxy, or else HTTPS_PROXY or HTTP_PROXY according to the server's
- * scheme. The variables do not apply to loopback or to servers in NO_PROXY. Throws if the proxy is
- * not http(s).
+ * Returns the proxy to use, if any. The kubeconfig's `proxy-url` takes precedence over the
+ * variables HTTPS_PROXY and HTTP_PROXY. Those variables do not apply to loopback addresses or to
+ * servers in NO_PROXY. Throws if the proxy's URL is not http(s).
  */
 export function chooseProxy(server: URL, from: { proxyUrl?: string; env: Env }): URL | undefined {
   if (from.proxyUrl) return parseProxy(from.proxyUrl, "proxy-url of the kubeconfig");
   const name = server.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
-  // Empty is the same as unset.
+  // An empty variable counts as unset.
   const value = from.env[name] || from.env[name.toLowerCase()];
   const noProxy = from.env.NO_PROXY || from.env.no_proxy || "";
   if (!value || isExempt(server, noProxy)) return undefined;
   return parseProxy(value.includes("://") ? value : `http://${value}`, name);
 }
 
-// Errors do not quote the value, because it may hold a password.
+// Parses a proxy URL. Errors do not quote the URL, because it may hold a password.
 function parseProxy(value: string, where: string): URL {
   const url = URL.canParse(value) ? new URL(value) : undefined;
   if (url?.protocol === "http:" || url?.protocol === "https:") return url;
@@ -33,7 +33,8 @@ function parseProxy(value: string, where: string): URL {
 const LOOPBACK = ["localhost", "127.0.0.0/8", "::1/128"];
 
 /**
- * A NO_PROXY entry is a domain (with its subdomains), an address, a CIDR range or *. It may have a
+ * True if the server is reached without a proxy: it is on loopback or matches NO_PROXY. A NO_PROXY
+ * entry is a domain (with its subdomains), an IP address, a CIDR range or "*", with an optional
  * port.
  */
 function isExempt(server: URL, noProxy: string): boolean {

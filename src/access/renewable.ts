@@ -7,7 +7,7 @@ import type { Logger } from "../base/log.ts";
 
 export type Expiring<T> = { value: T; validMs: number };
 
-const RETRY_MS = 10_000;
+const RETRY_DELAY_MS = 10_000;
 
 export class Renewable<T extends object> {
   readonly #load: (refused: boolean) => Promise<Expiring<T>>;
@@ -20,7 +20,8 @@ export class Renewable<T extends object> {
   #lastError = "";
 
   /**
-   * A rejected value younger than minIntervalMs is not reloaded: a new one would be rejected too.
+   * `load` fetches the credential. If the server rejects a credential that was loaded less than
+   * `minIntervalMs` ago, it is not reloaded, because a new one would be rejected too.
    */
   constructor(
     load: (refused: boolean) => Promise<Expiring<T>>,
@@ -33,7 +34,8 @@ export class Renewable<T extends object> {
   }
 
   /**
-   * Returns the value, reloading it if it has expired. @throws only if no load has ever succeeded
+   * Returns the credential, and reloads it first if it has expired.
+   * @throws only if no load has ever succeeded
    */
   async current(): Promise<T> {
     const fresh = this.#deps.clock.monotonic() < this.#validUntil;
@@ -64,7 +66,7 @@ export class Renewable<T extends object> {
       return value;
     } catch (error) {
       if (this.#value === undefined) throw error;
-      this.#validUntil = clock.monotonic() + RETRY_MS;
+      this.#validUntil = clock.monotonic() + RETRY_DELAY_MS;
       const lastError = describeError(error);
       if (lastError !== this.#lastError) log.warn("credentials not renewed", { err: lastError });
       this.#lastError = lastError; // log a repeated error only once

@@ -14,13 +14,13 @@ import {
 } from "../api/backup/log-archive.ts";
 import { listKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getText, putRecord } from "../objectstore/records.ts";
-import type { SealKey } from "../objectstore/seal.ts";
+import type { EncryptionKey } from "../objectstore/seal.ts";
 import { type Manifest, manifestKey, readManifest } from "./manifest.ts";
 
 export type CatalogLocation = {
   readonly store: ObjectStore;
   readonly root: string;
-  readonly key: SealKey | undefined;
+  readonly key: EncryptionKey | undefined;
 };
 
 export type Catalog = {

@@ -9,7 +9,7 @@ import { createGunzip, createGzip } from "node:zlib";
 import type { BackupResult } from "../api/backup/backup.ts";
 import { formatTime } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
-import { startProgress } from "../base/progress.ts";
+import { createProgressLogger } from "../base/progress.ts";
 import { readEnableEventStatements } from "../mysql/scheduled-events.ts";
 import { type PipedProgram, startPiped } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
@@ -70,7 +70,12 @@ export async function dumpDatabases(
   let storedBytes = 0;
   const hash = createHash("sha256");
   async function* text(): AsyncGenerator<Buffer> {
-    const report = startProgress({ clock, log, activity: "dumping the databases", unit: "bytes" });
+    const report = createProgressLogger({
+      clock,
+      log,
+      activity: "dumping the databases",
+      unit: "bytes",
+    });
     // Hold back the last bytes of the dump, so that statements can be inserted before mysqldump's
     // closing line.
     let end: Buffer = Buffer.alloc(0);
@@ -187,7 +192,7 @@ async function checkDump(
   signal: AbortSignal,
 ): Promise<VerifiedDump> {
   log.info("checking", { path });
-  const report = startProgress({ clock, log, activity: "checking the dump", unit: "bytes" });
+  const report = createProgressLogger({ clock, log, activity: "checking the dump", unit: "bytes" });
   const hashes: string[] = [];
   const totalHash = createHash("sha256");
   let bytes = 0;
@@ -230,7 +235,13 @@ async function* readVerifiedParts(
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   const total = checked.bytes;
-  const report = startProgress({ clock, log, activity: "loading the dump", unit: "bytes", total });
+  const report = createProgressLogger({
+    clock,
+    log,
+    activity: "loading the dump",
+    unit: "bytes",
+    total,
+  });
   for (const [index, hash] of checked.hashes.entries()) {
     const from = index * PART_BYTES;
     const part = await store.getPart(path, from, signal);

@@ -9,7 +9,7 @@
 
 import { z } from "zod";
 import { parseJson } from "../base/json.ts";
-import { seal, type SealKey, unseal } from "../objectstore/seal.ts";
+import { type EncryptionKey, seal, unseal } from "../objectstore/seal.ts";
 
 /** The version of the stored format. A backup with a newer version is rejected. */
 const FORMAT_VERSION = 1;
@@ -71,7 +71,7 @@ export const manifestKey = (folder: string): string => `${folder}/manifest.json`
 /** A chunk's object key, relative to the backup's folder. Decryption also needs this name. */
 export const chunkName = (number: number): string => `data/${String(number).padStart(6, "0")}`;
 
-export async function writeManifest(manifest: Manifest, key?: SealKey): Promise<Buffer> {
+export async function writeManifest(manifest: Manifest, key?: EncryptionKey): Promise<Buffer> {
   const text = Buffer.from(JSON.stringify(manifest));
   if (key === undefined) return text;
   const sealed = (await seal(text, "manifest", key)).toString("base64");
@@ -79,7 +79,7 @@ export async function writeManifest(manifest: Manifest, key?: SealKey): Promise<
 }
 
 /** @throws an error that explains why the manifest cannot be used */
-export async function readManifest(data: Buffer, key?: SealKey): Promise<Manifest> {
+export async function readManifest(data: Buffer, key?: EncryptionKey): Promise<Manifest> {
   const outer = JSON.parse(data.toString()) as unknown;
   const { format } = z.looseObject({ format: z.int() }).parse(outer);
   if (format > FORMAT_VERSION) {
@@ -104,8 +104,8 @@ export async function readManifest(data: Buffer, key?: SealKey): Promise<Manifes
 /** Finds the key with which the stored manifest is encrypted. */
 export function findManifestEncryptionKey(
   data: Buffer,
-  keys: readonly SealKey[],
-): SealKey | undefined {
+  keys: readonly EncryptionKey[],
+): EncryptionKey | undefined {
   const outer: { key?: unknown } = Object(parseJson(data.toString()));
   return keys.find(({ id }) => id === outer.key);
 }

@@ -7,17 +7,17 @@ import { dirname, join } from "node:path";
 import { type Clock, systemClock } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { type Logger, silentLogger } from "../base/log.ts";
-import { startProgress } from "../base/progress.ts";
+import { createProgressLogger } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
 import { bodyOf, type ObjectStore } from "../objectstore/object-store.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
-import { seal, type SealKey, unseal } from "../objectstore/seal.ts";
+import { type EncryptionKey, seal, unseal } from "../objectstore/seal.ts";
 
 export type BackupLocation = {
   readonly store: ObjectStore;
   /** The backup's folder in the storage. */
   readonly folder: string;
-  readonly key?: SealKey | undefined;
+  readonly key?: EncryptionKey | undefined;
   /** Receives progress messages. */
   readonly log?: Logger | undefined;
   readonly clock?: Clock | undefined;
@@ -116,7 +116,7 @@ function startByteProgress(
   activity: string,
   total: number,
 ): (bytes: number) => void {
-  const report = startProgress({ clock, log, activity, unit: "bytes", total });
+  const report = createProgressLogger({ clock, log, activity, unit: "bytes", total });
   let done = 0;
   return (bytes) => report(done += bytes);
 }

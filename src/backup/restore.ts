@@ -18,9 +18,9 @@ import type { PreviousData } from "../api/backup/restore.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
-import { startProgress } from "../base/progress.ts";
+import { createProgressLogger } from "../base/progress.ts";
 import { exists, syncFolder } from "../objectstore/folder.ts";
-import type { SealKey } from "../objectstore/seal.ts";
+import type { EncryptionKey } from "../objectstore/seal.ts";
 import {
   computeChunkLayout,
   findManifestEncryptionKey,
@@ -122,7 +122,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
 async function fetchManifest(
   options: RestoreOptions,
   signal: AbortSignal,
-): Promise<{ key: SealKey | undefined; manifest: Manifest }> {
+): Promise<{ key: EncryptionKey | undefined; manifest: Manifest }> {
   const { encryptionDirectory, path } = options;
   const current = await readSealKey(options);
   const store = openStore(options, MANIFEST_RETRY_TIMEOUT_MS);
@@ -163,7 +163,7 @@ async function deletePreviousDataIfNeeded(
     );
   }
   const activity = "verifying the backup";
-  const progress = startProgress({ clock, log, activity, unit: "bytes", total });
+  const progress = createProgressLogger({ clock, log, activity, unit: "bytes", total });
   await verifyChunks(manifest, location, progress, signal);
   log.info("deleting the previous data, because the volume cannot hold it and the backup");
   await options.reportDeletion?.();

@@ -9,8 +9,8 @@ import type { Logger } from "../base/log.ts";
 import { exists, FolderStore, ignoreNotFound } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { credentialsProvider } from "../objectstore/s3-keys.ts";
-import { type S3Place, S3Store } from "../objectstore/s3.ts";
-import { MIN_KEY_LENGTH, type SealKey, sealKey } from "../objectstore/seal.ts";
+import { type S3BucketConfig, S3Store } from "../objectstore/s3.ts";
+import { deriveEncryptionKey, type EncryptionKey, MIN_KEY_LENGTH } from "../objectstore/seal.ts";
 
 export type StorageOptions = {
   readonly storage: StorageProvider;
@@ -80,7 +80,7 @@ function decodeCaBundle(bundle: string): string {
 
 function encryptionHeaders(
   encryption: NonNullable<StorageProvider["s3"]>["serverSideEncryption"],
-): S3Place["headers"] {
+): S3BucketConfig["headers"] {
   if (encryption === undefined) return {};
   const header = "x-amz-server-side-encryption";
   const { keyId, type } = encryption;
@@ -90,22 +90,22 @@ function encryptionHeaders(
 /** Reads the encryption key; undefined if the Pod has none. @throws if the key is unusable */
 export async function readSealKey(
   { encryptionDirectory }: StorageOptions,
-): Promise<SealKey | undefined> {
+): Promise<EncryptionKey | undefined> {
   if (!await exists(encryptionDirectory)) return undefined;
-  return sealKey((await readFile(`${encryptionDirectory}/key`, "utf8")).trim());
+  return deriveEncryptionKey((await readFile(`${encryptionDirectory}/key`, "utf8")).trim());
 }
 
 /**
  * Reads all encryption keys from a mounted Secret. Every file that is long enough counts as an
  * encryption key, so one Secret can hold the current key and former ones.
  */
-export async function readKeys(directory: string | undefined): Promise<SealKey[]> {
+export async function readKeys(directory: string | undefined): Promise<EncryptionKey[]> {
   const names = directory === undefined ? [] : await readdir(directory).catch(ignoreNotFound) ?? [];
-  const keys: SealKey[] = [];
+  const keys: EncryptionKey[] = [];
   // Skip the kubelet's internal entries in a Secret volume, whose names start with "..".
   for (const name of names.filter((one) => !one.startsWith(".."))) {
     const text = (await readFile(`${directory}/${name}`, "utf8")).trim();
-    if (text.length >= MIN_KEY_LENGTH) keys.push(sealKey(text));
+    if (text.length >= MIN_KEY_LENGTH) keys.push(deriveEncryptionKey(text));
   }
   return keys;
 }

@@ -1,6 +1,6 @@
 // The only file that uses the system's time, timers and Math.random. All other code takes a Clock
-// or a plain number, so that tests control time. Names that end in At are points in time, and names
-// that end in Ms are durations. Wall-clock times are milliseconds since 1970.
+// or a plain number, so that tests control time. Names that end in "At" are points in time, and
+// names that end in "Ms" are durations. Wall-clock times are milliseconds since 1970.
 
 import timers from "node:timers";
 
@@ -10,17 +10,20 @@ export interface Clock {
   now(): number;
   /** Milliseconds from an arbitrary start. Never goes back. */
   monotonic(): number;
-  /** Uniform in [0, 1). Not for secrets. */
+  /** A uniformly distributed random number in [0, 1). Not cryptographically secure. */
   random(): number;
   /** Resolves after ms; rejects with signal.reason as soon as the signal is aborted. */
   sleep(ms: number, signal: AbortSignal): Promise<void>;
-  /** Like sleep(), but ends at the next multiple of ms, so that polling loops wake up together. */
+  /**
+   * Sleeps until the monotonic clock reaches the next multiple of `ms`. Polling loops that use this
+   * wake up at the same moment, which saves CPU time.
+   */
   rest(ms: number, signal: AbortSignal): Promise<void>;
   /** Calls run once after ms and keeps the process alive until then. Returns the cancel function. */
   setTimer(ms: number, run: () => void): () => void;
 }
 
-// setTimeout fires at once for anything longer than 31 bits.
+// The longest delay that setTimeout supports. With a longer delay it fires at once.
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 function setTimer(ms: number, run: () => void): () => void {
@@ -61,7 +64,10 @@ export function sleepWith(
 /** A timer can fire this much too early. */
 const TIMER_TOLERANCE_MS = 20;
 
-/** The time until the next multiple of everyMs. One wake-up for all loops saves CPU time. */
+/**
+ * Returns the time until the next multiple of `everyMs`. Polling loops that sleep this long wake up
+ * at the same moment, which saves CPU time.
+ */
 export function msUntilNextTick(nowMs: number, everyMs: number): number {
   const left = everyMs - nowMs % everyMs;
   return left < TIMER_TOLERANCE_MS ? left + everyMs : left;
@@ -76,7 +82,10 @@ export const systemClock: Clock = {
   setTimer,
 };
 
-/** A signal that aborts with its parent, or with a TimeoutError when the time is up. */
+/**
+ * A timeout. Its `signal` aborts when the parent signal aborts, or with a TimeoutError when the
+ * time is up.
+ */
 export interface Deadline {
   readonly signal: AbortSignal;
   /** True once the time is up (and not when only the parent was aborted). */
@@ -85,13 +94,13 @@ export interface Deadline {
   restart(ms: number): void;
   /** Cancels the timeout. The signal still aborts with its parent. */
   disarm(): void;
-  /** Must be called when the work is done: releases the timer and the parent. */
+  /** Cancels the timer and stops listening to the parent signal. Call it when the work is done. */
   clear(): void;
 }
 
 /**
- * Starts a deadline. AbortSignal.any() is avoided because it leaks the children of a long-lived
- * parent.
+ * Starts a timeout of `ms`. It does not use AbortSignal.any(), which leaks memory for each signal
+ * derived from a long-lived parent.
  */
 export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): Deadline {
   const controller = new AbortController();
@@ -123,7 +132,8 @@ export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): D
   };
 }
 
-// A larger jump of the wall clock counts as a suspend. NTP corrections are smaller.
+// If the wall clock gets ahead of the monotonic clock by this much, the machine is assumed to have
+// been suspended. NTP corrections are smaller.
 const MAX_CLOCK_STEP_MS = 2_000;
 
 /**
@@ -139,7 +149,7 @@ export function stopwatch(clock: Clock): () => number {
   };
 }
 
-/** Resolves when the signal is aborted, at once if it has been. */
+/** Resolves when the signal is aborted, or immediately if it is already aborted. */
 export function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve();
@@ -162,12 +172,15 @@ export function nextTurn(run: () => void): void {
   setImmediate(run);
 }
 
-/** RFC 3339 with seconds, as Kubernetes writes metav1.Time: 2026-01-02T03:04:05Z. */
+/**
+ * Formats a time in RFC 3339 with whole seconds, like Kubernetes' metav1.Time:
+ * 2026-01-02T03:04:05Z.
+ */
 export function formatTime(at: number): string {
   return `${new Date(at).toISOString().slice(0, -".000Z".length)}Z`;
 }
 
-/** RFC 3339 with microseconds, as metav1.MicroTime needs it. */
+/** Formats a time in RFC 3339 with microseconds, like Kubernetes' metav1.MicroTime. */
 export function formatMicroTime(at: number): string {
   return new Date(at).toISOString().replace(/Z$/, "000Z");
 }
@@ -175,8 +188,8 @@ export function formatMicroTime(at: number): string {
 const RFC_3339 = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)$/i;
 
 /**
- * Milliseconds since 1970 of an RFC 3339 time or an HTTP date. Undefined for any other text, and
- * for a time that does not exist: Date.parse alone takes 30 February for 2 March.
+ * Parses an RFC 3339 time or an HTTP date into milliseconds since 1970. Returns undefined for any
+ * other text. It also rejects impossible dates such as 30 February, which Date.parse accepts.
  */
 export function parseTime(text: string | undefined): number | undefined {
   const at = text === undefined ? NaN : Date.parse(text);

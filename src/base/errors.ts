@@ -1,6 +1,6 @@
-// Error classes and helpers. Errors are classified by how the caller should react: match them by
-// class or `code`, never by message. An abort is rethrown unchanged. A message names the object,
-// the operation and the observed result.
+// Error classes and helpers. The class of an error says how the caller should react, so match
+// errors by class or `code`, never by message. Rethrow an AbortError unchanged. An error message
+// should name the object, the operation and the observed result.
 
 import { redact } from "./secret.ts";
 
@@ -61,7 +61,7 @@ export function isAbort(error: unknown): boolean {
   return error instanceof Error && error.name === "AbortError";
 }
 
-/** A reason for AbortController.abort() that says why and that isAbort() recognises. */
+/** Creates an AbortError with a message, to pass to AbortController.abort(). */
 export function abortReason(message: string): Error {
   return new DOMException(message, "AbortError");
 }

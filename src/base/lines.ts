@@ -1,10 +1,11 @@
-// Splits a byte stream into lines. An unterminated last line is never returned: even after a clean
-// end of an HTTP/2 stream it may be truncated, and the resumed watch delivers it again.
+// Splits a byte stream, such as a Kubernetes watch, into lines. A last line without a newline is
+// never returned, because it may be truncated even if the HTTP/2 stream ended cleanly. No event is
+// lost, because the resumed watch sends that line again.
 
 const LINE_FEED = 10;
 const CARRIAGE_RETURN = 13;
 
-/** Scans each byte only once, however long the lines are. */
+/** Splits chunks into lines. Each byte is scanned only once, however long the lines are. */
 export class LineDecoder {
   readonly #maxLineBytes: number;
   // The chunks of the current, still incomplete line.

@@ -1,6 +1,7 @@
 // Structured logging: one line per record, with a constant lower-case message and the data in
-// fields. Credentials are redacted in three ways: a Secret prints as [redacted], so does a field
-// with a credential's name, and all strings go through redact().
+// fields. Credentials are redacted in three ways. An instance of the class Secret prints as
+// "[redacted]". So does a field with a name such as `password`. In addition, every string goes
+// through redact().
 
 import { type Clock, formatMicroTime } from "./clock.ts";
 import { describeError } from "./errors.ts";
@@ -44,13 +45,13 @@ export function firstTimeFilter(capacity = 1000): (text: string) => boolean {
   };
 }
 
-const ORDER: Record<Level, number> = { debug: 0, info: 1, warn: 2, error: 3 };
+const LEVEL_SEVERITY: Record<Level, number> = { debug: 0, info: 1, warn: 2, error: 3 };
 
 /** A logger that writes records of at least the given level. */
 export function createLogger(options: LoggerOptions): Logger {
   const build = (bound: Fields): Logger => {
     const at = (level: Level) => (msg: string, fields: Fields = {}): void => {
-      if (ORDER[level] < ORDER[options.level]) return;
+      if (LEVEL_SEVERITY[level] < LEVEL_SEVERITY[options.level]) return;
       const time = formatMicroTime(options.clock.now()).replace("000Z", "Z");
       options.write(FORMATS[options.format](time, level, { msg, ...bound, ...fields }));
     };
@@ -77,7 +78,7 @@ const FORMATS = {
   },
 };
 
-// {"name":value} → value, without quotes when it is one word.
+// Extracts the value from the JSON text {"name":value}. A one-word string loses its quotes.
 function unquote(json: string, name: string): string {
   const value = json.slice(JSON.stringify(name).length + 2, -1);
   return /^"[^\s"\\]*"$/.test(value) ? value.slice(1, -1) : value;
@@ -100,5 +101,5 @@ function stringify(record: Fields): string {
 }
 
 const silence = { debug() {}, info() {}, warn() {}, error() {} };
-/** Writes nothing. */
+/** A logger that discards every record. */
 export const silentLogger: Logger = { ...silence, with: () => silentLogger };

@@ -9,21 +9,40 @@ export type Gauge = Pick<Metric, "set" | "clear">;
 export type Histogram = Pick<Metric, "observe">;
 
 type Kind = "counter" | "gauge" | "histogram";
-type Shape = { help: string; labelNames: readonly string[]; buckets?: readonly number[] };
+type MetricDefinition = {
+  help: string;
+  labelNames: readonly string[];
+  buckets?: readonly number[];
+};
 
 /** The default histogram buckets, in seconds, for reconciles and requests. */
-export const SECONDS_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
+export const DEFAULT_BUCKETS_SECONDS = [
+  0.005,
+  0.01,
+  0.025,
+  0.05,
+  0.1,
+  0.25,
+  0.5,
+  1,
+  2.5,
+  5,
+  10,
+  30,
+  60,
+];
 
 class Metric {
   readonly kind: Kind;
   readonly #name: string;
-  readonly #shape: Shape;
+  readonly #shape: MetricDefinition;
   /**
-   * Keyed by the rendered labels. Holds the value, or a histogram's bucket counts and then its sum.
+   * The time series, keyed by their labels in text form. A counter or gauge stores one value. A
+   * histogram stores its bucket counts, followed by its sum.
    */
   readonly #series = new Map<string, number[]>();
 
-  constructor(kind: Kind, name: string, shape: Shape) {
+  constructor(kind: Kind, name: string, shape: MetricDefinition) {
     this.kind = kind;
     this.#name = name;
     this.#shape = shape;
@@ -96,14 +115,14 @@ export class MetricRegistry {
     name: string,
     help: string,
     labelNames: readonly string[] = [],
-    buckets: readonly number[] = SECONDS_BUCKETS,
+    buckets: readonly number[] = DEFAULT_BUCKETS_SECONDS,
   ): Histogram {
     return this.#register("histogram", name, { help, labelNames, buckets: [...buckets, Infinity] });
   }
 
   /**
-   * Registers metrics with these fixed labels. Each method returns a function that updates its
-   * metric.
+   * Returns methods that register a counter, gauge or histogram with these fixed labels. Each
+   * method returns a function that updates the new metric.
    */
   labelled(labels: Labels) {
     const names = Object.keys(labels);
@@ -126,8 +145,8 @@ export class MetricRegistry {
   }
 
   /**
-   * Calls `collect` before each render(), for values computed at scrape time. The gauge `computed`
-   * is cleared after each render() to free its memory.
+   * Registers a callback that runs before each render(), to set values at scrape time. If a gauge
+   * is passed as `computed`, its series are removed after each render() to save memory.
    */
   beforeRender(collect: () => void, computed?: Gauge): void {
     this.#collectors.push({ collect, computed });
@@ -141,7 +160,7 @@ export class MetricRegistry {
     return text;
   }
 
-  #register(kind: Kind, name: string, shape: Shape): Metric {
+  #register(kind: Kind, name: string, shape: MetricDefinition): Metric {
     const metric = this.#metrics.get(name) ?? new Metric(kind, name, shape);
     if (metric.kind !== kind) throw new Error(`metric ${name} is already a ${metric.kind}`);
     this.#metrics.set(name, metric);

@@ -3,7 +3,7 @@
 import type { Clock } from "./clock.ts";
 import type { Logger } from "./log.ts";
 
-const INTERVAL_MS = 10_000;
+const LOG_INTERVAL_MS = 10_000;
 
 export type ProgressOptions = {
   readonly clock: Clock;
@@ -15,12 +15,12 @@ export type ProgressOptions = {
   readonly total?: number | undefined;
 };
 
-/** Returns a function that takes the amount done so far. */
-export function startProgress(options: ProgressOptions): (done: number) => void {
+/** Returns a function to call with the amount of work done so far. It logs that amount. */
+export function createProgressLogger(options: ProgressOptions): (done: number) => void {
   const { activity, clock, log, total, unit } = options;
   let loggedAt = clock.monotonic();
   return (done) => {
-    if (clock.monotonic() - loggedAt < INTERVAL_MS) return;
+    if (clock.monotonic() - loggedAt < LOG_INTERVAL_MS) return;
     loggedAt = clock.monotonic();
     const share = total ? { total, percent: Math.floor(100 * done / total) } : {};
     log.info(activity, { [unit]: done, ...share });

@@ -1,8 +1,10 @@
-// Schedules periodic background work for a loop that must not wait for it. The loop calls
-// `startIfDue` on every iteration, so no timer is needed. Two rounds never run at the same time.
+// Runs periodic work in the background of a loop that must not wait for it, such as the agent's
+// main loop. One run of the work is called a round. The loop calls `startIfDue` on every iteration,
+// so no timer is needed.
 
 import type { Clock } from "./clock.ts";
 
+/** Schedules the runs ("rounds") of one periodic background job. Two runs never overlap. */
 export class Rounds {
   readonly #clock: Clock;
   #dueAt = -Infinity;
@@ -22,7 +24,7 @@ export class Rounds {
     this.#dueAt = Infinity;
     void round().then((delayMs) => {
       this.#isRunning = false;
-      // A call of hurry() during the round has set an earlier time, which is kept.
+      // If hurry() was called during the round, keep the earlier due time that it set.
       this.#dueAt = Math.min(this.#dueAt, this.#clock.monotonic() + delayMs);
     });
   }

@@ -1,6 +1,6 @@
-// A wrapper for values that must never be printed, and redaction of text that may contain one.
-// Passwords and tokens are passed around as Secret. reveal() is the only access to the plain text,
-// so searching for it finds all code that handles one.
+// Keeps credentials out of logs and messages. Passwords and tokens are passed around as instances
+// of the class Secret. Only reveal() returns the plain text, so a search for "reveal" finds all
+// code that handles a credential. redact() removes credentials from arbitrary text.
 
 const REDACTED = "[redacted]";
 const inspect = Symbol.for("nodejs.util.inspect.custom");
@@ -14,7 +14,7 @@ export class Secret {
     this.#value = value;
   }
 
-  /** The plain text. Never log, never put into argv, environment or URLs. */
+  /** Returns the plain text. Never put it in a log, a command line, an environment or a URL. */
   reveal(): string {
     return this.#value;
   }
@@ -55,7 +55,7 @@ export function redact(text: string): string {
   );
 }
 
-/** Whether a field of this name holds a credential whatever its value looks like. */
+/** True if a field's name, such as "password", shows that its value is a credential. */
 export function isSecretName(name: string): boolean {
   return /^(.*(password|passwd|privatekey)|(access|bearer|session)?[-_]?token|authorization)$/i
     .test(name);

@@ -36,7 +36,8 @@ function fieldOwners({ details }: Status): string {
   ).join(", ");
 }
 
-// Reasons for responses without a Status body, such as those of proxies and load balancers.
+// The reason to assume for each HTTP status if the response has no Status body, as when it comes
+// from a proxy or load balancer.
 const REASONS: Record<number, string> = {
   401: "Unauthorized",
   403: "Forbidden",
@@ -47,7 +48,10 @@ const REASONS: Record<number, string> = {
 
 const MAX_MESSAGE_LENGTH = 2048;
 
-/** Parses an error body. Anything but a Status, such as a proxy's HTML, becomes the message. */
+/**
+ * Parses an error response's body. A body that is not a Status object, such as a proxy's HTML page,
+ * is returned as the Status's `message`.
+ */
 export function parseStatus(body: string): Status {
   const parsed = parseJson(body) as Status | null | undefined;
   return parsed?.kind === "Status" ? parsed : { message: body.slice(0, MAX_MESSAGE_LENGTH).trim() };
@@ -65,6 +69,6 @@ export const isTooManyRequests = (error: unknown): boolean => is(error, "TooMany
  */
 export const isNotFound = (error: unknown): boolean =>
   is(error, "NotFound") && error.status.details?.name !== undefined;
-/** True if the API server does not serve this kind: its 404 then names no object. */
+/** True if the API server does not serve this kind. Such a 404 response names no object. */
 export const isUnknownKind = (error: unknown): boolean =>
   error instanceof ApiError && error.httpStatus === 404 && !isNotFound(error);

@@ -14,9 +14,9 @@ import type { ResourceType } from "./resource.ts";
 import { Transport, TransportError } from "./transport.ts";
 import type { Lane, TransportOptions, TransportResponse } from "./transport.ts";
 
-const TIMEOUT_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_ATTEMPTS = 4;
-const RETRY = { baseMs: 100, maxMs: 1000, jitter: 0.5 };
+const RETRY_BACKOFF = { baseMs: 100, maxMs: 1000, jitter: 0.5 };
 const MAX_RETRY_AFTER_MS = 300_000;
 
 export type ClientOptions = TransportOptions & {
@@ -55,10 +55,11 @@ export class KubeClient {
   }
 
   /**
-   * Opens a streaming response on the watch connections. Resolves when the headers have arrived.
+   * Sends a watch request, using the connection pool for watches. Resolves to the streamed body
+   * when the response headers have arrived.
    */
   async openStream(request: KubeRequest, signal: AbortSignal): Promise<AsyncGenerator<Uint8Array>> {
-    const { limitMs = TIMEOUT_MS } = this.#options;
+    const { limitMs = REQUEST_TIMEOUT_MS } = this.#options;
     const response = await this.#transport.send(request, { lane: "watch", signal, limitMs });
     if (response.status !== 200) throw await this.#toApiError(request, response);
     return response.chunks();
@@ -72,7 +73,7 @@ export class KubeClient {
    * Sends any request. Returns the parsed JSON, or the text of a non-JSON response such as /readyz.
    */
   async raw<T = unknown>(request: KubeRequest, signal: AbortSignal): Promise<T> {
-    const { clock, log, lane = "request", limitMs = TIMEOUT_MS } = this.#options;
+    const { clock, log, lane = "request", limitMs = REQUEST_TIMEOUT_MS } = this.#options;
     const endsAt = clock.monotonic() + limitMs;
     for (let attempt = 1;; attempt++) {
       try {
@@ -81,8 +82,8 @@ export class KubeClient {
         return await this.#read<T>(request, await this.#transport.send(request, how));
       } catch (error) {
         const waitMs = this.#retryDelay(request, error, attempt);
-        // If the retry would start after the deadline, throw this error: it says more than a
-        // timeout.
+        // If the retry would start after the deadline, throw the current error, which is more
+        // informative than a timeout error.
         const inTime = waitMs !== undefined && clock.monotonic() + waitMs < endsAt;
         if (!inTime || signal.aborted) throw error;
         log.debug("retrying request", {
@@ -105,7 +106,7 @@ export class KubeClient {
     const answer = parseJson(text);
     if (answer !== undefined) return answer as T;
     // A lost connection can look like a normal end of the body.
-    const seen = `the answer was cut off after ${text.length} characters`;
+    const seen = `the response was cut off after ${text.length} characters`;
     throw new TransportError(`cannot ${describeRequest(request)}: ${seen}`);
   }
 
@@ -124,7 +125,9 @@ export class KubeClient {
       return error.httpStatus === 429 || error.httpStatus >= 500 ? error.retryAfterMs : undefined;
     }
     const safe = error instanceof TransportError && (method === "GET" || error.unsent);
-    return safe ? backoffDelay(attempt - 1, RETRY, () => this.#options.clock.random()) : undefined;
+    return safe
+      ? backoffDelay(attempt - 1, RETRY_BACKOFF, () => this.#options.clock.random())
+      : undefined;
   }
 }
 

@@ -26,8 +26,9 @@ export interface Connection {
   /** Opens a tunnel to the server. Set only if a proxy is used. */
   readonly dial?: () => Promise<Duplex>;
   /**
-   * Returns the current credentials; called for every request. Unchanged credentials are the same
-   * object, and so is an unchanged `tls`. A different `tls` object causes new connections.
+   * Returns the current credentials. It is called for every request. It must return the same object
+   * while the credentials are unchanged, and the same `tls` object while the TLS settings are
+   * unchanged. A different `tls` object makes the client open new connections.
    */
   credentials(): Promise<Credentials>;
   /**
@@ -40,7 +41,7 @@ export interface Connection {
 /** The server is pinged every pingMs. The connection is closed after deadMs without any data. */
 type PingOptions = { clock: Clock; pingMs: number; deadMs: number };
 
-/** How often a connection is checked for received data within deadMs. */
+/** The number of times per `deadMs` that a connection is checked for received data. */
 const IDLE_CHECKS = 10;
 
 /** The connection could not be established, so the request was not sent. */
@@ -49,7 +50,7 @@ export class NotConnectedError extends Error {
 }
 
 /** Creates an undici Agent, a pool of connections to the API server with these TLS settings. */
-export function openAgent(
+export function createConnectionPool(
   connection: Connection,
   tls: TlsMaterial,
   pingOptions: PingOptions,
@@ -59,17 +60,19 @@ export function openAgent(
   // Impersonate-Group headers into one group. Such connections use HTTP/1.1.
   const allowH2 = !Object.values(connection.headers ?? {}).some(Array.isArray);
   const connect = connector(connection, tls, allowH2);
-  // An Agent replaces a connection after GOAWAY, whereas a Client would make new requests wait for
-  // the running ones. The number of connections is unlimited: when a connection has no free stream,
-  // undici opens another. With a limit, requests would silently queue behind watches.
+  // Use undici's Agent, which opens a new connection after an HTTP/2 GOAWAY. undici's Client would
+  // make new requests wait until the running ones end.
+  // The number of connections is unlimited, so undici opens another when a connection has no free
+  // stream. With a limit, requests would silently queue behind watches.
   return new Agent({
     allowH2,
-    // Every request has its own deadline, and a watch can be idle for minutes.
+    // Disable undici's timeouts. Every request has its own deadline, and a watch can be idle for
+    // minutes.
     headersTimeout: 0,
     bodyTimeout: 0,
     keepAliveTimeout: 60_000,
-    // undici honours this option only at the top level. The default windows allow only a few MB/s
-    // at a round-trip time of 10 ms.
+    // The default HTTP/2 flow-control windows allow only a few MB/s at a round-trip time of 10 ms.
+    // undici ignores `initialWindowSize` inside `h2Options`, so it is set here.
     initialWindowSize: 8 << 20,
     h2Options: { pingInterval: pingMs, connectionWindowSize: 16 << 20 },
     connect: (to: buildConnector.Options, callback: buildConnector.Callback) =>
@@ -126,10 +129,11 @@ function loadSystemCas(): string[] | undefined {
 }
 
 /**
- * Destroys an HTTP/2 socket that has received nothing for deadMs. undici sends PINGs but ignores
- * missing replies, and the unacknowledged PINGs also suppress TCP keepalive, so a dead peer would
- * go unnoticed for 15 minutes. It counts checks instead of elapsed time, so that suspending this
- * process does not close healthy connections.
+ * Destroys an HTTP/2 socket that has received nothing for `deadMs`. Without this, a dead peer would
+ * go unnoticed for 15 minutes: undici ignores missing replies to its PINGs, and the unacknowledged
+ * PINGs suppress TCP keepalive.
+ * The function counts idle checks instead of measuring time, so that healthy connections are not
+ * closed after this process was suspended.
  */
 function destroyWhenUnresponsive(socket: Socket, clock: Clock, deadMs: number): void {
   let bytes = -1;

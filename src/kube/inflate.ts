@@ -3,12 +3,14 @@
 import { pipeline, type Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 
-/** Each output chunk costs a round trip to zlib's thread, so large chunks are cheaper. */
+/**
+ * The size of a decompressed chunk. It is large because each chunk needs a call to zlib's thread.
+ */
 const CHUNK_BYTES = 256 << 10;
 
 /**
- * Yields the decompressed bytes of one or more gzip members. Throws if the body fails, is not gzip
- * or is truncated. Leaving the loop early closes the body.
+ * Yields the decompressed body, which may be several concatenated gzip streams. Throws if the body
+ * cannot be read, is not gzip or is truncated. The body is closed if the caller stops iterating.
  */
 export async function* inflate(body: Readable): AsyncGenerator<Uint8Array> {
   const inflated = createGunzip({ chunkSize: CHUNK_BYTES });

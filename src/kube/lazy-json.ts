@@ -8,7 +8,7 @@
 import type { KubeObject } from "./object.ts";
 
 /** One line of a watch stream, not yet validated. */
-export type WireEvent = {
+export type RawWatchEvent = {
   type?: unknown;
   kind?: unknown;
   object?: Partial<KubeObject> & { metadata?: { managedFields?: unknown } };
@@ -37,7 +37,7 @@ const CLOSING_BRACKET = 0x5d;
  * 4. If another field named managedFields was cut out, the placeholder is missing from the object's
  *    metadata, which is checked.
  */
-export function parseEventLazily(line: Buffer): WireEvent | undefined {
+export function parseEventLazily(line: Buffer): RawWatchEvent | undefined {
   const cutStart = line.indexOf(`${MANAGED_FIELDS_KEY}[{`);
   const hasCut = cutStart >= 0;
   const cutEnd = hasCut ? endOfObjectArray(line, cutStart) : 0;
@@ -47,9 +47,9 @@ export function parseEventLazily(line: Buffer): WireEvent | undefined {
   const head = hasCut
     ? `${line.toString("utf8", 0, cutStart)}${MANAGED_FIELDS_KEY}${PLACEHOLDER}`
     : "";
-  let event: WireEvent;
+  let event: RawWatchEvent;
   try {
-    event = JSON.parse(`${head}${line.toString("utf8", cutEnd, specStart)}}}`) as WireEvent;
+    event = JSON.parse(`${head}${line.toString("utf8", cutEnd, specStart)}}}`) as RawWatchEvent;
   } catch {
     return undefined;
   }
@@ -61,14 +61,19 @@ export function parseEventLazily(line: Buffer): WireEvent | undefined {
   return event;
 }
 
-/** The offset after the first `}]`. It searches for the bracket, which is far rarer than a brace. */
+/**
+ * Returns the offset after the first `}]`. For speed it searches for `]`, which is rarer than `}`.
+ */
 function endOfObjectArray(line: Buffer, from: number): number {
   let at = line.indexOf(CLOSING_BRACKET, from);
   while (at > 0 && line[at - 1] !== CLOSING_BRACE) at = line.indexOf(CLOSING_BRACKET, at + 1);
   return at + 1;
 }
 
-/** Parses the `rest` of an event. @throws if it is not JSON, or spec or status is not an object */
+/**
+ * Parses the spec and status that parseEventLazily() left unparsed in `rest`.
+ * @throws if the bytes are not JSON, or if spec or status is not an object
+ */
 export function parseDeferred(rest: Buffer): object {
   const fields = JSON.parse(`{${rest}`) as { spec?: unknown; status?: unknown };
   const isValid = (value: unknown): boolean => value === undefined || typeof value === "object";
@@ -77,9 +82,9 @@ export function parseDeferred(rest: Buffer): object {
 }
 
 /**
- * Copies `rest` for long-term storage, because a view would keep the entire network chunk alive.
- * If `previous`, the buffer of the object's previous version, is large enough, it is overwritten:
- * otherwise an object that changes constantly would produce a buffer of garbage with each change.
+ * Copies the unparsed bytes `rest` for the store, because a Buffer view would keep the entire
+ * network chunk in memory. `previous` is the buffer of the object's previous version. It is reused
+ * if it is large enough, which reduces garbage collection for objects that change often.
  */
 export function copyDeferred(rest: Buffer | undefined, previous?: Buffer): Buffer | undefined {
   if (!rest || rest.length === rest.buffer.byteLength) return rest; // not a view: no copy needed

@@ -1,7 +1,9 @@
-// The API types that the client itself reads or writes. Objects from the server have more fields
-// than their types list. No field is lost by that, because server-side apply sends only the fields
-// that we own. The other built-in kinds are in src/api/kinds.ts.
+// The Kubernetes API types that the client itself reads or writes. The other built-in kinds are in
+// src/api/kinds.ts.
+// The types list only some of the fields that the server sends. Writes do not erase the other
+// fields, because server-side apply changes only the fields that it sends.
 
+/** The fields that identify a Kubernetes object in an owner reference. */
 export type Identity = { apiVersion: string; kind: string; name: string; uid: string };
 export type OwnerReference = Identity & { controller?: boolean; blockOwnerDeletion?: boolean };
 

@@ -30,7 +30,7 @@ export type WriteOptions = {
 };
 /** `force` defaults to true: a controller must take over conflicting fields from other managers. */
 export type ApplyOptions = WriteOptions & { fieldManager: string; force?: boolean };
-/** A merge patch (null deletes), or JSON patch operations. */
+/** `body` is a JSON merge patch, or a list of JSON patch operations if `contentType` is "json". */
 export type PatchOptions = WriteOptions & { body: unknown; contentType?: "merge" | "json" };
 /** Preconditions: the object is deleted only if it has this uid and resourceVersion. */
 export type DeleteOptions = { uid?: string; resourceVersion?: string };
@@ -40,6 +40,7 @@ export type Requester = {
   raw<R = unknown>(request: KubeRequest, signal: AbortSignal): Promise<R>;
 };
 
+/** The API calls (get, list, create, apply, patch, replace, delete) for objects of one kind. */
 export class Objects<T extends KubeObject> {
   readonly #client: Requester;
   readonly #type: ResourceType<T>;
@@ -71,7 +72,7 @@ export class Objects<T extends KubeObject> {
     const { resourceVersion, continue: more } = list.metadata ?? {};
     const isWrong = metadataOnly && list.kind !== "PartialObjectMetadataList";
     if (!resourceVersion || list.kind === "Table" || isWrong) {
-      throw new TransportError(`cannot list ${plural}: the answer is not a list`);
+      throw new TransportError(`cannot list ${plural}: the response is not a list`);
     }
     // List items lack apiVersion and kind.
     const typeMeta = { apiVersion: apiVersion(this.#type), kind };
@@ -123,7 +124,10 @@ export class Objects<T extends KubeObject> {
   }
 }
 
-/** With strict field validation, an unknown field is an error instead of being dropped silently. */
+/**
+ * Builds the query, headers and body of a write. It requests strict field validation, so that the
+ * server rejects an unknown field instead of dropping it silently.
+ */
 function buildWrite(
   contentType: string,
   body: unknown,

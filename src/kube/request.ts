@@ -11,6 +11,7 @@ export type KubeRequest = {
   what?: string; // describes the request in messages: "get ConfigMap db/main"
 };
 
+/** Selects the objects that a list or watch returns. */
 export type Selection = {
   namespace?: string | undefined;
   labelSelector?: string | undefined;

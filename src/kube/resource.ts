@@ -10,7 +10,7 @@ export interface ResourceType<T extends KubeObject = KubeObject> {
   readonly plural: string;
   readonly namespaced: boolean;
   readonly metadataOnly?: boolean; // requests only apiVersion, kind and metadata
-  readonly object?: T; // never set: only ties the type of the objects to the value
+  readonly object?: T; // never set; it only carries the type parameter T
 }
 
 export type ObjectRef = { namespace?: string | undefined; name: string };
@@ -68,11 +68,11 @@ function pathSegment(text: string): string {
 const INTEGER = /^[1-9][0-9]*$/;
 
 /**
- * Compares two resourceVersions of one kind. They are opaque, but can be ordered if both are
- * integers. Returns a negative number if a is older, 0 if both are equal, and a positive number if
- * a is newer or the order is unknown. Use it only to discard stale data.
+ * Compares two resourceVersions of the same kind. Returns a negative number if `a` is older, 0 if
+ * they are equal, and a positive number if `a` is newer. The result is also positive if the order
+ * is unknown because a version is not an integer. Use this only to discard stale data.
  */
-export function versionOrder(a: string | undefined, b: string | undefined): number {
+export function compareResourceVersions(a: string | undefined, b: string | undefined): number {
   if (a === b && a !== undefined) return 0;
   if (!a || !b || !INTEGER.test(a) || !INTEGER.test(b)) return 1;
   return a.length - b.length || (a < b ? -1 : 1);

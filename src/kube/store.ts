@@ -10,18 +10,22 @@
 import { describeError } from "../base/errors.ts";
 import { copyDeferred, parseDeferred } from "./lazy-json.ts";
 import type { KubeObject } from "./object.ts";
-import { versionOrder } from "./resource.ts";
+import { compareResourceVersions } from "./resource.ts";
 import type { ObjectEvent, WatcherEvent } from "./watcher.ts";
 
-/** The read-only view. Keys are "namespace/name", or "name" for cluster-scoped objects. */
+/**
+ * The read-only interface of the cache of watched objects. Keys are "namespace/name", or "name" for
+ * cluster-scoped objects.
+ */
 export type Store<T extends KubeObject> = Pick<
   StoreWriter<T>,
   "get" | "list" | "byIndex" | "unreadable" | "synced"
 >;
 
 /**
- * Only `before` is set for a deletion, only `after` for a creation, and both for an update. If
- * `unreadable` gives a reason, `after` may hold nothing but the valid part of the metadata.
+ * A change to one cached object. A deletion has only `before`, a creation only `after`, and an
+ * update has both. `unreadable` is set if the new version is malformed, and says why. `after` may
+ * then hold only the valid part of the metadata.
  */
 export type StoreChange<T> = {
   key: string;
@@ -30,8 +34,8 @@ export type StoreChange<T> = {
   unreadable?: string | undefined;
 };
 
-// The method syntax makes the parameter bivariant, so Indexes<Pod> is assignable to
-// Indexes<KubeObject>.
+// The index functions of a store, by index name. They are declared with method syntax, because
+// TypeScript then accepts Indexes<Pod> where Indexes<KubeObject> is expected.
 export type Indexes<T> = Record<string, { of(object: T): readonly string[] }["of"]>;
 
 export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
@@ -39,9 +43,9 @@ export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
 }
 
 type Entry<T extends KubeObject> = {
-  /** The last valid version. */
+  /** The last version of the object that was not malformed. */
   valid?: T | undefined;
-  /** The unparsed spec and status of `valid`. */
+  /** The spec and status of the version in `valid`, as JSON that is not parsed yet. */
   rest?: Buffer | undefined;
   indexKeys: string[];
   newest: T;
@@ -51,13 +55,13 @@ type Entry<T extends KubeObject> = {
 export class StoreWriter<T extends KubeObject> {
   readonly #entries = new Map<string, Entry<T>>();
   readonly #indexes: Indexes<T>;
-  readonly #indexed = new Map<string, Set<string>>(); // "index\0value" → object keys; no set is empty
+  readonly #indexed = new Map<string, Set<string>>(); // maps "index\0value" to a non-empty set of object keys
   /** The relists in progress, by namespace ("" for all namespaces). */
   readonly #incoming = new Map<string, Map<string, ObjectEvent<T>>>();
   readonly #unsynced: Set<string>; // namespaces whose first list has not completed
   #lastRead: { entry: Entry<T>; parsed: T } | undefined;
 
-  /** Each of `namespaces` must be fed by a watch on that namespace alone. */
+  /** The store expects one watch for each entry of `namespaces`. "" stands for all namespaces. */
   constructor(indexes: Indexes<T> = {}, namespaces: readonly string[] = [""]) {
     this.#indexes = indexes;
     this.#unsynced = new Set(namespaces);
@@ -85,7 +89,8 @@ export class StoreWriter<T extends KubeObject> {
   }
 
   /**
-   * Why the newest version is unreadable, if it is. get() then returns an older one or undefined.
+   * If the object's newest version is malformed, returns the reason. In that case get() returns an
+   * older version or undefined.
    */
   unreadable(key: string): string | undefined {
     this.get(key);
@@ -103,10 +108,11 @@ export class StoreWriter<T extends KubeObject> {
     return [];
   }
 
-  // Parses the deferred fields. Only the last parsed object is cached, because a parsed object
-  // takes several times the memory of its text, and WeakRefs would keep all of them until a full
-  // garbage collection. If the parse fails, there is no older version to fall back on: deferring
-  // relies on the API server to send valid JSON.
+  // Returns the object with its spec and status parsed. Only the most recently parsed object is
+  // cached, because a parsed object takes several times the memory of its JSON text. (WeakRefs
+  // would keep every parsed object until a full garbage collection.)
+  // If parsing fails, the object becomes unreadable and no older version is available. This is
+  // acceptable because the API server sends valid JSON.
   #withDeferred(entry: Entry<T>): T | undefined {
     const { valid, rest } = entry;
     if (rest === undefined || valid === undefined) return valid;
@@ -142,7 +148,8 @@ export class StoreWriter<T extends KubeObject> {
     const next = this.#buildEntry(event, isRecreated ? undefined : entry);
     const { newest: after, unreadable } = next;
     const { resourceVersion } = after.metadata;
-    const isSame = versionOrder(resourceVersion, entry?.newest.metadata.resourceVersion) === 0;
+    const isSame =
+      compareResourceVersions(resourceVersion, entry?.newest.metadata.resourceVersion) === 0;
     if (isSame && !isRecreated && unreadable === entry?.unreadable) return [];
     this.#replace(key, entry, next);
     // The object was recreated under the same name: report a deletion and a creation.
@@ -161,7 +168,7 @@ export class StoreWriter<T extends KubeObject> {
         return { newest: object, valid: object, rest: copyDeferred(rest, last?.rest), indexKeys };
       }
     } catch (error) {
-      why = `an index fails on it: ${describeError(error)}`;
+      why = `an index function fails on this object: ${describeError(error)}`;
     }
     return { indexKeys: [], ...last, newest: object, unreadable: why };
   }
@@ -169,7 +176,7 @@ export class StoreWriter<T extends KubeObject> {
   #indexKeys(object: T): string[] {
     return Object.entries(this.#indexes).flatMap(([index, valuesOf]) =>
       valuesOf(object).map((value) => `${index}\0${value}`)
-    ).slice(); // flatMap allocates spare capacity, which the copy drops
+    ).slice(); // slice() frees the spare array capacity that flatMap allocates
   }
 
   #replace(key: string, entry: Entry<T> | undefined, next: Entry<T> | undefined): void {

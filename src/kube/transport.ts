@@ -12,13 +12,13 @@ import { abortReason, describeError } from "../base/errors.ts";
 import { firstTimeFilter, type Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { Connection, Credentials, TlsMaterial } from "./dispatcher.ts";
-import { NotConnectedError, openAgent } from "./dispatcher.ts";
+import { createConnectionPool, NotConnectedError } from "./dispatcher.ts";
 import { inflate } from "./inflate.ts";
 import { describeRequest, type KubeRequest } from "./request.ts";
 
 /**
- * Names a connection pool. With separate pools, watches cannot delay other requests, and neither
- * can delay a Lease renewal.
+ * The name of a connection pool. Watches, ordinary requests and Lease requests each have their own
+ * pool, so that they cannot delay each other.
  */
 export type Lane = "watch" | "request" | "lease";
 
@@ -44,16 +44,16 @@ export type TransportOptions = {
 /** `limitMs` is the timeout for the complete body with text(), or for the headers with chunks(). */
 export type SendOptions = { lane: Lane; signal: AbortSignal; limitMs: number };
 
-/** The caller must consume the body with text() or chunks(). */
+/** A response whose headers have arrived. The caller must read the body with text() or chunks(). */
 export type TransportResponse = Awaited<ReturnType<Transport["send"]>>;
 
-// Workaround: undici 8.8–8.12.4 sends no RST_STREAM for a request that is aborted in the tick of
-// its dispatch. When the response arrives, Node.js creates an orphaned stream whose 'error' event
-// would crash the process. Only such a stream has :status among its request headers, so only
-// orphans are reset here.
-type Created = { stream: ClientHttp2Stream; headers?: Record<string, unknown> };
+// Works around a bug in undici 8.8–8.12.4, which sends no RST_STREAM for a request that is aborted
+// in the same tick in which it was dispatched. When the response arrives, Node.js creates an
+// orphaned stream, whose 'error' event would crash the process. The listener below resets such
+// streams. It recognises them by the `:status` among their request headers.
+type StreamCreatedMessage = { stream: ClientHttp2Stream; headers?: Record<string, unknown> };
 diagnostics.subscribe("http2.client.stream.created", (message) => {
-  const { stream, headers } = message as Created;
+  const { stream, headers } = message as StreamCreatedMessage;
   stream.on("error", () => {}); // the body's reader gets the error as well
   if (headers?.[":status"] !== undefined) stream.close(8);
 });
@@ -62,7 +62,7 @@ export class Transport {
   readonly #connection: Connection;
   readonly #options: TransportOptions & { pingMs: number; deadMs: number };
   readonly #url: URL;
-  readonly #warn: ReturnType<typeof warningLog>;
+  readonly #warn: ReturnType<typeof createWarningLogger>;
   readonly #agents = new Map<Lane, Agent>();
   #tls: TlsMaterial | undefined;
   readonly #active = new Set<(reason: Error) => void>();
@@ -72,7 +72,7 @@ export class Transport {
     this.#connection = connection;
     this.#options = { pingMs: 10_000, deadMs: 25_000, ...options };
     this.#url = new URL(connection.server);
-    this.#warn = warningLog(options.log);
+    this.#warn = createWarningLogger(options.log);
   }
 
   /** Sends and waits for status and headers. Rejects with signal.reason or a TransportError. */
@@ -91,7 +91,7 @@ export class Transport {
       status,
       header: (name: string) => headers[name]?.toString(), // repeated headers are joined with commas
       text: () => body.text().catch(fail),
-      /** Streams the body. Leaving the loop early closes the stream. */
+      /** Streams the body. The stream is closed if the caller stops iterating. */
       chunks: () => {
         limit.disarm();
         if (headers["content-encoding"] === "gzip") return inflate(body);
@@ -104,8 +104,8 @@ export class Transport {
   async close(): Promise<void> {
     this.#closed = true;
     for (const abort of this.#active) abort(abortReason("the client was closed"));
-    // Let the streams close before their connections: in the other order, undici fails an assertion
-    // on Deno.
+    // Wait for the aborted streams to close before closing their connections. Otherwise undici
+    // fails an assertion on Deno.
     await new Promise<void>((resolve) => nextTurn(() => nextTurn(resolve)));
     await Promise.all([...this.#agents.values()].map((agent) => agent.destroy()));
   }
@@ -128,8 +128,8 @@ export class Transport {
     { tls, token }: Credentials,
   ): Promise<Dispatcher.ResponseData> {
     signal.throwIfAborted();
-    // Delay an abort by one event loop turn, so that it never falls in the tick of the dispatch
-    // (see the workaround at the top).
+    // Delay an abort by one event loop turn. undici mishandles a request that is aborted in the
+    // tick in which it was dispatched (see the workaround at the top of this file).
     const controller = new AbortController();
     const abort = (reason: Error): void => nextTurn(() => controller.abort(reason));
     const release = (): boolean => this.#active.delete(abort);
@@ -172,13 +172,14 @@ export class Transport {
       this.#agents.clear();
       this.#tls = tls;
     }
-    const agent = this.#agents.get(lane) ?? openAgent(this.#connection, tls, this.#options);
+    const agent = this.#agents.get(lane) ??
+      createConnectionPool(this.#connection, tls, this.#options);
     this.#agents.set(lane, agent);
     return agent;
   }
 
-  // The metrics have client-go's names. Each retry is counted, and a watch is counted when it
-  // starts.
+  // Records a request in the metrics, which have the same names as in client-go. Each retry counts
+  // as a request, and a watch is counted when it starts.
   #observe(method: string, code: number | undefined, seconds: number): void {
     const { metrics } = this.#options;
     const { host } = this.#url;
@@ -193,8 +194,8 @@ export class Transport {
 }
 
 /**
- * Pure: extracts the texts of a header like `299 - "a text", 299 - "with \"quotes\""`. Kubernetes
- * uses only code 299; other codes come from HTTP caches.
+ * Pure: extracts the messages from a Warning header such as `299 - "a text", 299 - "another"`. Only
+ * warnings with code 299 come from Kubernetes. Other codes come from HTTP caches and are ignored.
  */
 export function parseWarnings(header: string): string[] {
   return [...header.matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g)]
@@ -202,7 +203,7 @@ export function parseWarnings(header: string): string[] {
 }
 
 /** Returns a function that logs the warnings of a response, each distinct text only once. */
-export function warningLog(log: Logger) {
+export function createWarningLogger(log: Logger) {
   const isNew = firstTimeFilter();
   return (header = "", request: string): void =>
     parseWarnings(header).filter(isNew)

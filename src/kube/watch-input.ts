@@ -2,10 +2,10 @@
 // decides how to react. Messages never quote an object, because it may be a Secret.
 
 import { ApiError } from "./api-error.ts";
-import { parseEventLazily, type WireEvent } from "./lazy-json.ts";
+import { parseEventLazily, type RawWatchEvent } from "./lazy-json.ts";
 import type { KubeObject, ObjectMeta, Status } from "./object.ts";
 import { apiVersion, type ResourceType } from "./resource.ts";
-import type { Ending, ObjectEvent, WatcherInput } from "./watcher.ts";
+import type { EndReason, ObjectEvent, WatcherInput } from "./watcher.ts";
 
 /**
  * Parses one line of a watch. With `deferred`, spec and status may stay unparsed (see
@@ -16,7 +16,7 @@ export function parseLine<T extends KubeObject>(
   line: Buffer,
   deferred = false,
 ): WatcherInput<T> {
-  let wire: WireEvent;
+  let wire: RawWatchEvent;
   try {
     wire = (deferred ? parseEventLazily(line) : undefined) ?? JSON.parse(line.toString()) ?? {};
   } catch {
@@ -31,7 +31,11 @@ export function parseLine<T extends KubeObject>(
       if (isText(kind) && kind !== wanted) {
         // The server ignored the Accept header: it sent a Table, or full objects instead of
         // metadata.
-        return { type: "ended", how: "broken", why: `it sent ${kind} and not ${wanted}` };
+        return {
+          type: "ended",
+          how: "broken",
+          why: `expected kind ${wanted} but received ${kind}`,
+        };
       }
       const event = readObject(type, wire.object);
       if (event.type === "skipped") return event;
@@ -53,7 +57,7 @@ export function parseLine<T extends KubeObject>(
   }
 }
 
-// Classifies an ERROR event. After one, the server may have lost track of the changes.
+// Classifies a watch event of type ERROR. After such an event, changes may have been missed.
 function classifyErrorEvent(status: Status | undefined): WatcherInput<never> {
   const { code, reason, message } = status ?? {};
   const gone = code === 410 || reason === "Expired" || reason === "Gone";
@@ -62,7 +66,7 @@ function classifyErrorEvent(status: Status | undefined): WatcherInput<never> {
 }
 
 /** Classifies a failed list or watch request. */
-export function classifyError(error: unknown): Ending {
+export function classifyError(error: unknown): EndReason {
   const code = error instanceof ApiError ? error.httpStatus : 0;
   if (code === 410) return "gone";
   if (code === 400 || code === 422) return "refused";
@@ -87,7 +91,10 @@ const METADATA_CHECKS: readonly [keyof ObjectMeta, Check][] = [
   ["finalizers", optional(Array.isArray)],
 ];
 
-/** Validates a received object. A malformed one is marked; one without a name is skipped. */
+/**
+ * Validates a received object. A malformed object is returned with the reason in `unreadable`. An
+ * object without a name is skipped.
+ */
 export function readObject<T extends KubeObject>(
   type: ResourceType<T>,
   raw: unknown,

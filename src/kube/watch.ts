@@ -13,7 +13,7 @@ import type { KubeObject } from "./object.ts";
 import { buildWatch, type Selection } from "./request.ts";
 import { describeRef, type ResourceType } from "./resource.ts";
 import { classifyError, parseLine, readObject } from "./watch-input.ts";
-import { beginWatcher, stepWatcher } from "./watcher.ts";
+import { startStreamingList, stepWatcher } from "./watcher.ts";
 import type { WatcherCommand, WatcherEvent, WatcherInput, WatcherStep } from "./watcher.ts";
 
 export type WatchOptions<T extends KubeObject> = Selection & {
@@ -23,7 +23,7 @@ export type WatchOptions<T extends KubeObject> = Selection & {
   clock: Clock;
   /** Receives every event in order. Must not throw. */
   take: (event: WatcherEvent<T>) => void;
-  /** Leaves spec and status unparsed where possible; events carry them as `rest`. */
+  /** If true, spec and status are left unparsed where possible, in each event's field `rest`. */
   deferred?: boolean;
   /** Requests the initial list in gzip, then opens an uncompressed watch for the changes. */
   compressed?: boolean;
@@ -36,10 +36,10 @@ const BACKOFF = { baseMs: 500, maxMs: 15_000, jitter: 0.5 };
 // watch and then fails at once would be retried at full speed.
 const BACKOFF_RESET_MS = 120_000;
 // After the server refused a streaming list, plain lists are used for this long.
-const STREAMING_RETRY_MS = 600_000;
-// The server-side timeout of a watch is random, between this and twice this, so that watches do not
-// reconnect all at once.
-const WATCH_SECONDS = 300;
+const STREAMING_RETRY_DELAY_MS = 600_000;
+// Each watch gets a random server-side timeout between this value and twice this value, so that
+// watches do not all reconnect at once.
+const MIN_WATCH_TIMEOUT_SECONDS = 300;
 const CLOSE_MARGIN_MS = 15_000;
 // A watch counts as dead after this long without data. The server sends a bookmark every minute,
 // and every second until the initial events are complete.
@@ -49,8 +49,8 @@ const SHORT_WATCH_MS = 1000;
 const PAGE_SIZE = 500;
 // Reading yields to the event loop this often, so that timers, PINGs and Lease renewals can run.
 const YIELD_INTERVAL_MS = 10;
-// Waking up for every single change is expensive. After this many changes in one interval, reading
-// pauses briefly, so that the next changes are read as a batch.
+// If this many changes arrive within one YIELD_INTERVAL_MS, reading pauses for BATCH_PAUSE_MS. The
+// next changes are then read as a batch, which costs less CPU time than waking up for each.
 const BATCH_THRESHOLD = 5;
 const BATCH_PAUSE_MS = 25;
 
@@ -64,7 +64,7 @@ class WatchDriver<T extends KubeObject> {
   readonly #signal: AbortSignal;
   readonly #log: Logger;
   readonly #isNew = firstTimeFilter();
-  #step: WatcherStep<T> = beginWatcher();
+  #step: WatcherStep<T> = startStreamingList();
   #attempt = 0;
   #lastBackoffAt = -Infinity;
   #retryAfterMs = 0;
@@ -106,10 +106,10 @@ class WatchDriver<T extends KubeObject> {
     const { client, clock, type } = this.#options;
     if (backoff) await this.#backOff();
     if (resourceVersion === undefined && clock.monotonic() < this.#streamingAllowedAt) {
-      const why = "streaming lists were refused before";
+      const why = "the server recently refused a streaming list";
       return void this.#feed({ type: "ended", how: "refused", why });
     }
-    const timeoutSeconds = Math.round(WATCH_SECONDS * (1 + clock.random()));
+    const timeoutSeconds = Math.round(MIN_WATCH_TIMEOUT_SECONDS * (1 + clock.random()));
     const request = buildWatch(type, this.#options, { resourceVersion, timeoutSeconds });
     if (this.#isCompressed) request.headers["accept-encoding"] = "gzip";
     const lifetimeMs = timeoutSeconds * 1000 + CLOSE_MARGIN_MS;
@@ -133,7 +133,7 @@ class WatchDriver<T extends KubeObject> {
     let idleMs = this.#isInitial ? INITIAL_IDLE_TIMEOUT_MS : Infinity;
     let changes = 0;
     let yieldedAt = openedAt;
-    let why = "the server ended it";
+    let why = "the server closed the watch";
     const isCompressed = this.#isCompressed;
     try {
       deadline.restart(Math.min(idleMs, endsAt - openedAt));
@@ -147,9 +147,9 @@ class WatchDriver<T extends KubeObject> {
           if (!this.#isInitial) changes++;
           bookmarked ||= input.type === "bookmark" && !this.#isInitial;
         }
-        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // a server without bookmarks may stay silent
-        // Restarting the timer for every chunk would cost more than parsing it, so the timeout may
-        // fire up to one yield interval early.
+        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // only after a bookmark, because a server that sends none may be silent for long
+        // Restart the idle timer only once per yield interval, or after a bookmark. A restart costs
+        // more than parsing a chunk. As a result, the timeout may fire up to one interval early.
         if (!bookmarked && clock.monotonic() - yieldedAt < YIELD_INTERVAL_MS) continue;
         deadline.restart(Math.min(idleMs, endsAt - clock.monotonic()));
         if (changes < BATCH_THRESHOLD) await new Promise<void>(nextTurn);
@@ -177,20 +177,24 @@ class WatchDriver<T extends KubeObject> {
   }
 
   /**
-   * Compressing each change separately costs more than it saves. This is not counted as a restart.
+   * Reopens the watch without compression after the initial list, because compressing single events
+   * costs more than it saves. The metrics do not count this as a restart.
    */
   #reopenUncompressed(): void {
     this.#advance(stepWatcher(this.#step.state, { type: "ended", how: "closed", why: "listed" }));
   }
 
-  /** Feeds one input to the state machine. Returns true if the current stream should be read on. */
+  /**
+   * Feeds one input to the state machine. Returns true if the caller should keep reading the
+   * stream.
+   */
   #feed(input: WatcherInput<T>): boolean {
     if (input.type === "skipped") this.#report(input.why);
     if (input.type === "ended") {
       const { how, why } = input;
       const now = this.#options.clock.monotonic();
       if (how === "refused" && now >= this.#streamingAllowedAt) {
-        this.#streamingAllowedAt = now + STREAMING_RETRY_MS;
+        this.#streamingAllowedAt = now + STREAMING_RETRY_DELAY_MS;
       }
       this.#why = `${how}: ${why}`;
       this.#log.debug("watch restarting", { why: this.#why });
@@ -207,11 +211,12 @@ class WatchDriver<T extends KubeObject> {
       }
       take(event);
     }
-    this.#step = step; // advance last, so that events are delivered again if take() throws
+    this.#step = step; // set last, so that the events are delivered again if take() throws
     return step.command.type === "read";
   }
 
-  // Counts every unreadable item, but logs each distinct message only once.
+  // Reports an event or object that could not be parsed. Each is counted in the metrics, but each
+  // distinct message is logged only once.
   #report(what: string): void {
     this.#options.onUnreadable?.(what);
     if (this.#isNew(what)) this.#log.warn("cannot read what the API server sent", { what });

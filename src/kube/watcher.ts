@@ -9,9 +9,12 @@
 // No resourceVersion is recorded while streaming, because initial events arrive in any order.
 
 import type { ListPage } from "./objects.ts";
-import { versionOrder } from "./resource.ts";
+import { compareResourceVersions } from "./resource.ts";
 
-/** An event for the store. The objects between init and initDone replace its entire content. */
+/**
+ * An event for the store. The objects sent between "init" and "initDone" are a complete list, and
+ * replace the store's content.
+ */
 export type WatcherEvent<T> = { type: "init" } | { type: "initDone" } | ObjectEvent<T>;
 
 export type ObjectEvent<T> = {
@@ -19,7 +22,10 @@ export type ObjectEvent<T> = {
   object: T;
   /** The unparsed spec and status, if parsing is deferred. Copy the buffer before keeping it. */
   rest?: Buffer | undefined;
-  /** Why the object is malformed. It then holds only the valid part of its metadata. */
+  /**
+   * Set if the object is malformed, and says why. `object` then holds only the valid part of its
+   * metadata.
+   */
   unreadable?: string;
 };
 
@@ -36,7 +42,7 @@ export type WatcherState = { phase: "streaming" } | { phase: "listing"; paged: b
  *   refused  the server rejects this kind of request
  *   broken   changes may have been missed, so a relist is needed
  */
-export type Ending = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
+export type EndReason = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
 
 export type WatcherInput<T> =
   | { type: "page"; events: ObjectEvent<T>[] } & Omit<ListPage<T>, "items">
@@ -44,11 +50,11 @@ export type WatcherInput<T> =
   | { type: "bookmark"; resourceVersion: string; initialEventsEnd: boolean }
   // An event of an unknown type, or an object without a name.
   | { type: "skipped"; why: string }
-  | { type: "ended"; how: Ending; why: string };
+  | { type: "ended"; how: EndReason; why: string };
 
 export type WatcherCommand =
   | { type: "list"; continueToken: string | undefined; paged: boolean }
-  // Without a resourceVersion, this is a streaming list.
+  // Opens a watch. Without a resourceVersion, the watch first sends all existing objects.
   | { type: "watch"; resourceVersion: string | undefined; backoff: boolean }
   | { type: "read" };
 
@@ -59,7 +65,7 @@ export type WatcherStep<T> = {
 };
 
 /** Starts a new streaming list. The store discards any incomplete earlier list. */
-export function beginWatcher<T>(backoff = false): WatcherStep<T> {
+export function startStreamingList<T>(backoff = false): WatcherStep<T> {
   const command = { type: "watch", resourceVersion: undefined, backoff } as const;
   return { state: { phase: "streaming" }, events: [{ type: "init" }], command };
 }
@@ -75,8 +81,8 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
       return watchAgain(watching(resourceVersion), false, [...events, { type: "initDone" }]);
     }
     case "changed":
-      // Drops a replayed event. An equal version is no replay: etcd deletes all keys of an expired
-      // lease in one revision.
+      // Drop an event that is older than the watch's resourceVersion. Keep an event with an equal
+      // version, because etcd deletes all keys of an expired etcd lease in one revision.
       if (compareWithCurrent(input.resourceVersion, state) < 0) return read(state);
       return read(advance(state, input.resourceVersion), input.event);
     case "bookmark":
@@ -91,7 +97,7 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
   }
 }
 
-function recover<T>(state: WatcherState, how: Ending): WatcherStep<T> {
+function recover<T>(state: WatcherState, how: EndReason): WatcherStep<T> {
   if (state.phase === "watching" && (how === "closed" || how === "short" || how === "busy")) {
     // Back off if the server closed the watch at once without sending anything new.
     return watchAgain(state, how === "busy" || (how === "short" && !state.moved));
@@ -99,8 +105,10 @@ function recover<T>(state: WatcherState, how: Ending): WatcherStep<T> {
   if (state.phase === "streaming" && how === "refused") return list(true);
   // The continue token expired during paging, so list everything in one request.
   if (state.phase === "listing" && how === "gone" && state.paged) return list(false);
-  // Back off after `gone` too, or a server that compacts constantly would cause a relist loop.
-  return beginWatcher(true);
+  // Start again with a new list, after a backoff. The backoff also applies to an expired
+  // resourceVersion, because frequent etcd compaction would otherwise cause a tight loop of
+  // relists.
+  return startStreamingList(true);
 }
 
 function list<T>(paged: boolean): WatcherStep<T> {
@@ -116,7 +124,7 @@ const watching = (at: string): Watching => ({
 
 /** Compares a version with the watch's current one. Returns 0 while the watch has none. */
 function compareWithCurrent(version: string | undefined, state: WatcherState): number {
-  return state.phase === "watching" ? versionOrder(version, state.resourceVersion) : 0;
+  return state.phase === "watching" ? compareResourceVersions(version, state.resourceVersion) : 0;
 }
 
 function advance(state: WatcherState, to: string | undefined): WatcherState {

@@ -129,19 +129,23 @@ export class FolderStore implements ObjectStore {
 
 const REMEDIES: Readonly<Record<string, string>> = {
   ENOSPC: "the volume is full: expand it or delete old backups",
-  EDQUOT: "its quota is used up: raise it, or delete old backups",
-  EROFS: "it is mounted read-only: use a claim that can be written to",
-  EACCES: "user 27 may not write there: set the folder's owner or mode",
+  EDQUOT: "the volume's quota is used up: raise the quota or delete old backups",
+  EROFS: "the volume is mounted read-only: use a writable PersistentVolumeClaim",
+  EACCES: "UID 27 (mysql) has no permission: change the folder's owner or mode",
 };
 
-/** For catch(): undefined for a missing path. @throws every other error */
+/**
+ * A catch() handler that returns undefined for a missing path (ENOENT) and rethrows other errors.
+ */
 export function ignoreNotFound(error: unknown): undefined {
   if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
   throw error;
 }
 
 /**
- * @throws if the path cannot be checked, so that an unreadable path is not taken for a missing one
+ * True if the path exists.
+ * @throws if the path cannot be checked, so that an unreadable path is not mistaken for a missing
+ * one
  */
 export async function exists(path: string): Promise<boolean> {
   return await stat(path).catch(ignoreNotFound) !== undefined;

@@ -1,9 +1,10 @@
-// The interface of a backup storage: objects under keys, written completely or not at all. A
-// logical dump is one object that is too large for memory, so it is written and read in parts.
+// The interface of backup storage (S3 or a directory). It stores objects under keys, and writes
+// each object completely or not at all. A logical dump is one object that is too large for memory,
+// so it is written and read in parts.
 
 import { sha256 } from "../base/hash.ts";
 
-/** Data with its SHA-256, so that the hash is computed only once. */
+/** The content of an object to upload, with its SHA-256, so that the hash is computed only once. */
 export type Body = { readonly data: Buffer; readonly sha256: string };
 
 export const bodyOf = (data: Buffer): Body => ({ data, sha256: sha256(data) });
@@ -13,29 +14,34 @@ export type StoredObject = { readonly key: string; readonly bytes: number };
 export interface ObjectStore {
   /** Stores the object atomically. @throws StoreError */
   put(key: string, body: Body, signal: AbortSignal): Promise<void>;
-  /** Undefined if there is no such object. @throws StoreError */
+  /** Returns the object's content, or undefined if it does not exist. @throws StoreError */
   get(key: string, signal: AbortSignal): Promise<Buffer | undefined>;
   /**
-   * Stores the parts atomically as one object. Each part but the last has PART_BYTES. @throws
-   * StoreError
+   * Stores the parts atomically as one object. Every part except the last is PART_BYTES long.
+   * @throws StoreError
    */
   putParts(key: string, parts: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void>;
   /** Removes the leftovers of an interrupted putParts(). @throws StoreError */
   discardParts(key: string, signal: AbortSignal): Promise<void>;
   /**
-   * Reads up to PART_BYTES from the offset `from`. Undefined if there is no such object. @throws
-   * StoreError
+   * Reads up to PART_BYTES from the offset `from`. Returns undefined if the object does not exist.
+   * @throws StoreError
    */
   getPart(key: string, from: number, signal: AbortSignal): Promise<Buffer | undefined>;
-  /** Succeeds even if the object does not exist. @throws StoreError */
+  /** Deletes the object. A missing object is not an error. @throws StoreError */
   delete(key: string, signal: AbortSignal): Promise<void>;
   /** Lists the objects whose keys start with the prefix, in any order. @throws StoreError */
   list(prefix: string, signal: AbortSignal): AsyncIterable<StoredObject>;
-  /** The folders directly at this prefix, without their last slash and in no order. @throws StoreError */
+  /**
+   * Lists the folders whose paths start with the prefix, without descending into them. The paths
+   * have no trailing slash and are in any order.
+   * @throws StoreError
+   */
   folders(prefix: string, signal: AbortSignal): Promise<string[]>;
   close(): Promise<void>;
 }
 
+/** The size of the parts in which a large object is uploaded and downloaded. */
 export const PART_BYTES = 16 * 2 ** 20;
 
 /**
@@ -46,12 +52,14 @@ export class StoreError extends Error {
   readonly code = "OBJECT_STORE";
 }
 
-/** Keys that every kind of storage accepts and that need no quoting or escaping. */
-const KEY = /^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$/;
+/** Matches the object keys that all kinds of storage accept without quoting or escaping. */
+const VALID_KEY = /^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$/;
 
 /** @throws if the key is unsafe, for example if it has `..`, an empty segment or a space */
 export function assertKey(key: string): void {
-  if (!KEY.test(key)) throw new StoreError(`${JSON.stringify(key)} cannot be the key of an object`);
+  if (!VALID_KEY.test(key)) {
+    throw new StoreError(`${JSON.stringify(key)} cannot be the key of an object`);
+  }
 }
 
 /** Lists all keys that start with the prefix. @throws StoreError */
@@ -66,8 +74,10 @@ export async function listKeys(
 }
 
 /**
- * Deletes the keys, starting with those that end in `first`, such as manifests. An interrupted
- * deletion then leaves nothing that looks like a complete backup. @throws StoreError
+ * Deletes the objects with these keys. Keys that end in the suffix `first`, such as those of
+ * manifests, are deleted before the others. An interrupted deletion then leaves nothing that looks
+ * like a complete backup.
+ * @throws StoreError
  */
 export async function deleteKeys(
   store: ObjectStore,

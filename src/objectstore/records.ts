@@ -1,8 +1,8 @@
-// Small JSON objects in a store.
+// Writes and reads small JSON documents ("records") in backup storage.
 
 import { bodyOf, type ObjectStore } from "./object-store.ts";
 
-/** @throws StoreError */
+/** Stores `record` as JSON under the key. @throws StoreError */
 export async function putRecord(
   store: ObjectStore,
   { key, record }: { readonly key: string; readonly record: object },
@@ -11,7 +11,7 @@ export async function putRecord(
   await store.put(key, bodyOf(Buffer.from(JSON.stringify(record))), signal);
 }
 
-/** Undefined if there is no such object. @throws StoreError */
+/** Returns the object's content as text, or undefined if it does not exist. @throws StoreError */
 export async function getText(
   store: ObjectStore,
   key: string,

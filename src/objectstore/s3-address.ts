@@ -1,19 +1,26 @@
 // Pure: builds the address of an S3 request, decides which redirects to follow, and suggests a
 // remedy for network errors.
 
-import type { Failure } from "./s3-answer.ts";
+import type { S3Failure } from "./s3-answer.ts";
 
-export type Address = {
+export type BucketAddress = {
   readonly bucket: string;
   readonly endpoint: URL;
-  /** The bucket's name is in the path, not in the host name. */
+  /** If true, the bucket's name goes in the URL's path instead of the host name. */
   readonly forcePathStyle: boolean;
 };
 
-export type Target = { readonly protocol: string; readonly host: string; readonly path: string };
+export type RequestTarget = {
+  readonly protocol: string;
+  readonly host: string;
+  readonly path: string;
+};
 
-/** `key` is "" for the bucket itself. */
-export function targetOf({ bucket, endpoint, forcePathStyle }: Address, key: string): Target {
+/** Returns the protocol, host and path for an object's key, or for the bucket if `key` is "". */
+export function buildRequestTarget(
+  { bucket, endpoint, forcePathStyle }: BucketAddress,
+  key: string,
+): RequestTarget {
   const { host, pathname, protocol } = endpoint;
   const base = pathname.replace(/\/$/, "");
   return forcePathStyle
@@ -21,8 +28,10 @@ export function targetOf({ bucket, endpoint, forcePathStyle }: Address, key: str
     : { protocol, host: `${bucket}.${host}`, path: `${base}/${key}` };
 }
 
-/** The hosts of S3 itself. Other names below amazonaws.com belong to any customer of AWS. */
-const AWS_S3 =
+/**
+ * Matches the host names of AWS S3. Other names under amazonaws.com can belong to any AWS customer.
+ */
+const AWS_S3_HOST =
   /^s3(-external-1|[.-](dualstack\.)?[a-z]{2}(-[a-z]+){1,2}-\d)?\.amazonaws\.com(\.cn)?$/;
 
 /**
@@ -30,22 +39,29 @@ const AWS_S3 =
  * bucket and key at another AWS S3 host. Other redirects are not followed, because a request
  * carries the session token and the data.
  */
-export function redirectTarget(from: Target, to: URL, bucket: string): Target | undefined {
+export function redirectTarget(
+  from: RequestTarget,
+  to: URL,
+  bucket: string,
+): RequestTarget | undefined {
   const target = { protocol: to.protocol, host: to.host, path: to.pathname };
   if (to.protocol === from.protocol && to.host === from.host) return target;
-  const isAws = ({ host, path }: Target): boolean =>
-    host.startsWith(`${bucket}.`) && AWS_S3.test(host.slice(bucket.length + 1)) ||
-    AWS_S3.test(host) && `${path}/`.startsWith(`/${bucket}/`);
+  const isAws = ({ host, path }: RequestTarget): boolean =>
+    host.startsWith(`${bucket}.`) && AWS_S3_HOST.test(host.slice(bucket.length + 1)) ||
+    AWS_S3_HOST.test(host) && `${path}/`.startsWith(`/${bucket}/`);
   const isSame = to.protocol === "https:" && isAws(from) && isAws(target) &&
     target.path === from.path;
   return isSame ? target : undefined;
 }
 
-/** Classifies the error text of a request that got no response. */
+/**
+ * Classifies a request that got no response, by its error text `seen`. Returns whether a retry may
+ * help, and a remedy for the user.
+ */
 export function classifyNetworkError(
   seen: string,
-  { bucket, forcePathStyle }: Address,
-): Pick<Failure, "isTransient" | "remedy"> {
+  { bucket, forcePathStyle }: BucketAddress,
+): Pick<S3Failure, "isTransient" | "remedy"> {
   const pathStyle = "set forcePathStyle: true";
   if (!forcePathStyle && /Invalid URL/i.test(seen)) {
     return { isTransient: false, remedy: `${pathStyle} for an endpoint that is an IP address` };
@@ -58,12 +74,15 @@ export function classifyNetworkError(
   }
   if (/certificate|altname/i.test(seen)) {
     const remedy =
-      "give the CA that signed its certificate as caBundle, and use a host name in that certificate as endpoint";
+      "provide the CA that signed the endpoint's certificate as caBundle, and check that the certificate covers the endpoint's host name";
     return { isTransient: false, remedy };
   }
   const reach = "correct the endpoint, or check why it cannot be reached from this Pod";
   if (!forcePathStyle && /ENOTFOUND/.test(seen)) {
-    return { isTransient: true, remedy: `${reach}; for most services but AWS, ${pathStyle}` };
+    return {
+      isTransient: true,
+      remedy: `${reach}; for most services other than AWS, ${pathStyle}`,
+    };
   }
   const isUnreached = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|timeout|no answer/i
     .test(seen);

@@ -3,9 +3,9 @@
 // storage sends its own 200 and 404, and S3 can send an error inside a 200.
 
 import type { Body } from "./object-store.ts";
-import { listingProblem, rootOf, textOf } from "./s3-xml.ts";
+import { elementText, findListingProblem, rootElementName } from "./s3-xml.ts";
 
-export type Call = {
+export type S3Request = {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /** The object's key, or "" for a listing. */
   readonly key: string;
@@ -16,34 +16,42 @@ export type Call = {
   readonly body?: Body;
 };
 
-export type Answer = {
+export type S3Response = {
   readonly status: number;
   /** Header names are in lower case. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Buffer;
 };
 
-export type Failure = {
+export type S3Failure = {
   readonly type: "failed";
   readonly isTransient: boolean;
+  /** What went wrong, for the error message. */
   readonly seen: string;
   readonly remedy: string | undefined;
-  /** A 404 without an S3 error: it may come from a proxy, so it does not prove that the object is missing. */
+  /**
+   * True for a 404 response without an S3 error code. Such a response may come from a proxy, so it
+   * does not prove that the object is missing.
+   */
   readonly mayBeMissing?: boolean;
   readonly cause?: unknown;
 };
 
-export type Verdict =
-  | { readonly type: "done"; readonly answer: Answer }
+/** What a response means: success, a missing object or a failure. */
+export type ClassifiedResponse =
+  | { readonly type: "done"; readonly answer: S3Response }
   | { readonly type: "missing" }
-  | Failure;
+  | S3Failure;
 
 /** The status for a range that begins after the end of the object. */
 export const RANGE_NOT_SATISFIABLE = 416;
 
 const TRANSIENT_STATUSES = new Set([408, 425, 429]);
 const NOT_IMPLEMENTED = 501;
-/** Transient whatever their status is. The digest errors mean that the body was damaged on its way. */
+/**
+ * S3 error codes that are retried regardless of the HTTP status. The checksum errors among them
+ * mean that the request body was damaged in transit.
+ */
 const TRANSIENT_CODES = new Set([
   "BadDigest",
   "ConditionalRequestConflict",
@@ -63,7 +71,9 @@ const TRANSIENT_CODES = new Set([
   "XAmzContentSHA256Mismatch",
 ]);
 
-/** True if a later try of a request to S3 or STS may succeed. */
+/**
+ * True if retrying a request to S3 or AWS STS may succeed after this HTTP status and error code.
+ */
 export function isTransient(status: number, code: string): boolean {
   if (TRANSIENT_CODES.has(code) || /Throttl|TooManyRequests/.test(code)) return true;
   return TRANSIENT_STATUSES.has(status) || status >= 500 && status !== NOT_IMPLEMENTED;
@@ -74,32 +84,35 @@ const REMEDIES: Readonly<Record<string, string>> = {
   NoSuchUpload: "another process has aborted the upload: try again",
   InvalidAccessKeyId: "correct accessKey in the credentials' Secret",
   SignatureDoesNotMatch: "correct secretKey in the credentials' Secret",
-  AccessDenied: "allow these credentials to get, put, delete and list objects there",
+  AccessDenied: "allow these credentials to get, put, delete and list objects in the bucket",
   ExpiredToken: "renew the credentials' Secret",
   RequestTimeTooSkewed: "synchronise the node's clock",
   AuthorizationHeaderMalformed: "correct the region",
   PermanentRedirect: "correct region and endpoint",
 };
-const NOT_S3 = "check that the endpoint is the S3 API, and any proxy in front of it";
-const BUCKET_IN_ENDPOINT =
-  "the endpoint must not contain the bucket or a folder: name those in bucket and prefix";
+const NOT_S3_REMEDY = "check that the endpoint is the S3 API, and check any proxy in front of it";
+const BUCKET_IN_ENDPOINT_REMEDY =
+  "the endpoint must not contain the bucket or a folder: set those in the fields bucket and prefix";
 
-export function classifyResponse(call: Call, answer: Answer): Verdict {
+export function classifyResponse(call: S3Request, answer: S3Response): ClassifiedResponse {
   const { body, status } = answer;
   if (status === RANGE_NOT_SATISFIABLE && call.range !== undefined) return { type: "done", answer };
   const isObject = call.method === "GET" && call.key !== "";
-  if (status >= 300 || !isObject && rootOf(String(body)) === "Error") {
+  if (status >= 300 || !isObject && rootElementName(String(body)) === "Error") {
     return classifyErrorResponse(call, answer);
   }
   const problem = isObject ? objectProblem(call, answer) : resultProblem(call, answer);
   if (problem === undefined) return { type: "done", answer };
-  const remedy = call.key === "" ? listingRemedy(String(body)) : NOT_S3;
+  const remedy = call.key === "" ? listingRemedy(String(body)) : NOT_S3_REMEDY;
   return { type: "failed", isTransient: true, seen: `${status}, but ${problem}`, remedy };
 }
 
-function classifyErrorResponse({ key, method, query }: Call, { body, status }: Answer): Verdict {
+function classifyErrorResponse(
+  { key, method, query }: S3Request,
+  { body, status }: S3Response,
+): ClassifiedResponse {
   const text = body.toString();
-  const code = textOf(text, "Code");
+  const code = elementText(text, "Code");
   const isUpload = query?.["uploadId"] !== undefined;
   const canBeMissing = status === 404 && key !== "" && (method === "GET" || method === "DELETE");
   if (canBeMissing && (code === "NoSuchKey" || isUpload && code === "NoSuchUpload")) {
@@ -111,37 +124,43 @@ function classifyErrorResponse({ key, method, query }: Call, { body, status }: A
       // An ingress answers 404 while its route or its backend is being replaced.
       isTransient: status === 404 || status < 300 || isTransient(status, code),
       seen: `${status} ${excerpt(text)}`.trim(),
-      remedy: status === 404 ? NOT_S3 : undefined,
+      remedy: status === 404 ? NOT_S3_REMEDY : undefined,
       mayBeMissing: canBeMissing && !isUpload,
     };
   }
-  // The storage took the bucket's name for the key of an object.
+  // If a listing fails with NoSuchKey, the storage has interpreted the bucket's name as an object
+  // key.
   const isMisaddressed = key === "" && code === "NoSuchKey";
   return {
     type: "failed",
     isTransient: isTransient(status, code),
-    seen: `${status} ${code} ${textOf(text, "Message").slice(0, 200)}`.trim(),
-    remedy: isMisaddressed ? BUCKET_IN_ENDPOINT : REMEDIES[code],
+    seen: `${status} ${code} ${elementText(text, "Message").slice(0, 200)}`.trim(),
+    remedy: isMisaddressed ? BUCKET_IN_ENDPOINT_REMEDY : REMEDIES[code],
   };
 }
 
-/** The start of a proxy's page, as one line of plain text. */
+/**
+ * Returns the start of a response body, such as a proxy's HTML error page, as one line of plain
+ * text.
+ */
 function excerpt(page: string): string {
   return page.slice(0, 1000).replace(/<[^>]*>?|[^ -~]/g, " ").replace(/ +/g, " ").trim()
     .slice(0, 80);
 }
 
 function listingRemedy(text: string): string {
-  if (rootOf(text) === "ListAllMyBucketsResult") return "set forcePathStyle: true";
-  return rootOf(text).startsWith("List") ? NOT_S3 : `${NOT_S3}; ${BUCKET_IN_ENDPOINT}`;
+  if (rootElementName(text) === "ListAllMyBucketsResult") return "set forcePathStyle: true";
+  return rootElementName(text).startsWith("List")
+    ? NOT_S3_REMEDY
+    : `${NOT_S3_REMEDY}; ${BUCKET_IN_ENDPOINT_REMEDY}`;
 }
 
-const isHtmlPage = ({ headers }: Answer): boolean =>
+const isHtmlPage = ({ headers }: S3Response): boolean =>
   /^text\/html/i.test(headers["content-type"] ?? "");
-/** Every storage sends at least one of these with an object. */
+/** Every S3-compatible service sends at least one of these headers with an object. */
 const OBJECT_HEADERS = ["etag", "last-modified", "x-amz-request-id"];
 
-function objectProblem({ range }: Call, answer: Answer): string | undefined {
+function objectProblem({ range }: S3Request, answer: S3Response): string | undefined {
   const { body, headers, status } = answer;
   if (isHtmlPage(answer)) return "the response is an HTML page";
   if (!OBJECT_HEADERS.some((name) => name in headers)) return "the response is not an S3 object";
@@ -155,11 +174,14 @@ function objectProblem({ range }: Call, answer: Answer): string | undefined {
   return isWanted ? undefined : `the response has ${body.length} bytes of the range "${sent}"`;
 }
 
-function resultProblem({ key, method, query = {} }: Call, answer: Answer): string | undefined {
+function resultProblem(
+  { key, method, query = {} }: S3Request,
+  answer: S3Response,
+): string | undefined {
   const text = answer.body.toString();
-  if (key === "") return listingProblem(text, query["prefix"] ?? "");
+  if (key === "") return findListingProblem(text, query["prefix"] ?? "");
   if ("uploads" in query) {
-    return textOf(text, "UploadId") === "" ? "the response has no UploadId" : undefined;
+    return elementText(text, "UploadId") === "" ? "the response has no UploadId" : undefined;
   }
   if (method === "POST") {
     const isComplete = /<\/CompleteMultipartUpload\w*>\s*$/.test(text);

@@ -3,13 +3,13 @@
 
 import type { Agent } from "undici";
 import { type Clock, startDeadline } from "../base/clock.ts";
-import type { Answer, Call } from "./s3-answer.ts";
+import type { S3Request, S3Response } from "./s3-answer.ts";
 
-export type Exchange = {
+export type HttpRequest = {
   readonly origin: string;
   /** Includes the query string. */
   readonly path: string;
-  readonly method: Call["method"];
+  readonly method: S3Request["method"];
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer | undefined;
   readonly idleMs: number;
@@ -19,16 +19,19 @@ export type Exchange = {
 const TOTAL_TIMEOUT_MS = 600_000;
 const SLICE_BYTES = 256 * 1024;
 
-/** @throws the network's error, or a TimeoutError */
-export async function exchange(
+/**
+ * Sends the request and returns the complete response. @throws a network error or a TimeoutError
+ */
+export async function sendHttpRequest(
   { agent, clock }: { readonly agent: Agent; readonly clock: Clock },
-  { body, headers, idleMs, method, origin, path }: Exchange,
+  { body, headers, idleMs, method, origin, path }: HttpRequest,
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<S3Response> {
   const total = startDeadline(clock, TOTAL_TIMEOUT_MS, signal);
   const idle = startDeadline(clock, idleMs, total.signal);
   let isOver = false;
-  // The next slice is taken only when the socket has accepted the one before.
+  // Sends a large body in slices, and restarts the idle timeout for each. undici requests the next
+  // slice only after the socket has accepted the previous one.
   function* slices(data: Buffer): Generator<Buffer> {
     for (let at = 0; at < data.length && !isOver; at += SLICE_BYTES) {
       idle.restart(idleMs);
@@ -42,7 +45,7 @@ export async function exchange(
       path,
       method,
       headers: isLarge ? { ...headers, "content-length": String(body.length) } : headers,
-      // undici takes any iterable, although its types do not say so.
+      // undici accepts any iterable as the body, although its type declarations do not allow it.
       body: isLarge ? slices(body) as unknown as Buffer : body ?? null,
       signal: idle.signal,
     });

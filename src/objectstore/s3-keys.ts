@@ -9,10 +9,10 @@ import { describeError } from "../base/errors.ts";
 import { Secret } from "../base/secret.ts";
 import { StoreError } from "./object-store.ts";
 import { isTransient } from "./s3-answer.ts";
-import { textOf } from "./s3-xml.ts";
-import type { S3Keys } from "./s3-signature.ts";
+import { elementText } from "./s3-xml.ts";
+import type { S3Credentials } from "./s3-signature.ts";
 
-export type KeysOptions = {
+export type CredentialsOptions = {
   /** The mount path of the credentials Secret, if there is one. */
   readonly directory?: string | undefined;
   readonly region: string;
@@ -20,19 +20,22 @@ export type KeysOptions = {
   readonly clock: Clock;
 };
 
-/** The service that issues credentials is down or busy. S3Store retries this as it retries the storage. */
+/**
+ * The cloud's credential service is down or busy. S3Store retries after this error, as it does
+ * after a transient storage error.
+ */
 export class CredentialsUnavailableError extends StoreError {
   readonly remedy: string = "check why the cloud's credential service does not answer this Pod";
 }
 
-type TemporaryCredentials = { readonly keys: S3Keys; readonly expiresAt: number };
+type TemporaryCredentials = { readonly keys: S3Credentials; readonly expiresAt: number };
 
 /** Temporary credentials are renewed this long before they expire. */
 const RENEW_MARGIN_MS = 300_000;
 const TIMEOUTS = { headersTimeout: 10_000, bodyTimeout: 10_000 };
 
 /** Returns the function that S3Store calls for credentials before each request. */
-export function credentialsProvider(options: KeysOptions): () => Promise<S3Keys> {
+export function credentialsProvider(options: CredentialsOptions): () => Promise<S3Credentials> {
   const { clock, directory, env } = options;
   if (directory !== undefined) return () => readKeys(directory);
   const fetchTemporary = env["AWS_WEB_IDENTITY_TOKEN_FILE"] !== undefined
@@ -55,10 +58,10 @@ export function credentialsProvider(options: KeysOptions): () => Promise<S3Keys>
 }
 
 /**
- * Reads the Secret for each request, so that a rotation takes effect at once. Trims the trailing
- * newline that editors add.
+ * Reads the credentials from the mounted Secret, and trims the trailing newline that editors add.
+ * It is called for each request, so that rotated credentials take effect at once.
  */
-async function readKeys(directory: string): Promise<S3Keys> {
+async function readKeys(directory: string): Promise<S3Credentials> {
   const read = (name: string) =>
     readFile(`${directory}/${name}`, "utf8").then((text) => text.trim(), () => "");
   const [accessKey, secretKey, sessionToken] = await Promise.all(
@@ -93,7 +96,9 @@ async function callService(
 const WEB_IDENTITY = "the web identity";
 const POD_IDENTITY = "the Pod's identity";
 
-async function fetchWithWebIdentity({ env, region }: KeysOptions): Promise<TemporaryCredentials> {
+async function fetchWithWebIdentity(
+  { env, region }: CredentialsOptions,
+): Promise<TemporaryCredentials> {
   const token = await readFile(env["AWS_WEB_IDENTITY_TOKEN_FILE"] ?? "", "utf8");
   const form = new URLSearchParams({
     Action: "AssumeRoleWithWebIdentity",
@@ -109,16 +114,16 @@ async function fetchWithWebIdentity({ env, region }: KeysOptions): Promise<Tempo
     body: form.toString(),
   });
   return checkCredentials(WEB_IDENTITY, status, {
-    accessKey: textOf(xml, "AccessKeyId"),
-    secretKey: textOf(xml, "SecretAccessKey"),
-    sessionToken: textOf(xml, "SessionToken"),
-    expiration: textOf(xml, "Expiration"),
-    code: textOf(xml, "Code"),
-    message: textOf(xml, "Message"),
+    accessKey: elementText(xml, "AccessKeyId"),
+    secretKey: elementText(xml, "SecretAccessKey"),
+    sessionToken: elementText(xml, "SessionToken"),
+    expiration: elementText(xml, "Expiration"),
+    code: elementText(xml, "Code"),
+    message: elementText(xml, "Message"),
   });
 }
 
-async function fetchWithPodIdentity(env: KeysOptions["env"]): Promise<TemporaryCredentials> {
+async function fetchWithPodIdentity(env: CredentialsOptions["env"]): Promise<TemporaryCredentials> {
   const file = env["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"];
   const authorization = file === undefined ? undefined : (await readFile(file, "utf8")).trim();
   const url = env["AWS_CONTAINER_CREDENTIALS_FULL_URI"] ?? "";
@@ -132,7 +137,7 @@ async function fetchWithPodIdentity(env: KeysOptions["env"]): Promise<TemporaryC
     sessionToken: fields["Token"],
     expiration: fields["Expiration"],
     code: "",
-    message: status === 200 ? "" : text.slice(0, 200), // a 200 may hold a part of the credentials
+    message: status === 200 ? "" : text.slice(0, 200), // never quote a 200 response, which may contain credentials
   });
 }
 
@@ -140,11 +145,11 @@ function fieldsOf(json: string): Record<string, string> {
   try {
     return { ...JSON.parse(json) };
   } catch {
-    return {}; // checkCredentials() reports the missing fields; the parser's message would quote the text
+    return {}; // drop the parser's error, which could quote credentials; checkCredentials() reports the failure
   }
 }
 
-type Answer =
+type CredentialResponse =
   & Readonly<Record<"accessKey" | "secretKey" | "sessionToken" | "expiration", string | undefined>>
   & {
     readonly code: string;
@@ -154,7 +159,7 @@ type Answer =
 function checkCredentials(
   source: string,
   status: number,
-  { accessKey, secretKey, sessionToken, expiration, code, message }: Answer,
+  { accessKey, secretKey, sessionToken, expiration, code, message }: CredentialResponse,
 ): TemporaryCredentials {
   const expiresAt = parseTime(expiration);
   if (status !== 200 || !accessKey || !secretKey || !sessionToken || expiresAt === undefined) {

@@ -1,31 +1,38 @@
 // S3 multipart uploads and ranged reads. An object appears only when its upload is completed.
 //
-// The parts of an unfinished upload appear in no listing but cost money. So the upload id is stored
-// in an object next to the target, and the next upload or deletion of the same key aborts the
-// earlier upload.
+// The parts of an unfinished upload appear in no object listing, but are still billed. To clean
+// them up, the upload ID is stored in a second object, "KEY.upload". The next upload or deletion of
+// the same key reads that ID and aborts the unfinished upload.
 
 import { bodyOf, PART_BYTES, StoreError } from "./object-store.ts";
-import { type Answer, type Call, RANGE_NOT_SATISFIABLE } from "./s3-answer.ts";
-import { textOf } from "./s3-xml.ts";
+import { RANGE_NOT_SATISFIABLE, type S3Request, type S3Response } from "./s3-answer.ts";
+import { elementText } from "./s3-xml.ts";
 
-/** Retries transient failures. Undefined if a GET or DELETE finds no such object. */
-type Send = (call: Call) => Promise<Answer | undefined>;
+/**
+ * Sends an S3 request and retries transient failures. Resolves to undefined if a GET or DELETE
+ * finds no such object.
+ */
+type Send = (call: S3Request) => Promise<S3Response | undefined>;
 
-/** S3's limit. */
+/** The most parts that S3 allows in one multipart upload. */
 const MAX_PARTS = 10_000;
 
 /** The key of the object that holds the upload id during an upload. */
 const uploadIdKey = (key: string): string => `${key}.upload`;
 
-/** `headers` are the object's own, such as for server-side encryption. @throws StoreError */
+/**
+ * Stores the parts as one object, with a multipart upload. `headers` are the extra headers for
+ * creating an object, such as those for server-side encryption.
+ * @throws StoreError
+ */
 export async function putParts(
-  { headers, send }: { readonly send: Send; readonly headers: Call["headers"] & object },
+  { headers, send }: { readonly send: Send; readonly headers: S3Request["headers"] & object },
   key: string,
   parts: AsyncIterable<Buffer>,
 ): Promise<void> {
   await discardParts(send, key);
   const begun = await send({ method: "POST", key, query: { uploads: "" }, headers });
-  const uploadId = textOf(String(begun?.body), "UploadId");
+  const uploadId = elementText(String(begun?.body), "UploadId");
   const record = { method: "PUT", key: uploadIdKey(key), headers } as const;
   await send({ ...record, body: bodyOf(Buffer.from(uploadId)) });
   const etags: string[] = [];
@@ -65,7 +72,7 @@ function renderParts(etags: readonly string[]): string {
   return `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`;
 }
 
-/** @throws StoreError */
+/** Reads up to PART_BYTES of an object from the offset `from`. @throws StoreError */
 export async function getPart(
   send: Send,
   key: string,

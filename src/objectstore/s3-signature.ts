@@ -4,7 +4,7 @@ import { createHmac } from "node:crypto";
 import { sha256 } from "../base/hash.ts";
 import type { Secret } from "../base/secret.ts";
 
-export type S3Keys = {
+export type S3Credentials = {
   readonly accessKey: string;
   readonly secretKey: Secret;
   /** Set for temporary credentials. */
@@ -27,7 +27,7 @@ export type UnsignedRequest = {
 export function signedHeaders(
   { method, host, path, query, headers, bodyHash }: UnsignedRequest,
   { keys, region, now }: {
-    readonly keys: S3Keys;
+    readonly keys: S3Credentials;
     readonly region: string;
     readonly now: number;
   },

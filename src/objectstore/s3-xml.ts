@@ -8,26 +8,33 @@ export function parseListing(xml: string): {
   readonly next: string | undefined;
 } {
   const objects = [...xml.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, item = ""]) => ({
-    key: textOf(item, "Key"),
-    bytes: parseInt(textOf(item, "Size"), 10),
+    key: elementText(item, "Key"),
+    bytes: parseInt(elementText(item, "Size"), 10),
   }));
-  return { objects, next: nextToken(xml) };
+  return { objects, next: parseContinuationToken(xml) };
 }
 
-/** Undefined on the last page of a listing. */
-export function nextToken(xml: string): string | undefined {
-  return textOf(xml, "IsTruncated") === "true" ? textOf(xml, "NextContinuationToken") : undefined;
+/** Returns the continuation token for the next page of a listing, or undefined on the last page. */
+export function parseContinuationToken(xml: string): string | undefined {
+  return elementText(xml, "IsTruncated") === "true"
+    ? elementText(xml, "NextContinuationToken")
+    : undefined;
 }
 
-/** The folders on one page of a listing with the delimiter "/", without their last slash. */
+/**
+ * Returns the folders (CommonPrefixes) on one page of a listing, without their trailing slashes.
+ */
 export function parseFolders(xml: string): string[] {
   return [...xml.matchAll(/<CommonPrefixes>(.*?)<\/CommonPrefixes>/gs)]
-    .map(([, item = ""]) => textOf(item, "Prefix").replace(/\/$/, ""));
+    .map(([, item = ""]) => elementText(item, "Prefix").replace(/\/$/, ""));
 }
 
-/** Why this is not a complete page of the listing of `prefix`; undefined if it is one. */
-export function listingProblem(xml: string, prefix: string): string | undefined {
-  const root = rootOf(xml);
+/**
+ * Checks that `xml` is a complete and valid page of the listing of `prefix`. Returns the problem,
+ * or undefined if there is none.
+ */
+export function findListingProblem(xml: string, prefix: string): string | undefined {
+  const root = rootElementName(xml);
   if (!/^List(Bucket|Objects)/.test(root)) return "the response is not a listing of objects";
   const isClosed = new RegExp(`(</${root}>|<${root}(\\s[^<>]*)?/>)$`).test(xml.trimEnd());
   const { next, objects } = parseListing(xml);
@@ -44,7 +51,7 @@ export function listingProblem(xml: string, prefix: string): string | undefined 
 }
 
 /** The name of a document's outermost element; "" if the text does not begin with one. */
-export function rootOf(xml: string): string {
+export function rootElementName(xml: string): string {
   return /^\s*(?:<\?xml[^>]*>\s*)?<(\w+)[\s/>]/.exec(xml)?.[1] ?? "";
 }
 
@@ -56,8 +63,8 @@ const ENTITIES: Readonly<Record<string, string>> = {
   apos: "'",
 };
 
-/** The text of the first such element; "" if there is none. */
-export function textOf(xml: string, element: string): string {
+/** Returns the text of the first XML element with this name, or "" if there is none. */
+export function elementText(xml: string, element: string): string {
   const [, text = ""] = new RegExp(`<${element}>([^<]*)</${element}>`).exec(xml) ?? [];
   return text.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (whole, decimal, hexadecimal, name) => {
     if (name !== undefined) return ENTITIES[name] ?? whole;

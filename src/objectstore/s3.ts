@@ -17,26 +17,26 @@ import {
   StoreError,
 } from "./object-store.ts";
 import {
-  type Address,
+  type BucketAddress,
+  buildRequestTarget,
   classifyNetworkError,
   redirectTarget,
-  type Target,
-  targetOf,
+  type RequestTarget,
 } from "./s3-address.ts";
 import {
-  type Answer,
-  type Call,
+  type ClassifiedResponse,
   classifyResponse,
-  type Failure,
-  type Verdict,
+  type S3Failure,
+  type S3Request,
+  type S3Response,
 } from "./s3-answer.ts";
-import { exchange } from "./s3-exchange.ts";
+import { sendHttpRequest } from "./s3-exchange.ts";
 import { CredentialsUnavailableError } from "./s3-keys.ts";
 import { discardParts, getPart, putParts } from "./s3-parts.ts";
-import { encodeQuery, type S3Keys, signedHeaders } from "./s3-signature.ts";
-import { nextToken, parseFolders, parseListing } from "./s3-xml.ts";
+import { encodeQuery, type S3Credentials, signedHeaders } from "./s3-signature.ts";
+import { parseContinuationToken, parseFolders, parseListing } from "./s3-xml.ts";
 
-export type S3Place = {
+export type S3BucketConfig = {
   readonly bucket: string;
   readonly region: string;
   /** Defaults to the AWS endpoint of the region. */
@@ -50,9 +50,9 @@ export type S3Place = {
 };
 
 export type S3Options = {
-  readonly place: S3Place;
-  /** Called for each request, because credentials can expire. */
-  readonly keys: () => Promise<S3Keys>;
+  readonly place: S3BucketConfig;
+  /** Returns the S3 credentials. It is called for each request, because credentials can expire. */
+  readonly keys: () => Promise<S3Credentials>;
   /** How long a call is retried while the storage is unreachable or busy. */
   readonly retryMs: number;
   readonly clock: Clock;
@@ -61,14 +61,15 @@ export type S3Options = {
 };
 
 /**
- * The idle timeout. It doubles each time a call times out, so that a slow storage can still answer.
+ * How long the first attempt of a request may go without sending or receiving data. The timeout
+ * doubles after each attempt that times out, so that a slow storage can still answer.
  */
 const INITIAL_IDLE_TIMEOUT_MS = 10_000;
 const MAX_IDLE_TIMEOUT_MS = 120_000;
 const BACKOFF = { baseMs: 200, maxMs: 10_000, jitter: 1 };
 const EMPTY_BODY = bodyOf(Buffer.alloc(0));
-/** The redirects that keep method and body. */
-const REDIRECTS = new Set([307, 308]);
+/** The HTTP status codes of redirects that preserve the request's method and body. */
+const REDIRECT_STATUSES = new Set([307, 308]);
 const MAX_REDIRECTS = 3;
 
 /** The settings of one attempt of a call. */
@@ -77,7 +78,7 @@ type Attempt = { readonly idleMs: number; readonly signal: AbortSignal };
 export class S3Store implements ObjectStore {
   readonly #options: S3Options;
   readonly #agent: Agent;
-  readonly #address: Address;
+  readonly #address: BucketAddress;
 
   constructor(options: S3Options) {
     this.#options = options;
@@ -88,7 +89,7 @@ export class S3Store implements ObjectStore {
       allowH2: false,
       connections: 8,
       connect: { timeout: 10_000, ...(ca !== undefined && { ca }) },
-      // exchange() has the timeouts.
+      // Disable undici's timeouts, because sendHttpRequest() enforces its own.
       headersTimeout: 0,
       bodyTimeout: 0,
     });
@@ -96,11 +97,11 @@ export class S3Store implements ObjectStore {
 
   async put(key: string, body: Body, signal: AbortSignal): Promise<void> {
     assertKey(key);
-    const call: Call = { method: "PUT", key, body, headers: this.#headers };
+    const call: S3Request = { method: "PUT", key, body, headers: this.#headers };
     const answer = await this.#call(call, signal);
     if (answer?.headers["etag"] !== undefined) return;
-    // Without an ETag, read the object back: some proxies strip the header, and others answer every
-    // request with an empty 200.
+    // The response has no ETag, so verify the upload by reading the object back. Some proxies only
+    // strip that header, but others answer every request with an empty 200 and store nothing.
     if ((await this.get(key, signal))?.equals(body.data)) return;
     throw this.#error(call, {
       seen: "the request was accepted, but the object cannot be read back",
@@ -163,7 +164,7 @@ export class S3Store implements ObjectStore {
     do {
       const call = listCall(query, token);
       const page = String((await this.#call(call, signal))?.body);
-      token = nextToken(page);
+      token = parseContinuationToken(page);
       if (token !== undefined && tokens.has(token)) {
         const remedy = "check that the storage and any proxy in front of it support ListObjectsV2";
         throw this.#error(call, { seen: "the listing repeats a page", remedy });
@@ -173,11 +174,15 @@ export class S3Store implements ObjectStore {
     } while (token !== undefined);
   }
 
-  /** Undefined if a GET or DELETE finds no such object. */
-  async #call(call: Call, signal: AbortSignal): Promise<Answer | undefined> {
+  /**
+   * Sends an S3 request and retries transient failures. Returns undefined if a GET or DELETE finds
+   * no such object.
+   */
+  async #call(call: S3Request, signal: AbortSignal): Promise<S3Response | undefined> {
     const { clock, log, retryMs } = this.#options;
     const end = clock.monotonic() + retryMs;
-    // A storage may be silent for long while it joins the parts of an upload.
+    // Completing a multipart upload gets the longest timeout, because the storage may send nothing
+    // while it assembles the parts.
     const isJoining = call.method === "POST" && call.body !== undefined;
     let idleMs = isJoining ? MAX_IDLE_TIMEOUT_MS : INITIAL_IDLE_TIMEOUT_MS;
     for (let attempt = 0;; attempt++) {
@@ -203,7 +208,10 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  /** True if a listing proves that there is no such object. Some proxies replace the storage's 404 by their own page. */
+  /**
+   * True if a listing proves that the object does not exist. This check is needed because some
+   * proxies replace the storage's 404 response with their own error page.
+   */
   async #isUnlisted(key: string, thisTry: Attempt): Promise<boolean> {
     const verdict = await this.#attempt(listCall({ prefix: key }), thisTry);
     if (verdict.type !== "done") return false;
@@ -211,7 +219,7 @@ export class S3Store implements ObjectStore {
     return next === undefined && objects.every((object) => object.key !== key);
   }
 
-  async #attempt(call: Call, thisTry: Attempt): Promise<Verdict> {
+  async #attempt(call: S3Request, thisTry: Attempt): Promise<ClassifiedResponse> {
     try {
       return await this.#follow(call, thisTry);
     } catch (cause) {
@@ -226,8 +234,8 @@ export class S3Store implements ObjectStore {
   }
 
   /** Sends the call and follows redirects within the same service. */
-  async #follow(call: Call, thisTry: Attempt): Promise<Verdict> {
-    let target = targetOf(this.#address, call.key);
+  async #follow(call: S3Request, thisTry: Attempt): Promise<ClassifiedResponse> {
+    let target = buildRequestTarget(this.#address, call.key);
     for (let redirects = 0;; redirects++) {
       const answer = await this.#send(call, target, thisTry);
       const { location } = answer.headers;
@@ -236,7 +244,9 @@ export class S3Store implements ObjectStore {
       }
       const to = new URL(location, `${target.protocol}//${target.host}${target.path}`);
       const next = redirectTarget(target, to, this.#address.bucket);
-      if (next === undefined || !REDIRECTS.has(answer.status) || redirects === MAX_REDIRECTS) {
+      if (
+        next === undefined || !REDIRECT_STATUSES.has(answer.status) || redirects === MAX_REDIRECTS
+      ) {
         return {
           type: "failed",
           isTransient: false,
@@ -248,7 +258,11 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async #send(call: Call, target: Target, { idleMs, signal }: Attempt): Promise<Answer> {
+  async #send(
+    call: S3Request,
+    target: RequestTarget,
+    { idleMs, signal }: Attempt,
+  ): Promise<S3Response> {
     const { clock, keys, place: { region } } = this.#options;
     const { method, range, body = EMPTY_BODY } = call;
     const { host, path, protocol } = target;
@@ -259,7 +273,7 @@ export class S3Store implements ObjectStore {
       ...(method === "PUT" && { "content-md5": md5Of(body.data) }),
     };
     const unsigned = { method, host, path, query, headers, bodyHash: body.sha256 };
-    return await exchange({ agent: this.#agent, clock }, {
+    return await sendHttpRequest({ agent: this.#agent, clock }, {
       origin: `${protocol}//${host}`,
       path: path + (query && `?${query}`),
       method,
@@ -269,13 +283,13 @@ export class S3Store implements ObjectStore {
     }, signal);
   }
 
-  #describe({ key, method }: Call): string {
+  #describe({ key, method }: S3Request): string {
     const { bucket, endpoint } = this.#address;
     const what = key === "" ? "list" : `${method} ${key} in`;
     return `${what} bucket ${bucket} at ${endpoint.origin}${endpoint.pathname.replace(/\/$/, "")}`;
   }
 
-  #error(call: Call, failure: Pick<Failure, "cause" | "remedy" | "seen">): StoreError {
+  #error(call: S3Request, failure: Pick<S3Failure, "cause" | "remedy" | "seen">): StoreError {
     const { cause, remedy = "check the storage's documentation for this error", seen } = failure;
     return new StoreError(`cannot ${this.#describe(call)}: ${seen}; ${remedy}`, { cause });
   }
@@ -283,7 +297,7 @@ export class S3Store implements ObjectStore {
 
 type ListQuery = { readonly prefix: string; readonly delimiter?: string };
 
-function listCall(query: ListQuery, token?: string): Call {
+function listCall(query: ListQuery, token?: string): S3Request {
   const page = token === undefined ? {} : { "continuation-token": token };
   return { method: "GET", key: "", query: { "list-type": "2", ...query, ...page } };
 }

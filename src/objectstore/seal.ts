@@ -1,13 +1,13 @@
-// Seals data for the backup storage: compresses it and, if there is a key, encrypts it. The
-// object's name is authenticated with the data, so one encrypted object cannot be swapped for
-// another.
+// Prepares data for backup storage. To "seal" data is to compress it and, if there is an encryption
+// key, to encrypt it. The object's name is authenticated with the data, so one encrypted object
+// cannot be swapped for another.
 
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import { constants, zstdCompress, zstdDecompress } from "node:zlib";
 
 /** An encryption key. Its `id` identifies the key without revealing it. */
-export type SealKey = { readonly bytes: Buffer; readonly id: string };
+export type EncryptionKey = { readonly bytes: Buffer; readonly id: string };
 
 const CIPHER = "aes-256-gcm";
 const NONCE_BYTES = 12;
@@ -23,10 +23,10 @@ const compress = promisify(zstdCompress) as (
 const decompress = promisify(zstdDecompress) as (data: Buffer) => Promise<Buffer>;
 
 /** Derives the encryption key from the text in a Secret. @throws if the text is too short */
-export function sealKey(text: string): SealKey {
+export function deriveEncryptionKey(text: string): EncryptionKey {
   if (text.length < MIN_KEY_LENGTH) {
     throw new Error(
-      `the encryption key has ${text.length} characters and needs ${MIN_KEY_LENGTH}: generate one with openssl rand -base64 32`,
+      `the encryption key has ${text.length} characters but needs at least ${MIN_KEY_LENGTH}: generate one with openssl rand -base64 32`,
     );
   }
   const derive = (purpose: string, length: number) =>
@@ -34,7 +34,8 @@ export function sealKey(text: string): SealKey {
   return { bytes: derive("data", 32), id: derive("id", 8).toString("hex") };
 }
 
-export async function seal(data: Buffer, name: string, key?: SealKey): Promise<Buffer> {
+/** Compresses the data, and encrypts it if `key` is given. `name` is the stored object's name. */
+export async function seal(data: Buffer, name: string, key?: EncryptionKey): Promise<Buffer> {
   const packed = await compress(data, ZSTD_OPTIONS);
   if (key === undefined) return packed;
   const nonce = randomBytes(NONCE_BYTES);
@@ -45,13 +46,14 @@ export async function seal(data: Buffer, name: string, key?: SealKey): Promise<B
 const ZSTD_MAGIC = 0xfd2fb528;
 
 /**
- * Tries each key, because the binary log archive's key may have been set, changed or removed at any
- * time. Returns undefined if the data is damaged or no key fits.
+ * Decrypts and decompresses the data with whichever of the encryption keys fits. Unencrypted data
+ * is only decompressed. Returns undefined if the data is damaged or no key fits. Several keys are
+ * needed because the key of a binary log archive can be set, changed or removed at any time.
  */
-export async function unsealWithAny(
+export async function unsealWithAnyKey(
   data: Buffer,
   name: string,
-  keys: readonly SealKey[],
+  keys: readonly EncryptionKey[],
 ): Promise<Buffer | undefined> {
   for (const key of isEncrypted(data) ? keys : [undefined, ...keys]) {
     const opened = await unseal(data, name, key).catch(() => undefined);
@@ -64,7 +66,7 @@ export const isEncrypted = (data: Buffer): boolean =>
   data.length >= NONCE_BYTES + TAG_BYTES && data.readUInt32LE(0) !== ZSTD_MAGIC;
 
 /** Decrypts and decompresses. @throws if the data is damaged, or the name or the key is wrong */
-export async function unseal(data: Buffer, name: string, key?: SealKey): Promise<Buffer> {
+export async function unseal(data: Buffer, name: string, key?: EncryptionKey): Promise<Buffer> {
   if (key === undefined) return await decompress(data);
   const end = data.length - TAG_BYTES;
   const cipher = createDecipheriv(CIPHER, key.bytes, data.subarray(0, NONCE_BYTES))

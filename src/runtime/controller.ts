@@ -2,7 +2,7 @@
 // reconcile function gets a key and reads the current state from the stores. Workers start when all
 // stores that they need are synced.
 //
-// afterReconcile() decides when a key is retried. A reconcile that fails can shorten its backoff
+// classifyReconcile() decides when a key is retried. A reconcile that fails can shorten its backoff
 // with retryWithin().
 
 import { startDeadline, untilAborted } from "../base/clock.ts";
@@ -17,10 +17,12 @@ import { Workqueue, type WorkqueueOptions } from "./workqueue.ts";
 
 export type ReconcileResult = { requeueAfterMs?: number };
 type ReconcileContext = {
-  /** The first event that queued the key, for logging. */
+  /** Describes the change that first queued the key, such as "Pod changed". Used for logging. */
   reason: string;
   log: Logger;
-  /** Call before throwing: the retry then comes within `ms`, even if the backoff is longer. */
+  /**
+   * Schedules a retry within `ms`, even if the backoff is longer. Call it before throwing an error.
+   */
   retryWithin: (ms: number) => void;
 };
 
@@ -31,22 +33,28 @@ export interface WatchSource<T extends KubeObject = KubeObject> {
   keys(object: T): readonly string[];
 }
 
-/** A reconcile that takes longer is aborted, and its worker moves on. */
+/** A reconcile that takes longer than this is aborted, and its worker takes the next key. */
 const RECONCILE_TIMEOUT_MS = 120_000;
 
 export interface ControllerOptions extends WorkqueueOptions {
   workers: number; // the number of concurrent reconciles
   stores: Stores; // may be shared with other controllers
   sources: readonly WatchSource[];
-  /** Workers also wait for this, for example for leader election. The stores sync meanwhile. */
+  /**
+   * Workers start only after this resolves, for example after leader election. The stores already
+   * sync while the workers wait.
+   */
   startWhen?: Promise<void>;
   /** Reconciles one key. If it throws, the key is retried with backoff. */
   reconcile(key: string, context: ReconcileContext, signal: AbortSignal): Promise<ReconcileResult>;
   log: Logger;
 }
 
-/** `expired`: the reconcile timed out. `aborted`: the controller is shutting down. */
-export type Outcome =
+/**
+ * The result or error of one reconcile. `expired` is true if the reconcile timed out, and `aborted`
+ * is true if the controller is shutting down.
+ */
+export type ReconcileAttempt =
   | { result: ReconcileResult }
   | { error: unknown; expired: boolean; aborted: boolean };
 
@@ -54,8 +62,8 @@ export type Outcome =
  * Classifies a reconcile for the metrics, and decides whether to requeue its key: not at all, with
  * backoff, or after a number of milliseconds.
  */
-export function afterReconcile(
-  outcome: Outcome,
+export function classifyReconcile(
+  outcome: ReconcileAttempt,
 ): { end: ReconcileEnd; again: "no" | "backoff" | number } {
   if ("result" in outcome) {
     const { requeueAfterMs } = outcome.result;
@@ -133,7 +141,7 @@ export class Controller {
     const recordEnd = this.#recordStart();
     const retryWithin = (ms: number): void => this.#queue.addAfter(key, ms);
     const outcome = await this.#attempt(key, { log, reason, retryWithin }, signal);
-    const { end, again } = afterReconcile(outcome);
+    const { end, again } = classifyReconcile(outcome);
     if (again === "backoff") this.#queue.addRateLimited(key);
     else this.#queue.forget(key);
     if (typeof again === "number") this.#queue.addAfter(key, again);
@@ -143,9 +151,13 @@ export class Controller {
     else log.warn("reconcile failed", errorFields(outcome.error));
   }
 
-  // A reconcile that times out has its signal aborted before the key is handed out again, so it can
-  // no longer write.
-  async #attempt(key: string, context: ReconcileContext, signal: AbortSignal): Promise<Outcome> {
+  // Runs one reconcile with a timeout. On a timeout its signal is aborted before another worker can
+  // get the key, so the old reconcile can no longer write.
+  async #attempt(
+    key: string,
+    context: ReconcileContext,
+    signal: AbortSignal,
+  ): Promise<ReconcileAttempt> {
     const deadline = startDeadline(this.#options.clock, RECONCILE_TIMEOUT_MS, signal);
     const timeout = untilAborted(deadline.signal).then(() => {
       if (deadline.expired) throw new Error(`reconcile timed out after ${RECONCILE_TIMEOUT_MS} ms`);

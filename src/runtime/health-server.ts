@@ -6,22 +6,23 @@ import type { AddressInfo } from "node:net";
 import process from "node:process";
 import { describeError } from "../base/errors.ts";
 
-// An ES import would evaluate every export of node:http, which loads a WebSocket client (2 MB).
+// node:http is not loaded with `import`, which would evaluate all its exports and thereby load a
+// WebSocket client that takes 2 MB of memory.
 const { createServer } = process.getBuiltinModule("node:http");
 
 export type HealthRequest = { path: string; query: URLSearchParams };
-export type HealthAnswer = { status: number; body: string; contentType?: string };
+export type HealthResponse = { status: number; body: string; contentType?: string };
 
 export interface HealthServerOptions {
   address: string; // "::" listens on all IPv4 and IPv6 addresses, also on a host without IPv6
   port: number; // 0 picks a free port
   /** The signal is aborted when the client has disconnected or the server closes. */
-  handle(request: HealthRequest, signal: AbortSignal): Promise<HealthAnswer> | HealthAnswer;
+  handle(request: HealthRequest, signal: AbortSignal): Promise<HealthResponse> | HealthResponse;
 }
 
 export type HealthServer = Awaited<ReturnType<typeof startHealthServer>>;
 
-const NO_IPV6 = ["EAFNOSUPPORT", "EADDRNOTAVAIL"];
+const NO_IPV6_ERROR_CODES = ["EAFNOSUPPORT", "EADDRNOTAVAIL"];
 
 /**
  * Starts listening; rejects if the port cannot be bound. close() drops idle connections and waits
@@ -39,7 +40,7 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
       if (!response.writableEnded) abortRequest.abort(); // abort() builds a stack trace, so skip it after a normal response
     });
     const ready = await answer(request, (parsed) => handle(parsed, abortRequest.signal))
-      .catch((error: unknown) => errorAnswer(500, describeError(error)));
+      .catch((error: unknown) => errorResponse(500, describeError(error)));
     send(response, ready, isClosing);
   });
   const listen = (address: string) =>
@@ -48,7 +49,7 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
       server.listen({ host: address, port }, resolve);
     });
   await listen(host).catch((cause: NodeJS.ErrnoException) => {
-    if (host === "::" && NO_IPV6.includes(cause.code ?? "")) return listen("0.0.0.0");
+    if (host === "::" && NO_IPV6_ERROR_CODES.includes(cause.code ?? "")) return listen("0.0.0.0");
     throw cause;
   }).catch((cause) => {
     throw new Error(`cannot listen on ${host}:${port}`, { cause });
@@ -63,24 +64,25 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
   return { port: (server.address() as AddressInfo).port, close };
 }
 
-function errorAnswer(status: number, error: string): HealthAnswer {
+function errorResponse(status: number, error: string): HealthResponse {
   return { status, body: JSON.stringify({ error }) };
 }
 
 async function answer(
   { method, url = "/" }: IncomingMessage,
-  handle: (request: HealthRequest) => Promise<HealthAnswer> | HealthAnswer,
-): Promise<HealthAnswer> {
-  if (method !== "GET") return errorAnswer(405, "method not allowed");
+  handle: (request: HealthRequest) => Promise<HealthResponse> | HealthResponse,
+): Promise<HealthResponse> {
+  if (method !== "GET") return errorResponse(405, "method not allowed");
   const parsed = URL.parse(url, "http://localhost");
-  if (!parsed) return errorAnswer(400, "bad request");
+  if (!parsed) return errorResponse(400, "bad request");
   return await handle({ path: parsed.pathname, query: parsed.searchParams });
 }
 
-// During shutdown the connection is closed, because a keep-alive connection would block close().
+// Writes the response. During shutdown it also closes the connection, because a keep-alive
+// connection would block close().
 function send(
   response: ServerResponse,
-  { status, body, contentType = "application/json" }: HealthAnswer,
+  { status, body, contentType = "application/json" }: HealthResponse,
   isClosing: boolean,
 ): void {
   if (response.destroyed) return;

@@ -1,13 +1,15 @@
-// A lock on a Kubernetes Lease, used for the operator's leader election and for the agents' group
-// actions.
+// A lock on a Kubernetes Lease. The operator uses it for leader election. The agents use it so that
+// only one of them changes the replication group at a time.
 //
 // A Lease does not fence its holder, so the holder must stop by itself before another process may
-// take over. It therefore measures its hold from before the renewal was sent, gives up earlier than
-// the duration that others wait, and gives up at once after a machine suspend.
+// take over. Three rules ensure that:
+// 1. The holder counts its time from just before it sent the last successful renewal.
+// 2. The holder stops after `renewDeadlineMs`. Others wait for the longer `leaseDurationMs`.
+// 3. The holder stops at once if its machine was suspended.
 //
 // Lease requests use their own connection, and every update is conditional on the resourceVersion.
-// Clocks of different processes are never compared: a holder counts as alive while its record keeps
-// changing.
+// Clocks of different processes are never compared. A holder counts as alive while the Lease's spec
+// keeps changing.
 
 import { type Clock, formatMicroTime, startDeadline, stopwatch } from "../base/clock.ts";
 import { abortReason } from "../base/errors.ts";
@@ -18,9 +20,12 @@ import type { Lease } from "../kube/object.ts";
 import { leases } from "../kube/resource.ts";
 
 const DEFAULTS = {
-  mayCreate: false, // creates a missing Lease; agents lack the permission
-  leaseDurationMs: 15_000, // how long others wait after the last renewal
-  /** How long a renewal keeps the Lease held locally. Must be less than leaseDurationMs. */
+  mayCreate: false, // whether to create a missing Lease; agents have no permission to do so
+  leaseDurationMs: 15_000, // how long other processes wait after the last renewal before taking over
+  /**
+   * How long after a renewal this process assumes that it holds the Lease. Must be less than
+   * `leaseDurationMs`.
+   */
   renewDeadlineMs: 10_000,
   retryPeriodMs: 2_000,
 };
@@ -39,23 +44,23 @@ export type LeaseOptions = Partial<typeof DEFAULTS> & {
 export interface HeldLease {
   /** Aborted when the Lease is lost. The protected work must then stop at once. */
   readonly lost: AbortSignal;
-  /** Check this right before every irreversible step. */
+  /** True while this process holds the Lease. Check it right before every irreversible step. */
   isStillHeld(): boolean;
   /** Stops renewing, and releases the Lease unless it was already lost. */
   release(): Promise<void>;
 }
 
-type LeaseRecord = NonNullable<Lease["spec"]>;
-type Render = (before: LeaseRecord) => LeaseRecord;
+type LeaseSpec = NonNullable<Lease["spec"]>;
+type RenderLeaseSpec = (before: LeaseSpec) => LeaseSpec;
 
 /** The Lease as last read, and the local monotonic time since which its spec has not changed. */
-export type LeaseView = { readonly lease: Lease; readonly unchangedSince: number };
+export type ObservedLease = { readonly lease: Lease; readonly unchangedSince: number };
 
 export class LeaseLock {
   readonly #options: Required<LeaseOptions>;
-  #view: LeaseView | undefined;
+  #view: ObservedLease | undefined;
   #sinceSent: (() => number) | undefined; // milliseconds since the last successful renewal was sent
-  #action: string | undefined; // the purpose, while the Lease is held or being acquired
+  #action: string | undefined; // what the Lease is needed for; set while it is held or being acquired
 
   /** @throws if the durations are inconsistent or the identity is empty */
   constructor(options: LeaseOptions) {
@@ -92,7 +97,8 @@ export class LeaseLock {
       if (held) return held;
       const { holder } = this;
       if (holder && isNewHolder(holder)) log.info("waiting for the lease", { lease: name, holder });
-      // Jitter keeps candidates from polling in step. It is small, so that failover stays fast.
+      // The jitter keeps candidates from polling at the same moment. It is small, so that failover
+      // stays fast.
       const waitMs = retryPeriodMs * (1 + clock.random() / 5);
       await clock.sleep(waitMs, signal).catch(() => {}); // the loop condition handles the abort
     }
@@ -100,8 +106,9 @@ export class LeaseLock {
   }
 
   /**
-   * Tries once to take the Lease, records `action` on it and renews it in the background. Returns
-   * undefined if it is already held. Throws if a request fails.
+   * Tries once to take the Lease. On success, writes `action` to an annotation of the Lease and
+   * keeps renewing the Lease in the background. Returns undefined if the Lease is already held.
+   * Throws if a request fails.
    */
   async tryAcquire(action: string, signal: AbortSignal): Promise<HeldLease | undefined> {
     if (this.#action !== undefined) return undefined; // this process already holds or is acquiring it
@@ -132,7 +139,7 @@ export class LeaseLock {
       ending.abort();
       await renewed;
       if (this.held) {
-        this.#sinceSent = undefined; // clear first: another process may take over during the write
+        this.#sinceSent = undefined; // stop counting as the holder first, because another process may take over during the write
         this.#action = "";
         const time = formatMicroTime(clock.now());
         // Best effort: the Lease expires anyway.
@@ -170,15 +177,16 @@ export class LeaseLock {
     return wrote;
   }
 
-  // Writes the record if this process may hold the Lease. The timeout leaves time for two attempts
-  // within the renew deadline, and never outlasts the current hold, so that a loss is noticed in
-  // time.
-  async #write(render: Render, parent?: AbortSignal): Promise<boolean> {
+  // Writes the Lease's spec, unless another process holds the Lease. The timeout is half the renew
+  // deadline, which leaves time for a second attempt. It is shorter if this process's hold expires
+  // sooner, so that losing the Lease is noticed in time.
+  async #write(render: RenderLeaseSpec, parent?: AbortSignal): Promise<boolean> {
     const { clock, identity, renewDeadlineMs } = this.#options;
     const limitMs = Math.min(renewDeadlineMs / 2, this.held ? this.#leftMs : Infinity);
     const { signal, clear } = startDeadline(clock, limitMs, parent);
     try {
-      // A holder updates without reading first. If that fails, the read below shows why.
+      // The holder updates the Lease without reading it first. If that update fails, fall back to
+      // reading the Lease and trying again.
       if (this.held && await this.#put(render, signal).catch(() => false)) return true;
       const view = await this.#read(signal);
       if (mayHold(view, identity, clock.monotonic())) return await this.#put(render, signal);
@@ -189,7 +197,7 @@ export class LeaseLock {
     }
   }
 
-  async #read(signal: AbortSignal): Promise<LeaseView> {
+  async #read(signal: AbortSignal): Promise<ObservedLease> {
     const { client, clock, mayCreate, namespace, name } = this.#options;
     const found = await client.of(leases).get({ namespace, name }, signal);
     if (!found && !mayCreate) throw new Error(`Lease ${namespace}/${name} does not exist`);
@@ -199,7 +207,7 @@ export class LeaseLock {
   }
 
   // Returns false if another process has written the Lease since it was read.
-  async #put(render: Render, signal: AbortSignal): Promise<boolean> {
+  async #put(render: RenderLeaseSpec, signal: AbortSignal): Promise<boolean> {
     const { client, clock } = this.#options;
     const { lease } = this.#view ?? await this.#read(signal);
     const annotations = { ...lease.metadata.annotations, [ACTION_ANNOTATION]: this.#action ?? "" };
@@ -218,24 +226,31 @@ export class LeaseLock {
   }
 }
 
-/** Updates the view after a read. `unchangedSince` is kept if the spec has not changed. */
-export function observeLease(before: LeaseView | undefined, lease: Lease, now: number): LeaseView {
+/** Records a newly read Lease. `unchangedSince` keeps its value if the spec has not changed. */
+export function observeLease(
+  before: ObservedLease | undefined,
+  lease: Lease,
+  now: number,
+): ObservedLease {
   const same = before && JSON.stringify(before.lease.spec) === JSON.stringify(lease.spec);
   return { lease, unchangedSince: same ? before.unchangedSince : now };
 }
 
 /** Whether `identity` may take the Lease: it already holds it, or the Lease is free or expired. */
-export function mayHold(view: LeaseView, identity: string, now: number): boolean {
+export function mayHold(view: ObservedLease, identity: string, now: number): boolean {
   const { holderIdentity = "", leaseDurationSeconds = 0 } = view.lease.spec ?? {};
   const free = holderIdentity === "" || holderIdentity === identity;
   return free || now >= view.unchangedSince + leaseDurationSeconds * 1000;
 }
 
-/** The Lease spec for taking or renewing. `time` is a MicroTime and only informational. */
+/**
+ * Returns the spec that takes or renews the Lease. `time` is a MicroTime for `renewTime`; it is
+ * never used to decide whether the Lease has expired.
+ */
 export function renderHeldLease(
-  record: LeaseRecord,
+  record: LeaseSpec,
   { identity, time, durationMs }: { identity: string; time: string; durationMs: number },
-): LeaseRecord {
+): LeaseSpec {
   const ours = record.holderIdentity === identity;
   return {
     ...record,
@@ -248,6 +263,6 @@ export function renderHeldLease(
 }
 
 /** The Lease spec for releasing. It has no holder, so another process can take over at once. */
-export function renderReleasedLease(record: LeaseRecord, time: string): LeaseRecord {
+export function renderReleasedLease(record: LeaseSpec, time: string): LeaseSpec {
   return { ...record, holderIdentity: "", leaseDurationSeconds: 1, renewTime: time };
 }

@@ -5,7 +5,10 @@ import type { Clock } from "../base/clock.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 
 export type MetricsOptions = { name: string; clock: Clock; metrics: MetricRegistry };
-/** The monotonic time at which each key was queued, or its processing started. */
+/**
+ * For each waiting key, the monotonic time when it was queued. For each key in progress
+ * ("working"), the time when its processing started.
+ */
 export type KeyTimes = Record<"waiting" | "working", ReadonlyMap<string, number>>;
 
 /** Registers the workqueue metrics and returns the functions that update them. */
@@ -44,7 +47,10 @@ export function queueMetrics({ name, clock, metrics }: MetricsOptions, keys: Key
 export type ReconcileEnd = "success" | "requeue_after" | "aborted" | Failure;
 type Failure = "error" | "terminal" | "timeout" | "panic";
 
-/** Returns a function to call when a reconcile starts, which returns one to call when it ends. */
+/**
+ * Registers the reconcile metrics. Call the returned function when a reconcile starts. That call
+ * returns a second function, to call when the reconcile ends.
+ */
 export function reconcileMetrics(
   { name, clock, metrics, workers }: MetricsOptions & { workers: number },
 ): () => (end: ReconcileEnd) => void {

@@ -18,18 +18,19 @@ export interface Watched<T extends KubeObject = KubeObject> {
   labelSelector?: string;
   indexes?: Indexes<T>;
   /**
-   * Parses spec and status only when read from the store. Key and index functions do not see them.
+   * If true, an object's spec and status are parsed only when the object is read from the store.
+   * Index functions and WatchSource.keys() then see only the metadata.
    */
   deferred?: boolean;
   /** Requests the initial list in gzip. For kinds with thousands of objects. */
   compressed?: boolean;
-  /** Readiness does not wait for this store. */
+  /** If true, the process can become ready before this kind's store has synced. */
   isOptional?: boolean;
   /** Delays the watch until this resolves. For a kind whose CRD may not be installed. */
   after?: Promise<void>;
 }
 
-/** `name` becomes the label `controller` of the watch metrics. */
+/** `name` is the value of the label "controller" in the watch metrics. */
 export type StoresOptions = MetricsOptions & {
   client: KubeClient;
   watched: readonly Watched[];

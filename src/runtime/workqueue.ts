@@ -7,7 +7,7 @@ import type { Clock } from "../base/clock.ts";
 import { TokenBucket } from "../base/token-bucket.ts";
 import { type MetricsOptions, queueMetrics } from "./metrics.ts";
 
-const RETRY = { baseMs: 5, maxMs: 1_000_000, jitter: 0 };
+const RETRY_BACKOFF = { baseMs: 5, maxMs: 1_000_000, jitter: 0 };
 // The rate limit for all keys together: a burst of 100 retries, then ten per second.
 const OVERALL_RATE_LIMIT = { burst: 100, everyMs: 100 };
 
@@ -23,7 +23,10 @@ export class Workqueue {
   readonly #clock: Clock;
   readonly #metrics: ReturnType<typeof queueMetrics>;
   readonly #overall: TokenBucket;
-  /** The queue: waiting keys and when each was added. A key that is being processed is skipped. */
+  /**
+   * The queued keys in order, with the time at which each was added. A queued key that a worker is
+   * still processing is not handed out until that worker is done.
+   */
   readonly #dirty = new Map<string, number>();
   readonly #processing = new Map<string, number>(); // keys in progress, with their start times
   /** The monotonic due time and the timer of each delayed key. */
@@ -73,7 +76,7 @@ export class Workqueue {
   addRateLimited(key: string): void {
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
-    const backoffMs = backoffDelay(failures, RETRY, () => 0);
+    const backoffMs = backoffDelay(failures, RETRY_BACKOFF, () => 0);
     this.addAfter(key, Math.max(backoffMs, this.#overall.reserveMs(this.#clock.monotonic())));
   }
 
@@ -122,7 +125,7 @@ export class Workqueue {
   // Hands queued keys to waiting workers.
   #dispatch(): void {
     for (const key of this.#dirty.keys()) {
-      // This method runs again after done() and after the debounce delay.
+      // Skip a busy key for now. #dispatch() runs again after done() and after the debounce delay.
       if (this.#processing.has(key) || this.#debouncing.has(key)) continue;
       const waiter = this.#waiters.shift();
       if (!waiter) return;

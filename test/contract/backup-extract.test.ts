@@ -9,7 +9,7 @@ import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { sealKey } from "../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../src/objectstore/seal.ts";
 import { safety } from "../safety.ts";
 import { executed, Recovery, write } from "./recovery-stage.ts";
 
@@ -61,7 +61,7 @@ t.test("an encrypted backup in a bucket is restored without Kubernetes", async (
   });
   installMysql(`${folder}/bin`);
   const recovery = new Recovery(folder, 13_851);
-  const archive = () => recovery.archive(source, { key: sealKey(KEY) });
+  const archive = () => recovery.archive(source, { key: deriveEncryptionKey(KEY) });
   const execute = async (...statements: string[]) => (await source.hold(...statements))();
 
   await execute(

@@ -22,7 +22,7 @@ import {
 } from "../../src/mysql/binlog/binary-logs.ts";
 import { bodyOf } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
-import { sealKey, unseal } from "../../src/objectstore/seal.ts";
+import { deriveEncryptionKey, unseal } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
@@ -31,7 +31,7 @@ import { pollTask } from "../unit/agent/poll-task.ts";
 t.setTimeout(300_000);
 const signal = AbortSignal.timeout(250_000);
 const status = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" } };
-const key = sealKey("a text that has more than 32 characters");
+const key = deriveEncryptionKey("a text that has more than 32 characters");
 
 function transactionsOf(bytes: Buffer): Transaction[] {
   const found: Transaction[] = [];

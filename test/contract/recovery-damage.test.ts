@@ -7,7 +7,7 @@ import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { describeError } from "../../src/base/errors.ts";
 import { sha256 } from "../../src/base/hash.ts";
-import { sealKey } from "../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../src/objectstore/seal.ts";
 import { safety } from "../safety.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { HISTORY, Recovery, releasedPrograms, ROOT, write } from "./recovery-stage.ts";
@@ -146,7 +146,7 @@ t.test("a damaged or broken archive", async (t) => {
 
   await t.test("the archive's key is set, and differs from the backup's", async (t) => {
     const seven = await write(first, "INSERT INTO shop.t VALUES (7)");
-    await recovery.archive(first, { key: sealKey(ARCHIVE_KEY) });
+    await recovery.archive(first, { key: deriveEncryptionKey(ARCHIVE_KEY) });
     t.match(await outcome(seven.after), /^refused: .*until.encryptionKeySecret/);
     const archiveKeyDirectory = `${folder}/archive-key`;
     mkdirSync(archiveKeyDirectory);

@@ -13,7 +13,7 @@ import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { REPLAY_SETTINGS } from "../../src/controllers/jobs/restore-job.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
-import type { SealKey } from "../../src/objectstore/seal.ts";
+import type { EncryptionKey } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { login, openTestSession } from "./mysql-session.ts";
 import { pollTask } from "../unit/agent/poll-task.ts";
@@ -73,7 +73,7 @@ type ArchiveOptions = {
   readonly intervalMs?: number;
   readonly history?: typeof HISTORY;
   readonly root?: string;
-  readonly key?: SealKey;
+  readonly key?: EncryptionKey;
   readonly reached?: (until: number) => void;
 };
 

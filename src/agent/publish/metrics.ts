@@ -2,7 +2,7 @@
 // and additional ones for alerting. Counters are incremented when an event happens. Gauges are
 // updated after each observation.
 
-import { MetricRegistry, SECONDS_BUCKETS } from "../../base/metrics.ts";
+import { DEFAULT_BUCKETS_SECONDS, MetricRegistry } from "../../base/metrics.ts";
 import type { Counter, Gauge, Histogram } from "../../base/metrics.ts";
 import { countTransactions } from "../../mysql/replication/gtid.ts";
 import type { ActionType } from "../decide/actions.ts";
@@ -73,13 +73,13 @@ export class AgentMetrics {
       "mysql_agent_shell_seconds",
       "Duration of MySQL Shell runs, by operation and outcome.",
       ["operation", "outcome"],
-      SECONDS_BUCKETS,
+      DEFAULT_BUCKETS_SECONDS,
     );
     this.#actions = registry.histogram(
       "mysql_agent_action_seconds",
       "Duration of the agent's actions, by type and outcome.",
       ["action", "outcome"],
-      SECONDS_BUCKETS,
+      DEFAULT_BUCKETS_SECONDS,
     );
     const gauge = (name: string, help: string) =>
       registry.gauge(`mysql_agent_${name}`, help, names);

@@ -1,7 +1,7 @@
 // Logs the progress of a running CLONE, as the recipient server reports it.
 
 import type { Logger } from "../../base/log.ts";
-import { startProgress } from "../../base/progress.ts";
+import { createProgressLogger } from "../../base/progress.ts";
 import { withMemberSession } from "../group.ts";
 import type { ScratchServer } from "../scratch-server.ts";
 
@@ -27,7 +27,7 @@ export async function logCloneProgress(
       );
       if (total === 0) { // until the server has an estimate
         total = Number(row?.total ?? 0);
-        report = startProgress({
+        report = createProgressLogger({
           clock,
           log,
           activity: "cloning the member",

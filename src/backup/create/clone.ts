@@ -5,7 +5,7 @@
 
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { startProgress } from "../../base/progress.ts";
+import { createProgressLogger } from "../../base/progress.ts";
 import { enableEvents } from "../../mysql/scheduled-events.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteName } from "../../mysql/quote.ts";
@@ -247,7 +247,13 @@ const USER_TABLES_SQL =
 async function checkTables(session: Session, { clock, log }: CloneOptions): Promise<void> {
   const tables = await session.query(USER_TABLES_SQL, [], CLONE_TIMEOUT_MS);
   const total = tables.reduce((sum, { bytes }) => sum + Number(bytes), 0);
-  const report = startProgress({ clock, log, activity: "checking tables", unit: "bytes", total });
+  const report = createProgressLogger({
+    clock,
+    log,
+    activity: "checking tables",
+    unit: "bytes",
+    total,
+  });
   let done = 0;
   for (const { schema, name, bytes } of tables) {
     const table = quoteName(schema, name);

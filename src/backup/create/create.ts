@@ -21,7 +21,7 @@ import { type Manifest, manifestKey, readManifest, writeManifest } from "../mani
 import { pack } from "../pack.ts";
 import { findChunksProblem, findSizeProblem, putAndReadBack } from "./read-back.ts";
 import { assertAllStored } from "../server-files.ts";
-import type { SealKey } from "../../objectstore/seal.ts";
+import type { EncryptionKey } from "../../objectstore/seal.ts";
 import { openStore, readSealKey, type StorageOptions } from "../storage.ts";
 
 export type CreateOptions = StorageOptions & CloneOptions & {
@@ -105,7 +105,7 @@ type StoredBackup = { readonly folder: string; readonly manifest: Manifest };
 
 async function copyAndStore(
   options: CreateOptions,
-  { key, store }: { readonly store: ObjectStore; readonly key: SealKey | undefined },
+  { key, store }: { readonly store: ObjectStore; readonly key: EncryptionKey | undefined },
   signal: AbortSignal,
 ): Promise<StoredBackup> {
   const folder = attemptFolder(options);
@@ -162,7 +162,7 @@ async function removeOtherAttempts(
 async function findCompleteBackup(
   store: ObjectStore,
   { log, path }: CreateOptions,
-  { key, signal }: { readonly key: SealKey | undefined; readonly signal: AbortSignal },
+  { key, signal }: { readonly key: EncryptionKey | undefined; readonly signal: AbortSignal },
 ): Promise<StoredBackup | undefined> {
   for await (const found of store.list(`${path}-`, signal)) {
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));

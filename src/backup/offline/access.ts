@@ -10,9 +10,9 @@ import type { Logger } from "../../base/log.ts";
 import { Secret } from "../../base/secret.ts";
 import { FolderStore } from "../../objectstore/folder.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import type { S3Keys } from "../../objectstore/s3-signature.ts";
+import type { S3Credentials } from "../../objectstore/s3-signature.ts";
 import { S3Store } from "../../objectstore/s3.ts";
-import { type SealKey, sealKey } from "../../objectstore/seal.ts";
+import { deriveEncryptionKey, type EncryptionKey } from "../../objectstore/seal.ts";
 
 export type OfflineStorageOptions = {
   /** If undefined, the storage is the local directory `folder`. */
@@ -29,7 +29,10 @@ export type OfflineStorageOptions = {
   readonly log: Logger;
 };
 
-export type OfflineStorage = { readonly store: ObjectStore; readonly keys: readonly SealKey[] };
+export type OfflineStorage = {
+  readonly store: ObjectStore;
+  readonly keys: readonly EncryptionKey[];
+};
 
 /** How long one request is retried. Short, because a user is waiting at the terminal. */
 const STORAGE_RETRY_TIMEOUT_MS = 60_000;
@@ -39,7 +42,7 @@ const STORAGE_RETRY_TIMEOUT_MS = 60_000;
  * @throws if a file is unusable; the error names the flag that gave the file
  */
 export async function openOfflineStorage(options: OfflineStorageOptions): Promise<OfflineStorage> {
-  const keys: SealKey[] = [];
+  const keys: EncryptionKey[] = [];
   for (const file of options.keyFiles) {
     keys.push(...await readFlagFile("key-file", file, readEncryptionKeys));
   }
@@ -53,7 +56,7 @@ async function openStorage(options: OfflineStorageOptions): Promise<ObjectStore>
   const ca = caFile === undefined
     ? undefined
     : await readFlagFile("ca-file", caFile, readCertificates);
-  const read = (path: string): Promise<S3Keys> => readCredentials(path, options.profile);
+  const read = (path: string): Promise<S3Credentials> => readCredentials(path, options.profile);
   const keys = await readFlagFile("credentials", credentials, read);
   return new S3Store({
     place: { bucket, ca, endpoint, forcePathStyle, region },
@@ -109,12 +112,12 @@ async function readCertificates(path: string): Promise<string> {
  * Reads an encryption key file. A key with CRLF line ends is returned both as is and with LF,
  * because the Secret that encrypted the backup may have had either form.
  */
-async function readEncryptionKeys(path: string): Promise<SealKey[]> {
+async function readEncryptionKeys(path: string): Promise<EncryptionKey[]> {
   const text = await readText(path);
-  return [...new Set([text.replaceAll("\r\n", "\n"), text])].map(sealKey);
+  return [...new Set([text.replaceAll("\r\n", "\n"), text])].map(deriveEncryptionKey);
 }
 
-async function readCredentials(path: string, profile: string): Promise<S3Keys> {
+async function readCredentials(path: string, profile: string): Promise<S3Credentials> {
   if (!(await stat(path)).isDirectory()) return parseCredentials(await readText(path), profile);
   const read = (name: string): Promise<string> =>
     readText(join(path, name)).catch((error: NodeJS.ErrnoException) => {
@@ -131,7 +134,7 @@ async function readCredentials(path: string, profile: string): Promise<S3Keys> {
 }
 
 /** Pure: parses one profile of an AWS credentials or config file. @throws if it has no keys */
-export function parseCredentials(text: string, profile: string): S3Keys {
+export function parseCredentials(text: string, profile: string): S3Credentials {
   const profiles = new Map<string, Map<string, string>>();
   let section: Map<string, string> | undefined;
   for (const line of text.split(/\r\n?|\n/).map((one) => one.trim())) {
@@ -158,7 +161,7 @@ export function parseCredentials(text: string, profile: string): S3Keys {
   );
 }
 
-function toS3Keys(accessKey: string, secretKey: string, token: string): S3Keys | undefined {
+function toS3Keys(accessKey: string, secretKey: string, token: string): S3Credentials | undefined {
   if (accessKey === "" || secretKey === "") return undefined;
   const sessionToken = token === "" ? undefined : new Secret(token);
   return { accessKey, secretKey: new Secret(secretKey), sessionToken };

@@ -13,7 +13,7 @@ import { createGunzip } from "node:zlib";
 import { archiveRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { startProgress } from "../../base/progress.ts";
+import { createProgressLogger } from "../../base/progress.ts";
 import { syncFolder } from "../../objectstore/folder.ts";
 import { PART_BYTES } from "../../objectstore/object-store.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
@@ -180,7 +180,12 @@ async function extractLogs(
 async function extractDump(job: StagedExtraction, signal: AbortSignal): Promise<Extraction> {
   const { clock, location, log, output, staging, store, until } = job;
   if (until !== "") throw new Error("binary logs cannot be applied to a dump: leave out --until");
-  const report = startProgress({ clock, log, activity: "downloading the dump", unit: "bytes" });
+  const report = createProgressLogger({
+    clock,
+    log,
+    activity: "downloading the dump",
+    unit: "bytes",
+  });
   async function* parts(): AsyncGenerator<Buffer> {
     for (let from = 0;; from += PART_BYTES) {
       signal.throwIfAborted();

@@ -9,7 +9,7 @@ import {
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { startProgress } from "../../base/progress.ts";
+import { createProgressLogger } from "../../base/progress.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 import { type ArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
@@ -96,7 +96,12 @@ export async function readInventory(
     Omit<ListedCluster, "backups"> & { folders: Map<string, ObjectSizes> }
   >();
   const dumps: ListedDump[] = [];
-  const report = startProgress({ clock, log, activity: "listing the storage", unit: "bytes" });
+  const report = createProgressLogger({
+    clock,
+    log,
+    activity: "listing the storage",
+    unit: "bytes",
+  });
   let listed = 0;
   for await (const { bytes, key } of store.list(prefix && `${prefix}/`, signal)) {
     report(listed += bytes);

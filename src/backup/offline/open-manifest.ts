@@ -1,18 +1,18 @@
 // Reads a backup's manifest, and decrypts it with the matching one of several encryption keys.
 
 import { parseJson } from "../../base/json.ts";
-import type { SealKey } from "../../objectstore/seal.ts";
+import type { EncryptionKey } from "../../objectstore/seal.ts";
 import { findManifestEncryptionKey, type Manifest, readManifest } from "../manifest.ts";
 
 export type OpenedManifest =
   /** `key` is undefined if the backup is not encrypted. */
-  | { readonly state: "open"; readonly manifest: Manifest; readonly key: SealKey | undefined }
+  | { readonly state: "open"; readonly manifest: Manifest; readonly key: EncryptionKey | undefined }
   | { readonly state: "locked" }
   | { readonly state: "unreadable"; readonly isEncrypted: boolean; readonly problem: string };
 
 export async function openManifest(
   data: Buffer,
-  keys: readonly SealKey[],
+  keys: readonly EncryptionKey[],
 ): Promise<OpenedManifest> {
   const outer: { key?: unknown; format?: unknown } = Object(parseJson(data.toString()));
   const isEncrypted = typeof outer.key === "string";

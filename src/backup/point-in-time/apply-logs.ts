@@ -5,7 +5,7 @@ import { writeFile } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { startProgress } from "../../base/progress.ts";
+import { createProgressLogger } from "../../base/progress.ts";
 import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { formatGtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
@@ -74,7 +74,13 @@ async function waitForTarget(
   let missing = await readMissing();
   let progressAt = clock.monotonic();
   const total = missing.size;
-  const report = startProgress({ clock, log, activity: "replaying", unit: "transactions", total });
+  const report = createProgressLogger({
+    clock,
+    log,
+    activity: "replaying",
+    unit: "transactions",
+    total,
+  });
   while (missing.size > 0) {
     const [{ errno, error, isBusy } = {}] = await session.query(APPLIER_STATE_SQL);
     if (error) throw applierError(Number(errno), String(error));

@@ -5,9 +5,9 @@ import type { ArchivedLog } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { prefetch } from "../../base/prefetch.ts";
-import { startProgress } from "../../base/progress.ts";
+import { createProgressLogger } from "../../base/progress.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { isEncrypted, type SealKey, unsealWithAny } from "../../objectstore/seal.ts";
+import { type EncryptionKey, isEncrypted, unsealWithAnyKey } from "../../objectstore/seal.ts";
 import { readArchiveIndex } from "./archive-index.ts";
 import type { LogContent } from "./log-content.ts";
 import { markIfSuperseded, readSameNameEpochs } from "./recreated-clusters.ts";
@@ -17,7 +17,7 @@ import type { Until } from "./target.ts";
 export type FetchOptions = {
   readonly store: ObjectStore;
   readonly root: string;
-  readonly keys: readonly SealKey[];
+  readonly keys: readonly EncryptionKey[];
   readonly backup: BackupStartPoint & { readonly epoch?: string | undefined };
   readonly until: Until;
   /** Returns the local path for the n-th downloaded log, from 1. If unset, no file is written. */
@@ -49,7 +49,7 @@ export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Pro
   const sameNameEpochs = isLatest ? await readSameNameEpochs(store, root, signal) : [];
   const history = markIfSuperseded(index, sameNameEpochs, { ...backup, root });
   const chain = new RecoveryChain(history, backup, until);
-  const report = startProgress({
+  const report = createProgressLogger({
     clock,
     log: logger,
     activity: "reading archived binary logs",
@@ -99,7 +99,7 @@ async function* readChunks(
   const load = async (chunk: Chunk): Promise<Chunk & { data?: Buffer; problem?: string }> => {
     const sealed = await store.get(chunk.key, signal);
     if (sealed === undefined) return { ...chunk, problem: "is missing in the storage" };
-    const data = await unsealWithAny(sealed, chunk.key.split("/").at(-1) ?? "", keys);
+    const data = await unsealWithAnyKey(sealed, chunk.key.split("/").at(-1) ?? "", keys);
     if (data?.length === chunk.to - chunk.from) return { ...chunk, data };
     const wrongKey = "is damaged, or encrypted with a key that was not given: " +
       "name the archive's Secret as until.encryptionKeySecret";

@@ -8,7 +8,7 @@
 
 import type { Clock } from "../../base/clock.ts";
 import type { KubeObject } from "../../kube/object.ts";
-import { versionOrder } from "../../kube/resource.ts";
+import { compareResourceVersions } from "../../kube/resource.ts";
 
 const MAX_ENTRIES = 10_000;
 const ENTRY_TTL_MS = 60_000;
@@ -46,7 +46,8 @@ export class RecentWrites {
     const { uid = "", resourceVersion } = stored.metadata;
     const write = this.#writes.get(uid);
     if (write === undefined) return stored;
-    const isBehind = versionOrder(resourceVersion, write.result.metadata.resourceVersion) < 0;
+    const isBehind =
+      compareResourceVersions(resourceVersion, write.result.metadata.resourceVersion) < 0;
     if (isBehind && this.#clock.monotonic() - write.at < ENTRY_TTL_MS) return write.result as T;
     this.#writes.delete(uid);
     return stored;

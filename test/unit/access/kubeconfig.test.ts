@@ -82,7 +82,7 @@ contexts: [{ name: here, context: { cluster: c, user: u } }]
   {
     name: "a token file before a token",
     text: config({ user: { token: "abc", tokenFile: "t" } }),
-    want: { ...access, token: { file: "/etc/kube/t" }, spareToken: new Secret("abc") },
+    want: { ...access, token: { file: "/etc/kube/t" }, fallbackToken: new Secret("abc") },
   },
   {
     name: "no verification when asked for",

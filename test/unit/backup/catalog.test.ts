@@ -9,12 +9,12 @@ import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { bodyOf, listKeys } from "../../../src/objectstore/object-store.ts";
 import { putRecord } from "../../../src/objectstore/records.ts";
-import { type SealKey, sealKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { UUID } from "./binlog-builder.ts";
 
 const signal = new AbortController().signal;
-const KEY = sealKey("a text that has more than 32 characters");
+const KEY = deriveEncryptionKey("a text that has more than 32 characters");
 const upTo = (last: number) => `${UUID}:1-${last}`;
 const timeOf = (minute: number) => `2026-01-01T00:${minute}:00Z`;
 
@@ -32,7 +32,7 @@ function storage(t: Test) {
         await put(`${folder}/end.json`, { after: upTo(end), bytes: 0 });
       }
     },
-    async backup(epoch: string, at: number, how: { key?: SealKey; isOld?: boolean } = {}) {
+    async backup(epoch: string, at: number, how: { key?: EncryptionKey; isOld?: boolean } = {}) {
       const manifest: Manifest = {
         ...{ format: 1, madeBy: "", cluster: "", backup: "", instance: "", serverVersion: "" },
         ...{ epoch, gtidExecuted: upTo(at), copiedAt: timeOf(at), completedAt: timeOf(at) },

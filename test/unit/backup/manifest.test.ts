@@ -8,7 +8,7 @@ import {
   readManifest,
   writeManifest,
 } from "../../../src/backup/manifest.ts";
-import { seal, sealKey, unseal } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey, seal, unseal } from "../../../src/objectstore/seal.ts";
 import { Chance } from "../../model/chance.ts";
 
 const manifest: Manifest = {
@@ -26,8 +26,8 @@ const manifest: Manifest = {
   files: [{ path: "shop/customers.ibd", bytes: 9 }],
   chunks: [{ bytes: 1, sha256: "0" }, { bytes: 1, sha256: "1" }],
 };
-const key = sealKey("a text of more than 32 characters");
-const other = sealKey("another text of more than 32 characters");
+const key = deriveEncryptionKey("a text of more than 32 characters");
+const other = deriveEncryptionKey("another text of more than 32 characters");
 
 t.test("computeChunkLayout() gives each byte of each file to one place in one chunk", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
@@ -91,5 +91,7 @@ t.test("what is sealed opens under its own name and key only, whole only", async
   damaged[20] = (damaged[20] ?? 0) ^ 1;
   await t.rejects(unseal(damaged, "a", key));
   await t.rejects(unseal(sealed.subarray(0, -1), "a", key));
-  t.throws(() => sealKey("short"), { message: /has 5 characters and needs 32/ });
+  t.throws(() => deriveEncryptionKey("short"), {
+    message: /has 5 characters but needs at least 32/,
+  });
 });

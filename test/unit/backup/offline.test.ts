@@ -12,7 +12,7 @@ import { silentLogger as log } from "../../../src/base/log.ts";
 import { type OfflineCommand, parseCommandLine } from "../../../src/cli/config.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { bodyOf } from "../../../src/objectstore/object-store.ts";
-import { type SealKey, sealKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
 import { runOffline } from "../../../src/run-offline.ts";
 import { UUID } from "./binlog-builder.ts";
 
@@ -44,7 +44,7 @@ async function stage(t: Test) {
       signal,
     );
   const gtids = `${UUID}:1-10`;
-  const backUp = async (folder: string, copiedAt: string, key?: SealKey) => {
+  const backUp = async (folder: string, copiedAt: string, key?: EncryptionKey) => {
     const manifest = {
       format: 1 as const,
       madeBy: "0.1.0",
@@ -64,7 +64,7 @@ async function stage(t: Test) {
     await put(catalogKey(folder), { epoch: "e-0", until: copiedAt, gtids });
   };
   await backUp(PLAIN, "2026-01-01T03:00:09Z");
-  await backUp(SEALED, "2026-01-02T03:00:09Z", sealKey(KEY));
+  await backUp(SEALED, "2026-01-02T03:00:09Z", deriveEncryptionKey(KEY));
   await put(`${ROOT}/backups/20260103T030000Z-33333333-a/begun`, {});
   await put(DUMP, gzipSync(SQL));
   await put("team/holiday/backups/photos/manifest.json", {});

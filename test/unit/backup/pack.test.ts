@@ -7,7 +7,7 @@ import type { Manifest } from "../../../src/backup/manifest.ts";
 import { sha256 } from "../../../src/base/hash.ts";
 import { type Fields, silentLogger } from "../../../src/base/log.ts";
 import { pack, unpack } from "../../../src/backup/pack.ts";
-import { sealKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
@@ -51,7 +51,7 @@ t.test("files come back as they were, without what belongs to one server", async
     expected: structuredClone(kept),
     store: {},
   });
-  for (const key of [undefined, sealKey("a text of more than 32 characters")]) {
+  for (const key of [undefined, deriveEncryptionKey("a text of more than 32 characters")]) {
     const place = { store: new FolderStore(join(data, "store")), folder: `b${key?.id}`, key };
     const packed = await pack(join(data, "data"), place, signal);
     const manifest = packed as Manifest;

@@ -11,7 +11,7 @@ import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { bodyOf } from "../../../src/objectstore/object-store.ts";
-import { sealKey } from "../../../src/objectstore/seal.ts";
+import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
 
 const signal = new AbortController().signal;
 const PATH = "db.main.0a1b2c3d/backups/x";
@@ -181,7 +181,7 @@ t.test("describeIncompatibility()", async (t) => {
 t.test("a backup is read with a former key of its Secret", async (t) => {
   const { has, restore, root } = await stage(t);
   const [former, current] = ["f", "c"].map((letter) => letter.repeat(32)) as [string, string];
-  const key = sealKey(former);
+  const key = deriveEncryptionKey(former);
   const store = new FolderStore(`${root}/storage`);
   const plain = JSON.parse(readFileSync(`${root}/storage/${manifestKey(PATH)}`, "utf8"));
   const manifest = {

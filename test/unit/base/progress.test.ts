@@ -1,12 +1,12 @@
 import t from "tap";
 import { systemClock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import { startProgress } from "../../../src/base/progress.ts";
+import { createProgressLogger } from "../../../src/base/progress.ts";
 
 t.test("progress is logged at most every ten seconds", async (t) => {
   let now = 0;
   const lines: unknown[] = [];
-  const report = startProgress({
+  const report = createProgressLogger({
     clock: { ...systemClock, monotonic: () => now },
     log: { ...silentLogger, info: (...line) => lines.push(line) },
     activity: "copying",

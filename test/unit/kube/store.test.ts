@@ -169,9 +169,9 @@ t.test("an object on which an index fails is marked, and keeps nothing else out"
   const { data: _, ...bad } = object("bad", "1");
   for (const one of [bad, object("good", "1")]) writer.handle({ type: "apply", object: one });
   const changes = writer.handle({ type: "initDone" });
-  t.match(changes, [{ key: "db/bad", unreadable: /an index fails/ }, { key: "db/good" }]);
+  t.match(changes, [{ key: "db/bad", unreadable: /an index function fails/ }, { key: "db/good" }]);
   t.same(names(writer.list()), ["good"]);
-  t.match(writer.unreadable("db/bad"), /an index fails on it: /);
+  t.match(writer.unreadable("db/bad"), /an index function fails on this object: /);
 });
 
 t.test("a list counts even if its versions are lower, as after a restored backup", async (t) => {

@@ -1,6 +1,6 @@
 import t from "tap";
 import { createLogger } from "../../../src/base/log.ts";
-import { parseWarnings, warningLog } from "../../../src/kube/transport.ts";
+import { createWarningLogger, parseWarnings } from "../../../src/kube/transport.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 for (
@@ -17,10 +17,10 @@ for (
   t.test(`parseWarnings() finds ${name}`, async (t) => t.strictSame(parseWarnings(header), texts));
 }
 
-t.test("warningLog() says each text once, and does not remember without end", async (t) => {
+t.test("createWarningLogger() says each text once, and does not remember without end", async (t) => {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
-  const warn = warningLog(
+  const warn = createWarningLogger(
     createLogger({ level: "warn", format: "text", write, clock: new FakeClock() }),
   );
   warn(undefined, "get Pod db/a");

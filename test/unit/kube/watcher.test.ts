@@ -1,7 +1,7 @@
 import t from "tap";
 import {
-  beginWatcher,
-  type Ending,
+  type EndReason,
+  startStreamingList,
   stepWatcher,
   type WatcherCommand,
   type WatcherEvent,
@@ -25,7 +25,7 @@ const changed = (type: "apply" | "delete", version = "9"): WatcherInput<string> 
   resourceVersion: version,
 });
 
-const ended = (how: Ending): WatcherInput<string> => ({ type: "ended", how, why: "" });
+const ended = (how: EndReason): WatcherInput<string> => ({ type: "ended", how, why: "" });
 const bookmark = (initialEventsEnd: boolean, version = "9"): WatcherInput<string> => ({
   type: "bookmark",
   resourceVersion: version,
@@ -320,6 +320,6 @@ for (const row of ROWS) {
   });
 }
 
-t.test("beginWatcher() begins with a streaming list", async (t) => {
-  t.strictSame(beginWatcher(), { state: streaming, events: [init], command: stream(false) });
+t.test("startStreamingList() begins with a streaming list", async (t) => {
+  t.strictSame(startStreamingList(), { state: streaming, events: [init], command: stream(false) });
 });

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import t from "tap";
-import { listingProblem, parseListing, textOf } from "../../../src/objectstore/s3-xml.ts";
+import { elementText, findListingProblem, parseListing } from "../../../src/objectstore/s3-xml.ts";
 import { Chance } from "../../model/chance.ts";
 
 t.test("parseListing() reads a page and where the next one begins", async (t) => {
@@ -24,7 +24,7 @@ const ENTITIES: readonly [string, string][] = [["&", "&amp;"], ["<", "&lt;"], ["
   "&quot;",
 ], ["'", "&#39;"]];
 
-t.test("textOf() gives back any text that was escaped, by name or by number", async (t) => {
+t.test("elementText() gives back any text that was escaped, by name or by number", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
   const chance = new Chance(seed);
   for (let run = 0; run < 500; run++) {
@@ -42,11 +42,11 @@ t.test("textOf() gives back any text that was escaped, by name or by number", as
       if (named === undefined && chance.is(0.7)) return sign;
       return chance.is(0.5) ? `&#${code};` : `&#x${code.toString(16)};`;
     }).join("");
-    const seen = textOf(`<A><Key>${escaped}</Key><Key>other</Key></A>`, "Key");
+    const seen = elementText(`<A><Key>${escaped}</Key><Key>other</Key></A>`, "Key");
     if (seen !== signs.join("")) t.equal(seen, signs.join(""), `seed ${seed}, run ${run}`);
   }
-  t.equal(textOf("<Key>&unknown;</Key>", "Key"), "&unknown;");
-  t.equal(textOf("<Other/>", "Key"), "");
+  t.equal(elementText("<Key>&unknown;</Key>", "Key"), "&unknown;");
+  t.equal(elementText("<Other/>", "Key"), "");
 });
 
 t.test("a listing is accepted only whole, wherever it is cut", async (t) => {
@@ -60,9 +60,9 @@ t.test("a listing is accepted only whole, wherever it is cut", async (t) => {
     const head = chance.is(0.5) ? '<?xml version="1.0"?>\n' : "";
     const root = chance.is(0.5) ? '<ListBucketResult xmlns="http://a/b/">' : "<ListBucketResult>";
     const page = `${head}${root}<Delimiter/>${items.join("\n")}</ListBucketResult>`;
-    t.equal(listingProblem(`${page}\n`, "x/"), undefined, `seed ${seed}`);
+    t.equal(findListingProblem(`${page}\n`, "x/"), undefined, `seed ${seed}`);
     const cuts = Array.from({ length: page.length }, (_, length) => page.slice(0, length));
-    t.strictSame(cuts.filter((cut) => listingProblem(cut, "x/") === undefined), []);
+    t.strictSame(cuts.filter((cut) => findListingProblem(cut, "x/") === undefined), []);
   }
-  t.equal(listingProblem("<ListBucketResult/>", "x/"), undefined);
+  t.equal(findListingProblem("<ListBucketResult/>", "x/"), undefined);
 });

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import type { Test } from "tap";
 import { Secret } from "../../../src/base/secret.ts";
-import { type S3Options, type S3Place, S3Store } from "../../../src/objectstore/s3.ts";
+import { type S3BucketConfig, type S3Options, S3Store } from "../../../src/objectstore/s3.ts";
 import { Chance, ModelClock } from "../../model/chance.ts";
 
 export type Scripted = {
@@ -44,7 +44,9 @@ export async function serveScript(
   return { origin: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, asked };
 }
 
-type Changes = Partial<Pick<S3Options, "keys" | "log">> & { readonly place?: Partial<S3Place> };
+type Changes = Partial<Pick<S3Options, "keys" | "log">> & {
+  readonly place?: Partial<S3BucketConfig>;
+};
 
 /** A store for the bucket "b", with a clock on which backoff takes no time. */
 export async function serve(

@@ -2,11 +2,15 @@
 
 import t from "tap";
 import { TerminalError } from "../../../src/base/errors.ts";
-import { afterReconcile, type Outcome } from "../../../src/runtime/controller.ts";
+import { classifyReconcile, type ReconcileAttempt } from "../../../src/runtime/controller.ts";
 
 const failed = (error: unknown, how = {}) => ({ error, expired: false, aborted: false, ...how });
 
-const ROWS: { name: string; outcome: Outcome; want: ReturnType<typeof afterReconcile> }[] = [
+const ROWS: {
+  name: string;
+  outcome: ReconcileAttempt;
+  want: ReturnType<typeof classifyReconcile>;
+}[] = [
   {
     name: "forgets after success",
     outcome: { result: {} },
@@ -50,5 +54,6 @@ const ROWS: { name: string; outcome: Outcome; want: ReturnType<typeof afterRecon
 ];
 
 for (const { name, outcome, want } of ROWS) {
-  t.test(`afterReconcile() ${name}`, async (t) => t.strictSame(afterReconcile(outcome), want));
+  t.test(`classifyReconcile() ${name}`, async (t) =>
+    t.strictSame(classifyReconcile(outcome), want));
 }

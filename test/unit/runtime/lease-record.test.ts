@@ -1,7 +1,7 @@
 import t from "tap";
 import {
-  type LeaseView,
   mayHold,
+  type ObservedLease,
   observeLease,
   renderHeldLease,
   renderReleasedLease,
@@ -20,12 +20,12 @@ const lease = (spec: object, resourceVersion = "1") => ({
   metadata: { name: "l", namespace: "db", resourceVersion },
   spec,
 });
-const view = (more: object): LeaseView => ({
+const view = (more: object): ObservedLease => ({
   lease: lease({ ...record, ...more }),
   unchangedSince: 1000,
 });
 
-const rows: { name: string; view: LeaseView; now: number; want: boolean }[] = [
+const rows: { name: string; view: ObservedLease; now: number; want: boolean }[] = [
   { name: "what is ours", view: view({ holderIdentity: "me" }), now: 1000, want: true },
   { name: "what was given up at once", view: view({ holderIdentity: "" }), now: 1000, want: true },
   {

@@ -10,7 +10,7 @@ import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { describeError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/log.ts";
-import { seal, type SealKey, unseal } from "../../../objectstore/seal.ts";
+import { type EncryptionKey, seal, unseal } from "../../../objectstore/seal.ts";
 import { replaceFile } from "../../init/init.ts";
 import type { Account, PasswordHistory } from "./secret-login.ts";
 
@@ -91,7 +91,7 @@ export class EncryptedPasswordHistory implements PasswordHistory {
   }
 }
 
-async function deriveKey(password: string, salt: Buffer): Promise<SealKey> {
+async function deriveKey(password: string, salt: Buffer): Promise<EncryptionKey> {
   return {
     bytes: await promisify(pbkdf2)(password, salt, PBKDF2_ITERATIONS, 32, "sha256"),
     id: ENCRYPTION_LABEL,

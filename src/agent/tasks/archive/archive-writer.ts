@@ -27,12 +27,12 @@ import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
 import { bodyOf, listKeys, type ObjectStore } from "../../../objectstore/object-store.ts";
 import { getText, putRecord } from "../../../objectstore/records.ts";
-import { seal, type SealKey } from "../../../objectstore/seal.ts";
+import { type EncryptionKey, seal } from "../../../objectstore/seal.ts";
 import type { Uses } from "../../context.ts";
 
 export type ArchiveLocation = {
   readonly store: ObjectStore;
-  readonly key?: SealKey | undefined;
+  readonly key?: EncryptionKey | undefined;
   /** The prefix of this Cluster's objects in the store. */
   readonly root: string;
   readonly intervalMs: number;
