@@ -100,7 +100,7 @@ spec:
                       properties:
                         verify:
                           type: string
-                          description: "Verification before upload. Start: a server must start on the copy. Check: all tables must also pass CHECK TABLE. Default: Check."
+                          description: 'How the copy is verified before the upload. With "Start", a server must start on it. With "Check", all tables must also pass CHECK TABLE. Default: Check.'
                           default: Check
                           enum:
                             - Start
@@ -175,7 +175,7 @@ spec:
                           default: false
                         credentialsSecret:
                           type: object
-                          description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
+                          description: "Secret with the keys \"accessKey\", \"secretKey\" and optionally \"sessionToken\". Default: the ServiceAccount's cloud IAM role."
                           required:
                             - name
                           properties:
@@ -187,7 +187,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         serviceAccountName:
                           type: string
-                          description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
+                          description: "ServiceAccount of the Pods that access the bucket. Set it to use that account's cloud IAM role. Default: the agents' ServiceAccount."
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         prefix:
@@ -235,7 +235,7 @@ spec:
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                 encryptionKeySecret:
                   type: object
-                  description: 'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. A restore is impossible without it. Default: not encrypted.'
+                  description: 'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. The backup cannot be restored without this key. Default: not encrypted.'
                   required:
                     - name
                   properties:
@@ -247,7 +247,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 scheduledMember:
                   type: string
-                  description: Ignored; accepted for oracle/mysql-operator manifests.
+                  description: Ignored. It is accepted so that manifests for oracle/mysql-operator still apply.
                   maxLength: 253
             status:
               type: object
@@ -296,7 +296,7 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: The metadata.generation that it refers to.
+                        description: The metadata.generation that the condition refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -309,13 +309,13 @@ spec:
                   properties:
                     location:
                       type: string
-                      description: Path of the backup in its storage, as used by initFrom.location.
+                      description: Path of the finished backup in its storage. Use it as a new Cluster's spec.initFrom.location.path.
                 path:
                   type: string
-                  description: Path prefix of all attempts, or the path of a dump.
+                  description: The storage path that the backup Job writes to. For a physical backup, each upload attempt adds a suffix; outcome.location is the one that succeeded.
                 timeStarted:
                   type: string
-                  description: When the first attempt started.
+                  description: When the backup's first Job was created.
                   format: date-time
                 timeCompleted:
                   type: string
@@ -326,7 +326,7 @@ spec:
                   description: The Pod that was backed up.
                 version:
                   type: string
-                  description: MySQL version; a restore needs this or a newer one.
+                  description: MySQL version of the backed-up server. A restore needs this version or a newer one.
                 gtidExecuted:
                   type: string
                   description: The backup's GTID set; absent if too long.
@@ -335,9 +335,9 @@ spec:
                   description: Size of the data, such as 12.3 GiB.
                 storedSize:
                   type: string
-                  description: Size in the storage.
+                  description: Size of the backup as stored.
                 sha256:
                   type: string
-                  description: Checksum of a stored dump, verified by a Restore.
+                  description: SHA-256 checksum of a stored dump. A Restore verifies it.
               default:
                 observedGeneration: -1

@@ -37,7 +37,7 @@ spec:
         - name: Verified
           type: date
           jsonPath: .status.lastVerified
-          description: Age of the last passed restore test.
+          description: Time since the last successful restore test.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -75,18 +75,18 @@ spec:
                   maxLength: 256
                 timeZone:
                   type: string
-                  description: "IANA time zone of schedule and drill. Default: UTC."
+                  description: 'IANA time zone for the fields "schedule" and "drill". Default: UTC.'
                   default: UTC
                   minLength: 1
                   maxLength: 64
                   pattern: ^[A-Za-z0-9_+/-]+$
                 suspend:
                   type: boolean
-                  description: "Stops new work from starting. Default: false."
+                  description: "Stops new backups and restore tests from starting. Default: false."
                   default: false
                 startingDeadlineSeconds:
                   type: integer
-                  description: "A backup that cannot start within this many seconds is skipped. Default: one late backup replaces all missed ones."
+                  description: "A backup that cannot start within this many seconds is skipped. Default: no deadline; after several missed backups, only one is taken."
                   format: int64
                   minimum: 10
                 backupTemplate:
@@ -124,7 +124,7 @@ spec:
                           properties:
                             verify:
                               type: string
-                              description: "Verification before upload. Start: a server must start on the copy. Check: all tables must also pass CHECK TABLE. Default: Check."
+                              description: 'How the copy is verified before the upload. With "Start", a server must start on it. With "Check", all tables must also pass CHECK TABLE. Default: Check.'
                               default: Check
                               enum:
                                 - Start
@@ -199,7 +199,7 @@ spec:
                               default: false
                             credentialsSecret:
                               type: object
-                              description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
+                              description: "Secret with the keys \"accessKey\", \"secretKey\" and optionally \"sessionToken\". Default: the ServiceAccount's cloud IAM role."
                               required:
                                 - name
                               properties:
@@ -211,7 +211,7 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             serviceAccountName:
                               type: string
-                              description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
+                              description: "ServiceAccount of the Pods that access the bucket. Set it to use that account's cloud IAM role. Default: the agents' ServiceAccount."
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             prefix:
@@ -259,7 +259,7 @@ spec:
                               pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                     encryptionKeySecret:
                       type: object
-                      description: 'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. A restore is impossible without it. Default: not encrypted.'
+                      description: 'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. The backup cannot be restored without this key. Default: not encrypted.'
                       required:
                         - name
                       properties:
@@ -271,15 +271,15 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     scheduledMember:
                       type: string
-                      description: Ignored; accepted for oracle/mysql-operator manifests.
+                      description: Ignored. It is accepted so that manifests for oracle/mysql-operator still apply.
                       maxLength: 253
                 retention:
                   type: object
-                  description: "Which Backups to keep; the others are deleted with their data. Backups from before a Restore, a recovery plan or the Cluster's re-creation stay for 30 days. Default: all."
+                  description: "Which Backups to keep; the others are deleted with their data. Backups from before a Restore, a recovery plan or the Cluster's re-creation stay for 30 days. Default: keep all."
                   properties:
                     keepLast:
                       type: integer
-                      description: "Number of complete scheduled backups to keep regardless of age. Extra backups for the archive are not counted. Default: 1."
+                      description: "Number of complete scheduled backups to keep regardless of age. Backups taken outside the schedule for the binary log archive are not counted. Default: 1."
                       default: 1
                       format: int64
                       minimum: 1
@@ -293,7 +293,7 @@ spec:
                   nullable: true
                 drill:
                   type: string
-                  description: "Schedule of restore tests, in the same syntax. With an archive, tests replay it and alternate between the newest and oldest backup of the recovery window. Default: never."
+                  description: 'When to run restore tests, in the same syntax as "schedule". If the Cluster archives binary logs, the tests replay them, and alternate between the newest and the oldest backup of the recovery window. Default: never.'
                   minLength: 1
                   maxLength: 256
             status:
@@ -343,7 +343,7 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: The metadata.generation that it refers to.
+                        description: The metadata.generation that the condition refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -370,12 +370,12 @@ spec:
                   format: date-time
                 lastVerifiedFrom:
                   type: string
-                  description: Which backup the last passed test used; the next test uses the other.
+                  description: Whether the last successful restore test used the newest or the oldest backup. The tests alternate.
                   enum:
                     - Newest
                     - Oldest
                 outOfTurnFor:
                   type: string
-                  description: The epoch in which an extra Backup was taken for the archive. No other is taken until Archiving is True or the epoch changes.
+                  description: Set after an unscheduled Backup was taken because the binary log archive had none. The value is the ID of the Cluster's transaction history (epoch). No further such Backup is taken until that ID changes or the Cluster's condition Archiving is True.
               default:
                 observedGeneration: -1

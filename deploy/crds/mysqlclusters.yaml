@@ -131,7 +131,7 @@ spec:
                   pattern: ^[0-9]+\.[0-9]+(\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$
                 repository:
                   type: string
-                  description: "Repository of the server image REPOSITORY:VERSION. It may have a port and a digest, but no tag. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql; a Cluster that already runs Oracle's community-server keeps it."
+                  description: "Repository of the server image REPOSITORY:VERSION. It may have a port and a digest, but no tag. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql; a Cluster that already runs Oracle's community-server image keeps that repository."
                   minLength: 1
                   maxLength: 255
                   pattern: ^([A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?(:[0-9]+)?\/)?[a-z0-9]+([._-]+[a-z0-9]+)*(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*(@sha256:[0-9a-f]{64})?$
@@ -165,7 +165,7 @@ spec:
                   maximum: 9
                 baseServerId:
                   type: integer
-                  description: "server_id of the first member, 1 to 4294967286; the others count up. Clusters that replicate from each other need disjoint ranges. Immutable. Default: 1000."
+                  description: "server_id of the first member, 1 to 4294967286; each further member adds its ordinal. Clusters that replicate from each other need disjoint ranges. Immutable. Default: 1000."
                   default: 1000
                   x-kubernetes-validations:
                     - rule: self == oldSelf
@@ -212,11 +212,11 @@ spec:
                   properties:
                     apiVersion:
                       type: string
-                      description: Ignored; accepted for copied manifests.
+                      description: Ignored. It is accepted so that a PersistentVolumeClaim manifest can be pasted here.
                       maxLength: 64
                     kind:
                       type: string
-                      description: Ignored; accepted for copied manifests.
+                      description: Ignored. It is accepted so that a PersistentVolumeClaim manifest can be pasted here.
                       maxLength: 64
                     metadata:
                       type: object
@@ -253,7 +253,7 @@ spec:
                           nullable: true
                     spec:
                       type: object
-                      description: As the spec of a PersistentVolumeClaim.
+                      description: The same fields as in the spec of a PersistentVolumeClaim.
                       x-kubernetes-validations:
                         - rule: has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
                           message: storageClassName of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
@@ -297,7 +297,7 @@ spec:
                           properties:
                             requests:
                               type: object
-                              description: "Must have the key storage: the size of each volume."
+                              description: Requested resources. The entry "storage" is required and sets the size of each volume.
                               maxProperties: 4
                               additionalProperties:
                                 x-kubernetes-int-or-string: true
@@ -308,7 +308,7 @@ spec:
                                   - type: string
                             limits:
                               type: object
-                              description: Upper limits, if the class needs them.
+                              description: Resource limits, if the StorageClass needs them.
                               maxProperties: 4
                               additionalProperties:
                                 x-kubernetes-int-or-string: true
@@ -320,7 +320,7 @@ spec:
                               nullable: true
                         storageClassName:
                           type: string
-                          description: "Class of the volume. Default: the cluster's default class; empty: no class."
+                          description: "StorageClass of the volume. An empty string means no class. Default: the Kubernetes cluster's default class."
                           maxLength: 253
                         volumeMode:
                           type: string
@@ -339,17 +339,17 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                 backupVolumeClaimTemplate:
                   type: object
-                  description: "Staging space for backups, mounted into the agent; kept for old manifests. Default: none."
+                  description: "A volume for temporary backup files, mounted into the agent container. It is supported so that old manifests still apply. Default: none."
                   required:
                     - spec
                   properties:
                     apiVersion:
                       type: string
-                      description: Ignored; accepted for copied manifests.
+                      description: Ignored. It is accepted so that a PersistentVolumeClaim manifest can be pasted here.
                       maxLength: 64
                     kind:
                       type: string
-                      description: Ignored; accepted for copied manifests.
+                      description: Ignored. It is accepted so that a PersistentVolumeClaim manifest can be pasted here.
                       maxLength: 64
                     metadata:
                       type: object
@@ -386,7 +386,7 @@ spec:
                           nullable: true
                     spec:
                       type: object
-                      description: As the spec of a PersistentVolumeClaim.
+                      description: The same fields as in the spec of a PersistentVolumeClaim.
                       x-kubernetes-validations:
                         - rule: has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
                           message: storageClassName of an existing volume cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
@@ -430,7 +430,7 @@ spec:
                           properties:
                             requests:
                               type: object
-                              description: "Must have the key storage: the size of each volume."
+                              description: Requested resources. The entry "storage" is required and sets the size of each volume.
                               maxProperties: 4
                               additionalProperties:
                                 x-kubernetes-int-or-string: true
@@ -441,7 +441,7 @@ spec:
                                   - type: string
                             limits:
                               type: object
-                              description: Upper limits, if the class needs them.
+                              description: Resource limits, if the StorageClass needs them.
                               maxProperties: 4
                               additionalProperties:
                                 x-kubernetes-int-or-string: true
@@ -453,7 +453,7 @@ spec:
                               nullable: true
                         storageClassName:
                           type: string
-                          description: "Class of the volume. Default: the cluster's default class; empty: no class."
+                          description: "StorageClass of the volume. An empty string means no class. Default: the Kubernetes cluster's default class."
                           maxLength: 253
                         volumeMode:
                           type: string
@@ -484,7 +484,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 config:
                   type: object
-                  description: "ConfigMap whose entry my.cnf overrides the operator's defaults, but not the settings it enforces. The condition Applied lists ignored lines. A change causes a rolling restart. Default: none."
+                  description: "ConfigMap with a \"my.cnf\" entry. That file overrides the operator's defaults, but not the settings that the operator enforces. The condition Applied lists ignored lines. A change causes a rolling restart. Default: none."
                   required:
                     - name
                   properties:
@@ -562,7 +562,7 @@ spec:
                     properties:
                       key:
                         type: string
-                        description: Taint key; empty with operator Exists means every taint.
+                        description: Taint key. An empty key with the operator "Exists" matches every taint.
                         maxLength: 316
                       operator:
                         type: string
@@ -574,7 +574,7 @@ spec:
                           - Gt
                       value:
                         type: string
-                        description: Taint value; none with operator Exists.
+                        description: Taint value. Omit it with the operator "Exists".
                         maxLength: 63
                       effect:
                         type: string
@@ -595,7 +595,7 @@ spec:
                   properties:
                     server:
                       type: object
-                      description: "Resources of mysqld. Default: requests of 100m CPU and 640Mi memory, no limits. With a lower memory limit, even an idle server is OOM-killed."
+                      description: "Resources of mysqld. Default: requests of 100m CPU and 640Mi memory, no limits. With a memory limit below 640Mi, even an idle server is OOM-killed."
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
                           message: a request is larger than its limit; lower the request or raise the limit
@@ -684,7 +684,7 @@ spec:
                   description: "Whether all members accept writes. Conflicting transactions on different members fail at commit, and a Service cannot route clients to avoid that. Immutable. Default: false."
                 mysqld:
                   type: object
-                  description: 'Server variables that override config: each a number or one line of text. Quote words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. A change causes a rolling restart. Default: none.'
+                  description: 'MySQL server variables, which override the my.cnf in spec.config. Each value is a number or one line of text. Quote words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. A change causes a rolling restart. Default: none.'
                   x-kubernetes-validations:
                     - rule: self.all(k, k.matches('^[a-z][a-z0-9_]*([.][a-z0-9_]+)?$'))
                       message: a variable name is not in the form that SHOW VARIABLES prints; use lower case, digits and underscores, such as max_connections
@@ -709,7 +709,7 @@ spec:
                   properties:
                     labels:
                       type: object
-                      description: Extra Pod labels. Keys of the operator and Kubernetes are reserved.
+                      description: Extra Pod labels. Keys that the operator or Kubernetes uses are rejected.
                       x-kubernetes-validations:
                         - rule: self.all(k, !(k.startsWith('v1alpha1.mysql.oracle.com/') || k.startsWith('mysql.oracle.com/') || k.startsWith('app.kubernetes.io/') || k.startsWith('apps.kubernetes.io/') || k.startsWith('statefulset.kubernetes.io/') || k.startsWith('controller-revision-hash') || k.startsWith('pod-template-hash')))
                           message: one label key is reserved for the operator or Kubernetes; use a key with a prefix of your own
@@ -721,7 +721,7 @@ spec:
                       nullable: true
                     annotations:
                       type: object
-                      description: Extra Pod annotations. The same keys are reserved.
+                      description: Extra Pod annotations. Keys that the operator or Kubernetes uses are rejected.
                       x-kubernetes-validations:
                         - rule: self.all(k, !(k.startsWith('v1alpha1.mysql.oracle.com/') || k.startsWith('mysql.oracle.com/') || k.startsWith('app.kubernetes.io/') || k.startsWith('apps.kubernetes.io/') || k.startsWith('statefulset.kubernetes.io/') || k.startsWith('controller-revision-hash') || k.startsWith('pod-template-hash')))
                           message: one annotation key is reserved for the operator or Kubernetes; use a key with a prefix of your own
@@ -780,7 +780,7 @@ spec:
                   maximum: 3600
                 ipAllowlist:
                   type: array
-                  description: "Addresses or CIDR blocks that may connect to the members; include your monitoring. Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Needs NetworkPolicy enforcement. Default: all."
+                  description: "Addresses or CIDR blocks that may connect to the members; include your monitoring. Pods labelled mysql.oracle.com/client-of: NAME are also allowed. Works only if the network plugin enforces NetworkPolicies. Default: all."
                   maxItems: 64
                   items:
                     type: string
@@ -797,7 +797,7 @@ spec:
                   properties:
                     primary:
                       type: object
-                      description: "The Service NAME-primary: always the member that accepts writes."
+                      description: The Service NAME-primary, which routes to the member that accepts writes.
                       default: {}
                       properties:
                         type:
@@ -810,7 +810,7 @@ spec:
                             - LoadBalancer
                         annotations:
                           type: object
-                          description: Added to the Service, for example for a cloud's load balancer.
+                          description: Annotations for the Service, for example to configure a cloud load balancer.
                           maxProperties: 32
                           additionalProperties:
                             type: string
@@ -827,13 +827,13 @@ spec:
                           x-kubernetes-list-type: atomic
                         externalTrafficPolicy:
                           type: string
-                          description: "For NodePort and LoadBalancer. Local preserves the client's address, which ipAllowlist needs, but only the nodes that run a selected member answer. Default: Cluster."
+                          description: "Applies to NodePort and LoadBalancer Services. \"Local\" preserves the client's address, which ipAllowlist needs. With \"Local\", only nodes that run one of the Service's Pods answer. Default: Cluster."
                           enum:
                             - Cluster
                             - Local
                     replicas:
                       type: object
-                      description: "The Service NAME-replicas: the ONLINE secondaries."
+                      description: The Service NAME-replicas, which routes to the ONLINE secondaries.
                       default: {}
                       properties:
                         type:
@@ -846,7 +846,7 @@ spec:
                             - LoadBalancer
                         annotations:
                           type: object
-                          description: Added to the Service, for example for a cloud's load balancer.
+                          description: Annotations for the Service, for example to configure a cloud load balancer.
                           maxProperties: 32
                           additionalProperties:
                             type: string
@@ -863,7 +863,7 @@ spec:
                           x-kubernetes-list-type: atomic
                         externalTrafficPolicy:
                           type: string
-                          description: "For NodePort and LoadBalancer. Local preserves the client's address, which ipAllowlist needs, but only the nodes that run a selected member answer. Default: Cluster."
+                          description: "Applies to NodePort and LoadBalancer Services. \"Local\" preserves the client's address, which ipAllowlist needs. With \"Local\", only nodes that run one of the Service's Pods answer. Default: Cluster."
                           enum:
                             - Cluster
                             - Local
@@ -874,14 +874,14 @@ spec:
                   properties:
                     completeOutage:
                       type: string
-                      description: "How to recover when all members are out of the group. Automatic: once all are up, the most up-to-date one reboots the group, unless that could lose a transaction. Manual, or if it could: approve the plan in status.plans. Default: Automatic."
+                      description: 'How to recover when all members are out of the group. With "Automatic", the most up-to-date member reboots the group once all members are up. If that could lose a transaction, the plan in status.plans must be approved first. With "Manual", a reboot after an outage always needs that approval. Default: Automatic.'
                       default: Automatic
                       enum:
                         - Automatic
                         - Manual
                     diverged:
                       type: string
-                      description: "How to handle a member with errant transactions. Report: fence it until an administrator decides. Reclone: save those transactions on its volume, then clone it from the group. Default: Report."
+                      description: "How to handle a member with errant transactions. \"Report\" fences the member until an administrator decides. \"Reclone\" saves those transactions on the member's volume, then clones the member from the group. Default: Report."
                       default: Report
                       enum:
                         - Report
@@ -893,7 +893,7 @@ spec:
                   properties:
                     expelTimeoutSeconds:
                       type: integer
-                      description: "Seconds before an unreachable member is expelled; until then it blocks writes. Any value above 0 makes failover take 20 s or more, because MySQL checks suspicions every 15 s. Raise it only if networks or disks often stall; expelled members rejoin automatically. Default: 0."
+                      description: "Seconds before an unreachable member is expelled; until then it blocks writes. Any value above 0 makes failover take 20 s or more, because MySQL checks suspected members only every 15 s. Raise it only if networks or disks often stall; expelled members rejoin automatically. Default: 0."
                       default: 0
                       format: int64
                       minimum: 0
@@ -917,7 +917,7 @@ spec:
                         - BEFORE_AND_AFTER
                     autoRejoinTries:
                       type: integer
-                      description: "Number of MySQL's own auto-rejoin attempts, five minutes apart. Each can delay the agent, which otherwise rejoins an expelled member immediately, by a minute. Default: 0."
+                      description: "Number of MySQL's own auto-rejoin attempts, five minutes apart. With 0, the agent rejoins an expelled member immediately. Each attempt by MySQL can delay the agent by a minute. Default: 0."
                       default: 0
                       format: int64
                       minimum: 0
@@ -938,7 +938,7 @@ spec:
                       minimum: 134217728
                 deletionPolicy:
                   type: string
-                  description: "What happens to the data volumes when the Cluster is deleted. A new Cluster of the same name finds retained volumes. Default: Retain."
+                  description: "What happens to the data volumes when the Cluster is deleted. A new Cluster of the same name reuses the retained volumes. Default: Retain."
                   default: Retain
                   enum:
                     - Retain
@@ -949,18 +949,18 @@ spec:
                   default: false
                 stopped:
                   type: boolean
-                  description: "Stops all members, the first one last, and keeps volumes, Services and Secrets. Unset it to restart the group. Default: false."
+                  description: "Stops all members, from the highest ordinal down. Volumes, Services and Secrets are kept. Unset this field to restart the group. Default: false."
                   default: false
                 initFrom:
                   type: object
-                  description: "Initial data of a new Cluster, which keeps its own passwords and settings. It can be changed until the data is restored, and removed at any time. A Cluster recreated with the same value reuses its retained volumes. Default: no data."
+                  description: "The backup that a new Cluster starts from. The Cluster uses its own passwords and settings, not those in the backup. This field can be changed until the data is restored, and removed at any time. A Cluster that is recreated with the same value reuses its retained volumes. Default: no data."
                   x-kubernetes-validations:
                     - rule: "[has(self.backup), has(self.location), has(self.clone)].filter(x, x).size() == 1"
                       message: exactly one data source is required; set either backup or location
                   properties:
                     backup:
                       type: object
-                      description: The Backup to restore; it may still be running.
+                      description: The Backup to restore. If it is still running, the Cluster waits for it.
                       required:
                         - name
                       properties:
@@ -1019,7 +1019,7 @@ spec:
                                   default: false
                                 credentialsSecret:
                                   type: object
-                                  description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
+                                  description: "Secret with the keys \"accessKey\", \"secretKey\" and optionally \"sessionToken\". Default: the ServiceAccount's cloud IAM role."
                                   required:
                                     - name
                                   properties:
@@ -1031,7 +1031,7 @@ spec:
                                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                                 serviceAccountName:
                                   type: string
-                                  description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
+                                  description: "ServiceAccount of the Pods that access the bucket. Set it to use that account's cloud IAM role. Default: the agents' ServiceAccount."
                                   maxLength: 253
                                   pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                                 prefix:
@@ -1079,7 +1079,7 @@ spec:
                                   pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                         path:
                           type: string
-                          description: "The backup's path: status.outcome.location of its Backup."
+                          description: The backup's path in the storage, as shown in the Backup's status.outcome.location.
                           maxLength: 512
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$
                         encryptionKeySecret:
@@ -1106,20 +1106,20 @@ spec:
                       properties:
                         time:
                           type: string
-                          description: The last time to restore, such as 2026-01-02T03:04:05Z.
+                          description: Restore the data as it was at this time, such as 2026-01-02T03:04:05Z.
                           maxLength: 40
                           pattern: ^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$
                         gtid:
                           type: string
-                          description: "Stop before this transaction: UUID:5 or UUID:tag:5."
+                          description: Stop the replay just before the transaction with this GTID, such as UUID:5 or UUID:tag:5.
                           maxLength: 96
                           pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$
                         latest:
                           type: boolean
-                          description: Replay the entire archive.
+                          description: Replay all archived binary logs.
                         encryptionKeySecret:
                           type: object
-                          description: "Secret with the archive's key, if it differs from the backup's. Every entry is tried. Default for a Restore: the Secret in spec.archive."
+                          description: "Secret for decrypting the archived binary logs, if their encryption key differs from the backup's. Each value in the Secret is tried as an encryption key. Default for a Restore: the Secret in the Cluster's spec.archive."
                           required:
                             - name
                           properties:
@@ -1191,7 +1191,7 @@ spec:
                               default: false
                             credentialsSecret:
                               type: object
-                              description: "Secret with accessKey, secretKey and optionally sessionToken. Default: the ServiceAccount's cloud IAM role."
+                              description: "Secret with the keys \"accessKey\", \"secretKey\" and optionally \"sessionToken\". Default: the ServiceAccount's cloud IAM role."
                               required:
                                 - name
                               properties:
@@ -1203,7 +1203,7 @@ spec:
                                   pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             serviceAccountName:
                               type: string
-                              description: "ServiceAccount of the Pods that use the storage, for its IAM role. Default: the agents' ServiceAccount."
+                              description: "ServiceAccount of the Pods that access the bucket. Set it to use that account's cloud IAM role. Default: the agents' ServiceAccount."
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             prefix:
@@ -1263,7 +1263,7 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     intervalSeconds:
                       type: integer
-                      description: "Seconds between uploads, which bounds the writes not yet archived. Default: 10."
+                      description: "Seconds between uploads of binary logs. Writes since the last upload cannot be restored. Default: 10."
                       default: 10
                       format: int64
                       minimum: 1
@@ -1302,7 +1302,7 @@ spec:
                   format: int64
                 membersSummary:
                   type: string
-                  description: onlineMembers/members, for the MEMBERS column.
+                  description: ONLINE and desired members, such as "2/3", for the MEMBERS column of kubectl get.
                 primary:
                   type: string
                   description: Pod that accepts writes; several are separated by commas.
@@ -1314,7 +1314,7 @@ spec:
                   description: The desired server image.
                 labelSelector:
                   type: string
-                  description: Selects the Pods; for the scale subresource.
+                  description: Label selector of the members' Pods, for the scale subresource.
                 bootstrap:
                   type: object
                   description: Record of the group's creation, written once by the first member's agent.
@@ -1324,10 +1324,10 @@ spec:
                       description: Pod that created the group, or is about to.
                     serverUuid:
                       type: string
-                      description: server_uuid of that instance.
+                      description: server_uuid of the instance that created the group.
                     intentAt:
                       type: string
-                      description: When that instance announced the bootstrap.
+                      description: When the instance recorded that it was about to create the group.
                       format: date-time
                     groupName:
                       type: string
@@ -1338,7 +1338,7 @@ spec:
                       format: date-time
                     restore:
                       type: object
-                      description: The Restore that supplied this group's data. Setting it retires the previous group.
+                      description: The Restore that supplied this group's data. Once it is set, members no longer start on their previous data.
                       required:
                         - uid
                         - previousData
@@ -1354,7 +1354,7 @@ spec:
                             - Delete
                         endedGroup:
                           type: string
-                          description: Name of the group that the Restore replaced.
+                          description: Name (UUID) of the replication group that ran before the Restore.
                 recovery:
                   type: object
                   description: The most recently started recovery plan, written by the agent that executes it.
@@ -1371,15 +1371,15 @@ spec:
                       description: The Pod whose agent executes the plan.
                     at:
                       type: string
-                      description: When execution started.
+                      description: When the agent started to execute the plan.
                       format: date-time
                     completedAt:
                       type: string
-                      description: When execution finished. A plan runs only once.
+                      description: When the agent finished the plan. A plan runs only once.
                       format: date-time
                     restarts:
                       type: array
-                      description: Past reboots, oldest first. Used to detect returning members that hold discarded transactions.
+                      description: Past reboots of the group, oldest first. They are used to detect returning members that hold discarded transactions.
                       maxItems: 32
                       items:
                         type: object
@@ -1396,13 +1396,13 @@ spec:
                             format: date-time
                           serverUuid:
                             type: string
-                            description: server_uuid of the seed.
+                            description: server_uuid of the seed, the member that the group was rebooted from.
                           gtids:
                             type: string
-                            description: The seed's GTID set.
+                            description: GTID set of the member that the group was rebooted from.
                           without:
                             type: array
-                            description: server_uuids of the excluded members, whose extra transactions were given up.
+                            description: server_uuids of the members left out of the reboot. Transactions that only they had are lost to the group.
                             maxItems: 32
                             items:
                               type: string
@@ -1417,24 +1417,24 @@ spec:
                   properties:
                     epoch:
                       type: string
-                      description: The transaction history that the window covers. A Restore or an approved recovery plan starts a new epoch.
+                      description: ID of the transaction history that the recovery window belongs to. A Restore or an approved recovery plan starts a new history.
                     earliest:
                       type: string
-                      description: Time of the oldest backup from which the archive is unbroken; absent if there is none.
+                      description: "The earliest restorable time: that of the oldest backup after which the archived binary logs have no gap. Absent if there is no such backup."
                       format: date-time
                     latest:
                       type: string
-                      description: Time of the archive's newest checkpoint; updated about once a minute.
+                      description: The time up to which binary logs are archived. Updated about once a minute.
                       format: date-time
                 restoredTo:
                   type: object
-                  description: The point that the restore reached, as read back from the restored server.
+                  description: The point in time that the restore reached, as read from the restored server.
                   required:
                     - time
                   properties:
                     time:
                       type: string
-                      description: "The data includes every write acknowledged up to this time. For a backup by an earlier release restored without until: the end of the copy, whose last seconds may be missing."
+                      description: "The restored data includes every write acknowledged up to this time. Exception: if an earlier operator release took the backup and no binary logs were replayed, the last few seconds may be missing."
                       format: date-time
                     gtidExecuted:
                       type: string
@@ -1457,7 +1457,7 @@ spec:
                         description: Identifies this plan for approval.
                       action:
                         type: string
-                        description: "The proposed action: RestartGroup, reboot the group from the seed's data; Reclone, save the member's errant transactions on its volume, then clone it from the group."
+                        description: "The proposed action: RestartGroup, reboot the group from the data of one member (the seed); Reclone, save the member's errant transactions on its volume, then clone it from the group."
                         enum:
                           - RestartGroup
                           - Reclone
@@ -1480,7 +1480,7 @@ spec:
                               description: Name of the Pod.
                             fate:
                               type: string
-                              description: "Effect on the member: Seed, its data becomes the group's; if it cannot apply transactions it received, they are dropped after its logs are saved on its volume; Rejoin, the seed has all its transactions, so it rejoins automatically; Diverges, it has transactions that the group will lack, so it stays out with its data intact; Reclone, its errant transactions are saved to a file on its volume, then discarded; Differs, it has the group's transactions but different rows; all its logs are saved on its volume first; Absent, it is unreachable and may hold acknowledged transactions that no other member has."
+                              description: "Effect on the member: Seed, the group restarts from this member's data; received transactions that it cannot apply are dropped, after its logs are saved on its volume; Rejoin, the member rejoins automatically, because the seed member has all of its transactions; Diverges, the member has transactions that the group will lack, so it stays out of the group and keeps its data; Reclone, the member's errant transactions are saved to a file on its volume, then discarded; Differs, the member has the group's transactions but different rows; its logs are saved on its volume before it is cloned again; Absent, the member is unreachable and may hold acknowledged transactions that no other member has."
                               enum:
                                 - Seed
                                 - Rejoin
@@ -1493,10 +1493,10 @@ spec:
                               description: The member's GTID set; absent if it is unreachable.
                             beyond:
                               type: string
-                              description: Its transactions that the group would lack.
+                              description: The member's transactions that the group would lack after the plan.
                             stopped:
                               type: boolean
-                              description: "For an Absent member: whether its mysqld is known to have stopped. The plan waits for that."
+                              description: "For a member whose fate is Absent: whether its mysqld is known to have stopped. The plan does not run before then."
                         x-kubernetes-list-type: atomic
                   x-kubernetes-list-type: atomic
                 instances:
@@ -1545,7 +1545,7 @@ spec:
                         format: date-time
                       message:
                         type: string
-                        description: The instance's current activity or blocking reason.
+                        description: What the instance is doing, or why it is blocked.
                       waiting:
                         type: string
                         description: Why the instance is blocked; absent if it is not.
@@ -1573,7 +1573,7 @@ spec:
                           - IncompatibleServer
                       stopped:
                         type: string
-                        description: Evidence that an unreachable mysqld has stopped, which lets a recovery plan exclude it.
+                        description: How the operator knows that this unreachable mysqld has stopped. A recovery plan can leave the member out only if this is set.
                       restarts:
                         type: integer
                         description: Restarts of mysqld within the Pod.
@@ -1593,14 +1593,14 @@ spec:
                     properties:
                       reason:
                         type: string
-                        description: One of the reasons of the conditions.
+                        description: Machine-readable cause; the conditions use the same reasons.
                       message:
                         type: string
                         description: The affected members, the cause and the remedy.
                   x-kubernetes-list-type: atomic
                 stopped:
                   type: string
-                  description: When spec.stopped took full effect; cleared once all members are ONLINE again.
+                  description: When all members had stopped because of spec.stopped. Cleared once all members are ONLINE again.
                   format: date-time
                 trial:
                   type: object
@@ -1614,7 +1614,7 @@ spec:
                       description: Hash of the Pod spec, operator settings and my.cnf being checked.
                     state:
                       type: string
-                      description: The rolling restart starts after Passed.
+                      description: State of the check. The rolling restart starts once it is "Passed".
                       enum:
                         - Running
                         - Passed
@@ -1690,7 +1690,7 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: The metadata.generation that it refers to.
+                        description: The metadata.generation that the condition refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

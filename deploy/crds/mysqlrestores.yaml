@@ -56,7 +56,7 @@ spec:
               type: object
             spec:
               type: object
-              description: What to restore, and where. Databases in a dump replace those of the same name.
+              description: What to restore, and where. A dump replaces existing databases of the same name.
               x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: a Restore's spec is immutable; revert the change, or create another Restore
@@ -100,20 +100,20 @@ spec:
                   properties:
                     time:
                       type: string
-                      description: The last time to restore, such as 2026-01-02T03:04:05Z.
+                      description: Restore the data as it was at this time, such as 2026-01-02T03:04:05Z.
                       maxLength: 40
                       pattern: ^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$
                     gtid:
                       type: string
-                      description: "Stop before this transaction: UUID:5 or UUID:tag:5."
+                      description: Stop the replay just before the transaction with this GTID, such as UUID:5 or UUID:tag:5.
                       maxLength: 96
                       pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}(:[a-zA-Z_][a-zA-Z0-9_]{0,31})?:[1-9][0-9]*$
                     latest:
                       type: boolean
-                      description: Replay the entire archive.
+                      description: Replay all archived binary logs.
                     encryptionKeySecret:
                       type: object
-                      description: "Secret with the archive's key, if it differs from the backup's. Every entry is tried. Default for a Restore: the Secret in spec.archive."
+                      description: "Secret for decrypting the archived binary logs, if their encryption key differs from the backup's. Each value in the Secret is tried as an encryption key. Default for a Restore: the Secret in the Cluster's spec.archive."
                       required:
                         - name
                       properties:
@@ -126,14 +126,14 @@ spec:
                   nullable: true
                 previousData:
                   type: string
-                  description: "For a physical backup: whether the members' volumes keep the previous data. Delete removes it once a server has run on the restored data. If the first member's volume cannot hold both, it is deleted there earlier, after the backup, settings and until are checked. Default: Keep."
+                  description: "For a physical backup: whether the members' volumes keep the previous data. \"Delete\" removes the previous data once a server has run on the restored data. If the first member's volume is too small for both copies, \"Delete\" frees it before the download. The backup, the server settings and the recovery target are checked first. Default: Keep."
                   default: Keep
                   enum:
                     - Keep
                     - Delete
                 scheduledMember:
                   type: string
-                  description: Written by oracle/mysql-operator. A Restore that has it is not run.
+                  description: Do not set this field. oracle/mysql-operator sets it on the Restores that it starts, so a Restore with this field is refused.
                   maxLength: 253
             status:
               type: object
@@ -182,7 +182,7 @@ spec:
                         format: date-time
                       observedGeneration:
                         type: integer
-                        description: The metadata.generation that it refers to.
+                        description: The metadata.generation that the condition refers to.
                         format: int64
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -197,13 +197,13 @@ spec:
                   format: date-time
                 restoredTo:
                   type: object
-                  description: The point that the restore reached, as read back from the restored server.
+                  description: The point in time that the restore reached, as read from the restored server.
                   required:
                     - time
                   properties:
                     time:
                       type: string
-                      description: "The data includes every write acknowledged up to this time. For a backup by an earlier release restored without until: the end of the copy, whose last seconds may be missing."
+                      description: "The restored data includes every write acknowledged up to this time. Exception: if an earlier operator release took the backup and no binary logs were replayed, the last few seconds may be missing."
                       format: date-time
                     gtidExecuted:
                       type: string
