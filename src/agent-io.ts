@@ -13,11 +13,11 @@ import {
   agentDirectoryOf,
   BUILT_IN_SETTINGS_FILE,
   caBundleFile,
-  readOptional,
+  readOptionalFile,
   readPassword,
   renderServerFile,
   replaceFile,
-  writeClientFile,
+  writeClientOptionFile,
   writeStartupSql,
 } from "./agent/init/init.ts";
 import { dataDirectory } from "./agent/init/scripts.ts";
@@ -29,7 +29,7 @@ import { archiveRoot } from "./api/backup/log-archive.ts";
 import { hashConfigTexts } from "./api/agent/instance-report.ts";
 import { POD_PATHS, RESTORED_FILE } from "./api/agent/pod-paths.ts";
 import { storagePrefixOf } from "./api/backup/storage-provider.ts";
-import { openStore, readSealKey } from "./backup/storage.ts";
+import { openStore, readBackupEncryptionKey } from "./backup/storage.ts";
 import type { Clock } from "./base/clock.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
@@ -62,8 +62,8 @@ export type AgentIo = {
   readonly agentAccount: Account;
   readonly rootAccount: Account;
   /**
-   * Writes the agents' password to the files that MySQL Shell and the next mysqld start read. Call
-   * it only after the local server has accepted the password.
+   * Writes the agents' password to two files: MySQL Shell's option file, and the SQL file that
+   * mysqld runs when it next starts. Call it only after the local server has accepted the password.
    */
   readonly adoptPassword: (password: Secret) => Promise<void>;
   /** Resolves to undefined if the Cluster has no metrics exporter. */
@@ -130,29 +130,30 @@ export function createAgentIo(
     agentAccount: withPersistentHistory(agentAccount, "agent"),
     rootAccount: withPersistentHistory(root, "root"),
     adoptPassword: async (password) => {
-      await writeClientFile({ runDirectory, agentDirectory, settings }, password.reveal());
+      await writeClientOptionFile({ runDirectory, agentDirectory, settings }, password.reveal());
       await writeStartupSql({ runDirectory, settings }, password.reveal());
     },
     readExporterPassword: async () => {
-      const text = await readOptional(config.exporterPasswordFile);
+      const text = await readOptionalFile(config.exporterPasswordFile);
       return text === "" ? undefined : new Secret(text);
     },
     isRunning: () => access(`${runDirectory}/mysqld.running`).then(() => true, () => false),
     countRestarts: () => readSmallFile(`${runDirectory}/restarts`).split("\n").length - 1,
     readRestored: async () => {
-      const text = await readOptional(`${volumeDirectory}/${RESTORED_FILE}`);
+      const text = await readOptionalFile(`${volumeDirectory}/${RESTORED_FILE}`);
       if (text === "") return undefined;
       return normaliseGtidSet((JSON.parse(text) as { gtidExecuted: string }).gtidExecuted);
     },
     openArchive: () => openArchive({ clock, config, identity, settings }, log),
     disk: createDiskIo(volumeDirectory),
     serverFiles: async () => ({
-      // `by` tells the operator which version of the mounted configuration this result is for.
-      // Compute this hash before reading the files below. If the configuration changes in between,
-      // the result carries the old hash, so the operator ignores it and waits for the next poll.
+      // `by` is a hash of the mounted configuration. It tells the operator which version of the
+      // configuration this result describes. Compute the hash before reading the files below. If
+      // the configuration changes in between, the result carries the old hash, so the operator
+      // ignores the result and waits for the next one.
       by: hashConfigTexts(
         await readFile(`${config.configDirectory}/${SETTINGS_FILE}`, "utf8"),
-        await readOptional(config.userConfigFile),
+        await readOptionalFile(config.userConfigFile),
       ),
       written: {
         text: await readFile(`${runDirectory}/my.cnf`, "utf8"),
@@ -161,11 +162,11 @@ export function createAgentIo(
         ),
       },
       wanted: {
-        text: (await renderServerFile(await readServerFileInputs(config, identity))).text,
+        text: (await renderServerFile(await readMyCnfInputs(config, identity))).text,
         own: renderOperatorSettings(),
       },
       user: {
-        userText: await readOptional(config.userConfigFile),
+        userText: await readOptionalFile(config.userConfigFile),
         mysqld: (await readSettings(config)).mysqld,
       },
     }),
@@ -195,7 +196,7 @@ async function openArchive(
   };
   const { clusterName: name, namespace } = identity;
   return {
-    key: await readSealKey(storage),
+    key: await readBackupEncryptionKey(storage),
     store: openStore(storage, ARCHIVE_RETRY_TIMEOUT_MS),
     root: archiveRoot(storagePrefixOf(archive.storageProvider), { name, namespace, uid }),
     intervalMs: archive.intervalSeconds * 1000,
@@ -212,7 +213,7 @@ async function readCaBundle(config: AgentConfig): Promise<string> {
 }
 
 /** Reads the inputs from which the server's option files are rendered. */
-export async function readServerFileInputs(config: AgentConfig, identity: Identity) {
+export async function readMyCnfInputs(config: AgentConfig, identity: Identity) {
   return {
     ...config,
     identity,

@@ -2,7 +2,7 @@
 // an applier that fails, and the server remembers that until it applies again.
 
 import t from "tap";
-import { applyReceived } from "../../src/agent/act/apply-received.ts";
+import { applyReceivedTransactions } from "../../src/agent/act/apply-received.ts";
 import { DATA_CONFLICT_ERROR_SQL, readJoinProgress } from "../../src/mysql/replication/applier.ts";
 import { discardRelayLog } from "../../src/mysql/statements.ts";
 import { dataOf, withSession } from "./mysql-session.ts";
@@ -142,7 +142,10 @@ await t.test("a member that is to start the group again, and cannot apply what i
   t.match(rest?.gtids, /:\d+$/, "one transaction");
 
   const permit = { isStillHeld: () => true, signal: new AbortController().signal };
-  await t.rejects(withSession(member, (session) => applyReceived(session, permit)), /error 1062: /);
+  await t.rejects(
+    withSession(member, (session) => applyReceivedTransactions(session, permit)),
+    /error 1062: /,
+  );
   t.match(await conflict(stage), /^error 1062: /, "the next decision sees it");
   await member.query("SET GLOBAL group_replication_bootstrap_group = ON");
   await t.rejects(member.query("START GROUP_REPLICATION"), "it is tried in every group");

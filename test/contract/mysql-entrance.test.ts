@@ -4,7 +4,7 @@
 import t from "tap";
 import { query } from "../../fixtures/mysqld/client.ts";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { ServerGuard } from "../../src/agent/act/guard.ts";
+import { FencingLoop } from "../../src/agent/act/guard.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -30,7 +30,7 @@ function guard(
   const known = { acting: false, leaving: false, recorded: true, paused: false, disk: undefined };
   const check = (member: MemberFacts): MemberFacts => member;
   const stop = new AbortController();
-  const ended = new ServerGuard({
+  const ended = new FencingLoop({
     open: () => openSession({ server: { host, port }, login, ...limits, clock }),
     context: () => known,
     expulsion: { isSuspected: false, awaitsConfirmation: false, check },

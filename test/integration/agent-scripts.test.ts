@@ -7,8 +7,8 @@ import t from "tap";
 import { waitFor } from "../e2e/wait.ts";
 import {
   renderInitializeScript,
+  renderMysqldWrapperScript,
   renderOwnerFile,
-  renderServerScript,
 } from "../../src/agent/init/scripts.ts";
 import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../../src/agent/init/stop-signal.ts";
 
@@ -42,7 +42,7 @@ function place(t: Tap): { root: string; run(script: string): ReturnType<typeof s
   chmodSync(join(root, "bin/mysqld"), 0o755);
   const places = { volumeDirectory: join(root, "volume"), runDirectory: join(root, "run") };
   writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, MARK));
-  writeFileSync(join(root, "mysqld.sh"), renderServerScript(places));
+  writeFileSync(join(root, "mysqld.sh"), renderMysqldWrapperScript(places));
   return { root, run: (script) => start(root, script) };
 }
 
@@ -319,7 +319,7 @@ for (const file of ["memory.events", "memory/memory.oom_control"]) {
       runDirectory: join(root, "run"),
       cgroupDirectory: root,
     };
-    writeFileSync(join(root, "mysqld.sh"), renderServerScript(places));
+    writeFileSync(join(root, "mysqld.sh"), renderMysqldWrapperScript(places));
     writeFileSync(join(root, "ends"), `kill-9\noom-${file}\nkill-9\n0\n`);
     t.match(await run("mysqld.sh").ended, { code: 0, stderr: /it was out of memory/ });
     t.match(read(root, "run/restarts"), /^\d+ signal-9\n\d+ out-of-memory\n\d+ signal-9\n$/);

@@ -8,7 +8,7 @@ import { Secret } from "../../src/base/secret.ts";
 import { KubeClient } from "../../src/kube/client.ts";
 import type { ExecRequest, ExecResult } from "../../src/mysql/exec.ts";
 import type { AgentIo } from "../../src/agent-io.ts";
-import { type AgentOptions, API_REQUEST_TIMEOUT_MS, assemble } from "../../src/run-agent.ts";
+import { type AgentOptions, API_REQUEST_TIMEOUT_MS, assembleAgent } from "../../src/run-agent.ts";
 import { simulatedTransport } from "./api-server.ts";
 import { Process, ProcessClock } from "./clock.ts";
 import { openSimulated } from "./connection.ts";
@@ -62,7 +62,7 @@ export class AgentRun {
   since: number;
   readonly #world: World;
   readonly #home: Incarnation;
-  readonly #agent: ReturnType<typeof assemble>;
+  readonly #agent: ReturnType<typeof assembleAgent>;
   #shell: RunningShell | undefined;
 
   constructor(world: World, home: Incarnation) {
@@ -91,7 +91,7 @@ export class AgentRun {
     };
     const settings = world.multiPrimary ? SETTINGS.multi : SETTINGS.single;
     const parts = { clock, log, config: CONFIG, settings, identity, client };
-    this.#agent = assemble(parts, this.#ports());
+    this.#agent = assembleAgent(parts, this.#ports());
     this.process.deliver(() => void this.#agent.loop.run(NEVER));
   }
 

@@ -8,7 +8,7 @@ import t from "tap";
 import { systemClock, untilAborted } from "../../src/base/clock.ts";
 import { createLogger } from "../../src/base/log.ts";
 import { parseCommandLine } from "../../src/cli/config.ts";
-import { answerHealth, runOperator, runWithLeaderElection } from "../../src/run-operator.ts";
+import { answerHealthProbe, runOperator, runWithLeaderElection } from "../../src/run-operator.ts";
 import { FakeClock, settle } from "./base/fake-clock.ts";
 
 const fine = { hasLost: false, missing: [] };
@@ -40,8 +40,8 @@ const rows = [
 ];
 
 for (const { name, path, state, status, body } of rows) {
-  t.test(`answerHealth() ${name}`, async (t) => {
-    t.match(answerHealth(path, state), { status, body, contentType: "text/plain" });
+  t.test(`answerHealthProbe() ${name}`, async (t) => {
+    t.match(answerHealthProbe(path, state), { status, body, contentType: "text/plain" });
   });
 }
 

@@ -1,11 +1,13 @@
-// Runs at most one action at a time. Actions run in the background, so that observations, probes
-// and role labels stay current. After acquiring the Cluster's Lease, the actor observes and decides
-// again, and acts only if the action type is unchanged.
+// Runs the agent's actions, at most one at a time. Actions run in the background, so that
+// observations, probes and role labels stay current. The agents of a Cluster share one Lease as a
+// lock. After acquiring it, the agent observes and decides again, and runs the action only if it
+// chooses the same action type.
 //
-// Even START GROUP_REPLICATION on the local server takes the Lease. MySQL Shell resets all recovery
-// passwords whenever it adds a member, and a START at the same time would be refused for a minute.
+// Even START GROUP_REPLICATION on the local server needs the Lease. MySQL Shell resets the
+// passwords of all recovery accounts whenever it adds a member. A server that starts Group
+// Replication at that moment would fail to log in to its donor for a minute.
 //
-// The actor also tracks failures and their backoff. The actions themselves are in perform.ts.
+// This file also tracks failures and their backoff. The actions themselves are in perform.ts.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { backoffDelay } from "../../base/backoff.ts";
@@ -18,7 +20,7 @@ import { type Facts, type History, NO_HISTORY } from "../decide/facts.ts";
 import { remedyOf } from "../decide/remedy.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { AgentMetrics } from "../publish/metrics.ts";
-import { ActionError, type Permit, SwitchoverPostponed } from "./call.ts";
+import { ActionError, type ActionPermit, SwitchoverPostponed } from "./call.ts";
 
 export type ActorOptions = {
   readonly lease: LeaseLock;
@@ -29,7 +31,7 @@ export type ActorOptions = {
    */
   readonly observeAgain: (how: "withApi" | "withoutApi", signal: AbortSignal) => Promise<Facts>;
   readonly decide: (facts: Facts) => AgentAction;
-  readonly perform: (action: AgentAction, facts: Facts, permit: Permit) => Promise<void>;
+  readonly perform: (action: AgentAction, facts: Facts, permit: ActionPermit) => Promise<void>;
   /** Called after every action, to invalidate cached observations. */
   readonly ended: () => void;
   readonly metrics: AgentMetrics;
@@ -74,8 +76,8 @@ export class Actor {
   #endedAt = -Infinity;
   #isSwitchoverBlocked = false;
   /**
-   * The action of a healthy member that keeps failing, if any. It is reported as a separate
-   * warning, because the member's state remains "steady" meanwhile.
+   * The maintenance action (such as a switchover) that keeps failing, if any. The member is still
+   * reported as healthy, so the failure is reported as a separate warning.
    */
   #failingMaintenance: { readonly type: string; readonly failure: RepeatedFailure } | undefined;
 
@@ -104,14 +106,18 @@ export class Actor {
   }
 
   /**
-   * Whether an action has worked on the server since `at` (monotonic milliseconds). Time spent
-   * waiting for the API server before or after the action is excluded, as it can be long.
+   * Whether an action has been executing at any time since `at` (monotonic milliseconds). Time
+   * spent waiting for the API server before or after the action does not count, because it can be
+   * long.
    */
   ranSince(at: number): boolean {
     return this.#performing || this.#endedAt >= at;
   }
 
-  /** The type of the action that is working on the server now, if any. */
+  /**
+   * The type of the action that is executing now, if it may make the server writable. Undefined
+   * while the action still waits for the Lease.
+   */
   get performing(): string | undefined {
     return this.#performing ? this.#running?.type : undefined;
   }
@@ -180,8 +186,8 @@ export class Actor {
 
   #postpone({ message }: SwitchoverPostponed): void {
     const { clock, log } = this.#options;
-    // Add an entry for "set-primary" to `failures`. Without one, `startIfIdle` would reset the
-    // history, and with it the retry delay.
+    // Add an entry for "set-primary" to `failures`. Without the entry, `startIfIdle` would treat
+    // the switchover as new and clear the retry delay that is set below.
     const failures = { "set-primary": 0, ...this.#history.failures };
     this.#history = {
       ...this.#history,
@@ -194,9 +200,9 @@ export class Actor {
   async #underLease(action: AgentAction, signal: AbortSignal): Promise<"done" | "changed"> {
     const { lease, observeAgain } = this.#options;
     this.#leaseTriedAt = this.#options.clock.monotonic();
-    // START GROUP_REPLICATION goes ahead without the Lease if the API server is down, so that a
-    // member can still rejoin. No other agent can keep the Lease for long then, because it cannot
-    // renew it.
+    // If the API server is down, START GROUP_REPLICATION runs without the Lease, so that a member
+    // can still rejoin. A conflict with another agent's action is unlikely, because no agent can
+    // renew the Lease without the API server.
     const proceedWithoutLease = (error: unknown): "withoutLease" => {
       if (action.type === "start-group-replication" && !signal.aborted) return "withoutLease";
       throw error;
@@ -222,19 +228,19 @@ export class Actor {
   async #decideAgain(
     { type }: AgentAction,
     facts: Facts,
-    permit: Permit,
+    permit: ActionPermit,
   ): Promise<"done" | "changed"> {
     const again = this.#options.decide(facts);
     return again.type === type ? await this.#perform(again, facts, permit) : "changed";
   }
 
-  async #perform(action: AgentAction, facts: Facts, permit: Permit): Promise<"done"> {
+  async #perform(action: AgentAction, facts: Facts, permit: ActionPermit): Promise<"done"> {
     const { attempt } = this.#running ?? { attempt: 1 };
     this.#options.log.info("instance action begins", { ...action, action: action.type, attempt });
     this.#hasStarted = true;
-    // While `#performing` is true, guard.ts does not enforce super_read_only. START
-    // GROUP_REPLICATION and a healthy member's actions never make the server writable, so they
-    // leave it false.
+    // While `#performing` is true, the fencing loop (guard.ts) does not enforce super_read_only.
+    // START GROUP_REPLICATION and maintenance actions never need to turn super_read_only off, so
+    // `#performing` stays false for them.
     this.#performing = action.type !== "start-group-replication" && !isMaintenance(action);
     try {
       await this.#options.perform(action, facts, permit);
@@ -248,9 +254,9 @@ export class Actor {
   #recordFailure(action: AgentAction, error: unknown, durationMs: number): void {
     const { clock, log, metrics } = this.#options;
     const kind = error instanceof ActionError ? error.kind : "other";
-    // Count only failures of the action itself, because repeated rejoin failures escalate to a
-    // clone. A clone would not help with an unreachable API server or a primary without free
-    // connections.
+    // After several counted rejoin failures, the agent clones the member. So count only failures of
+    // the action itself. A clone would not help if the API server is unreachable or the primary has
+    // no free connections.
     const isCounted = this.#hasStarted && kind !== "unreachable";
     const failures = (this.#history.failures[action.type] ?? 0) + (isCounted ? 1 : 0);
     const retry = PERSISTENT_FAILURE_KINDS.has(kind)

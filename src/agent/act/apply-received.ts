@@ -1,14 +1,19 @@
-// Applies the relay log of a server that is in no group. That log holds only transactions that the
-// group has certified, so applying them is always safe.
+// Applies the relay log of a server that is in no group. The relay log holds only transactions that
+// the group has certified, so applying them is always safe.
 //
-// If this fails or the agent dies, the applier keeps running, since stopping it would roll back a
-// long transaction. The next attempt finds it running, and START GROUP_REPLICATION stops it.
+// If this action fails or the agent dies, the applier thread is left running, because stopping it
+// could roll back a long transaction. The next attempt continues with the running applier. A later
+// START GROUP_REPLICATION stops the applier.
 
-import { readApplierError, readBacklog, waitForExecuted } from "../../mysql/replication/applier.ts";
+import {
+  readApplierBacklog,
+  readApplierError,
+  waitForExecutedGtids,
+} from "../../mysql/replication/applier.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import { startApplier, stopApplier } from "../../mysql/statements.ts";
-import { ActionError, assertLeaseHeld, type Permit } from "./call.ts";
+import { ActionError, type ActionPermit, assertLeaseHeld } from "./call.ts";
 
 /** The action fails if the applier commits nothing for this long. */
 const STALL_TIMEOUT_SECONDS = 60;
@@ -16,10 +21,13 @@ const STALL_TIMEOUT_SECONDS = 60;
 /**
  * Applies the relay log until every received transaction is executed. @throws ActionError, SqlError
  */
-export async function applyReceived(session: Session, permit: Permit): Promise<void> {
+export async function applyReceivedTransactions(
+  session: Session,
+  permit: ActionPermit,
+): Promise<void> {
   assertLeaseHeld(permit);
   await startApplier(session);
-  let backlog = await readBacklog(session);
+  let backlog = await readApplierBacklog(session);
   let idleSeconds = 0;
   while (backlog.gtids !== "") {
     if (!backlog.isApplying || idleSeconds >= STALL_TIMEOUT_SECONDS) {
@@ -30,9 +38,9 @@ export async function applyReceived(session: Session, permit: Permit): Promise<v
       throw new ActionError("other", `the received transactions ${rest} are not applied: ${cause}`);
     }
     assertLeaseHeld(permit);
-    await waitForExecuted(session, backlog.gtids, 1);
+    await waitForExecutedGtids(session, backlog.gtids, 1);
     const before = backlog.gtids;
-    backlog = await readBacklog(session);
+    backlog = await readApplierBacklog(session);
     idleSeconds = backlog.gtids === before ? idleSeconds + 1 : 0;
   }
   await stopApplier(session);

@@ -1,15 +1,15 @@
 // Finds and kills the client connections ("blockers") on the primary that would block a switchover.
-// The primary is usually the local server. It is a peer when this member promotes itself ahead of
-// an agent upgrade.
+// The primary is usually the local server. The exception is an agent upgrade, in which a
+// secondary's agent runs the switchover to make its own server the primary.
 
 import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import {
-  catchesUp,
   ER_KILL_DENIED,
+  isRefusingNewTransactions,
   killConnection,
   readClients,
-  refusesTransactions,
+  waitForSecondaryCatchUp,
   withRowsModified,
 } from "../../mysql/clients.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
@@ -36,7 +36,7 @@ const MAX_LAG_SECONDS = 2;
  * Finds and kills the connections that block a switchover on one primary. The sessions that this
  * class opens stay open until close().
  */
-export class Blockers {
+export class SwitchoverBlockers {
   readonly #options: BlockerOptions;
   readonly #primary: ViewMember;
   readonly #sessions = new Map<string, Session>();
@@ -53,23 +53,26 @@ export class Blockers {
   async findBlockingReason(target: ViewMember): Promise<string | undefined> {
     const blockers = await this.#find();
     if (blockers.length > 0) return describeBlockers(blockers, this.#nameOf(this.#primary));
-    if (await this.catchesUp(target)) return undefined;
+    if (await this.waitForSecondaryCatchUp(target)) return undefined;
     return `the switchover waits for ${this.#nameOf(target)}, which is more than ` +
       `${MAX_LAG_SECONDS} s behind the primary and would block writes until it has ` +
       "caught up. Wait, or reduce the write load";
   }
 
   /** Whether `target` catches up with the primary within the allowed lag. @throws SqlError */
-  async catchesUp(target: ViewMember): Promise<boolean> {
+  async waitForSecondaryCatchUp(target: ViewMember): Promise<boolean> {
     const primary = await this.#session(this.#primary);
-    return await catchesUp({ primary, secondary: await this.#session(target) }, MAX_LAG_SECONDS);
+    return await waitForSecondaryCatchUp(
+      { primary, secondary: await this.#session(target) },
+      MAX_LAG_SECONDS,
+    );
   }
 
   /**
-   * Kills the connections that would block a switchover. Call it repeatedly until it returns an
-   * empty list: a killed statement keeps blocking until it is rolled back. Only connections that
-   * the first call found are returned. Later ones are killed early and not waited for, because an
-   * application may keep retrying.
+   * Kills the connections that would block a switchover, and returns those that are still open.
+   * Call it repeatedly until it returns an empty list, because a killed statement keeps blocking
+   * until it is rolled back. Connections that appear after the first call are killed but not
+   * returned. Otherwise an application that keeps retrying would keep the list from becoming empty.
    * @throws SqlError
    */
   async end(): Promise<readonly Blocker[]> {
@@ -88,12 +91,12 @@ export class Blockers {
       try {
         const session = await this.#session(this.#primary);
         const now = clock.monotonic();
-        refusingSince = await refusesTransactions(session) ? refusingSince ?? now : undefined;
+        refusingSince = await isRefusingNewTransactions(session) ? refusingSince ?? now : undefined;
         const clients = await readClients(session, AGENT_USER);
         await this.#kill(findBlockers(clients, now - (refusingSince ?? now)));
       } catch (error) {
         const err = describeError(error);
-        if (err !== failure && !this.#isClosed) log.warn("cannot end blocking clients", { err });
+        if (err !== failure && !this.#isClosed) log.warn("cannot kill blocking clients", { err });
         failure = err;
       }
       await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop

@@ -5,18 +5,18 @@ import type { ShellCall } from "../../mysql/shell/request.ts";
 import type { ShellFailureKind } from "../../mysql/shell/failure.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { Uses } from "../context.ts";
-import type { Facts, UpState } from "../decide/facts.ts";
+import type { Facts, RunningServer } from "../decide/facts.ts";
 import type { ClusterReader } from "../observe/cluster.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
 import { withJoinHeartbeat } from "./join-heartbeat.ts";
-import type { Discarded } from "./save-errant.ts";
+import type { DataToDiscard } from "./save-errant.ts";
 
 export type PerformOptions = Uses<"identity" | "shell" | "log"> & {
   readonly local: LocalObserver;
   readonly cluster: ClusterReader;
   /** Saves the transactions that a clone will discard, and returns the directory. */
-  readonly saveErrant: (session: Session, discarded: Discarded) => Promise<string>;
+  readonly saveErrant: (session: Session, discarded: DataToDiscard) => Promise<string>;
   /**
    * How to connect to the primary to write no-op transactions during a join (join-heartbeat.ts).
    */
@@ -46,22 +46,22 @@ export class ActionError extends Error {
 }
 
 /** Tells a running action whether it may continue. */
-export type Permit = {
+export type ActionPermit = {
   /** False once the Lease is lost or the agent is stopping. No further step may start then. */
   readonly isStillHeld: () => boolean;
   /** Aborted only when the process must exit. Losing the Lease never interrupts a step. */
   readonly signal: AbortSignal;
 };
 
-export type ActionContext = { options: PerformOptions; permit: Permit };
+export type ActionContext = { options: PerformOptions; permit: ActionPermit };
 
 /**
- * The MySQL Shell calls that make members join a group. They always connect to the primary, or to
- * the server that becomes the primary.
+ * The MySQL Shell operations that add members to a group. For these, MySQL Shell always connects to
+ * the primary, or to the server that is about to become the primary.
  */
 const JOINING_CALLS = new Set<string>(["add-instance", "rejoin-instance", "reboot-cluster"]);
 
-/** Runs MySQL Shell, connected to the address `via`. @throws ActionError */
+/** Runs a MySQL Shell operation on the server whose `host:port` is `via`. @throws ActionError */
 export async function callShell(
   shellCall: ShellCall,
   via: string,
@@ -80,13 +80,13 @@ export async function callShell(
 }
 
 /** @throws ActionError when the Lease is lost */
-export function assertLeaseHeld(permit: Permit): void {
+export function assertLeaseHeld(permit: ActionPermit): void {
   if (!permit.isStillHeld()) {
     throw new ActionError("lost", "the Lease was lost before the next step");
   }
 }
 
-export function requireServerUp(facts: Facts): UpState {
+export function requireServerUp(facts: Facts): RunningServer {
   if (facts.local.server === "up") return facts.local;
   throw new ActionError("other", "mysqld no longer answers");
 }

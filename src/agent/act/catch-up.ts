@@ -1,6 +1,7 @@
-// Detects when the local server has applied every transaction that was acknowledged before it came
-// ONLINE. MySQL reports ONLINE while some are still queued, so a client could miss its own
-// committed writes. The check runs in the background, because it blocks until the queue is applied.
+// Detects when the local server has applied every transaction that the group committed before the
+// server came ONLINE. MySQL reports ONLINE while some of these transactions are still queued, so a
+// client could miss its own committed writes. The check runs in the background, because it blocks
+// until the queue is applied.
 
 import type { MemberFacts } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
@@ -10,7 +11,7 @@ import { isOnline, rejectsClients } from "../decide/facts.ts";
 type Attempt = { done: boolean; session?: Session | undefined };
 
 /** Checks whether a server that is ONLINE, but still refuses clients, has applied its backlog. */
-export class CatchUp {
+export class BacklogCheck {
   readonly #open: () => Promise<Session>;
   /** The current check, running or finished. A new check starts each time the server rejoins. */
   #attempt: Attempt | undefined;

@@ -1,11 +1,16 @@
-// Decides whether a request for /drain may drain the Pod. The kubelet's preStop hook carries no
-// credentials, and neither its address nor its headers distinguish it from other callers. So the
-// request only prompts the agent to look for one of two proofs that the Pod is stopping:
+// Authorises requests to the agent's HTTP endpoint /drain, which the Pod's preStop hook calls.
+// Draining means moving the primary role to another member and disconnecting clients before mysqld
+// stops. It is not a node drain.
+//
+// The kubelet's request carries no credentials and looks like any other caller's. So the agent
+// drains only if one of the following confirms that the Pod is stopping:
 //
 //  - The API server shows that the Pod is being deleted, or is gone.
-//  - mysqld.sh reports SIGTERM (init/stop-signal.ts). The kubelet ignores the hook's 403 and sends
-//    the signal next. This covers stops that set no deletionTimestamp (graceful node shutdown,
-//    node-pressure eviction, a container restart) and an unreachable API server.
+//  - The wrapper script mysqld.sh reports SIGTERM (init/stop-signal.ts).
+//
+// If the API server does not confirm it, the agent answers 403 and watches for SIGTERM, which the
+// kubelet sends regardless of the answer. This covers an unreachable API server, and stops that set
+// no deletionTimestamp (graceful node shutdown, node-pressure eviction, a container restart).
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { type Pod, pods } from "../../api/kinds.ts";
@@ -15,13 +20,13 @@ import type { Uses } from "../context.ts";
 import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../init/stop-signal.ts";
 import { sharedRead } from "../shared-read.ts";
 
-export type DrainGateOptions = Uses<"identity" | "client" | "clock" | "log"> & {
+export type DrainAuthorizerOptions = Uses<"identity" | "client" | "clock" | "log"> & {
   readonly runDirectory: string;
-  /** Drains the Pod and describes the result; never throws. */
+  /** Moves the primary role away and disconnects clients. Returns a summary, and never throws. */
   readonly drain: () => Promise<string>;
   readonly onRefused?: () => void;
 };
-export type DrainAnswer = { readonly status: number; readonly body: string };
+export type DrainResponse = { readonly status: number; readonly body: string };
 
 /** Timeout for reading the Pod, including retries. This time counts against the grace period. */
 const READ_TIMEOUT_MS = 5_000;
@@ -38,8 +43,8 @@ export function isTerminating(pod: Pod | undefined, uid: string): boolean {
   return pod.metadata.deletionTimestamp !== undefined;
 }
 
-export class DrainGate {
-  readonly #options: DrainGateOptions;
+export class DrainAuthorizer {
+  readonly #options: DrainAuthorizerOptions;
   readonly #lifetime: AbortSignal;
   readonly #offerFile: string;
   readonly #requestFile: string;
@@ -48,18 +53,19 @@ export class DrainGate {
   /** When the agent will stop watching for SIGTERM. Undefined while it is not watching. */
   #watchDeadline: number | undefined;
 
-  constructor(options: DrainGateOptions, lifetime: AbortSignal) {
+  constructor(options: DrainAuthorizerOptions, lifetime: AbortSignal) {
     this.#options = options;
     this.#lifetime = lifetime;
     this.#offerFile = `${options.runDirectory}/${DRAIN_OFFERED_FILE}`;
     this.#requestFile = `${options.runDirectory}/${DRAIN_REQUESTED_FILE}`;
     this.#readRefusal = sharedRead(options.clock, () => this.#findRefusalReason());
-    // Remove any files that a killed agent left behind, or mysqld.sh would wait for that agent.
+    // Remove any signal files that a killed agent process left behind. Otherwise, on SIGTERM,
+    // mysqld.sh would wait for a drain that no agent is going to run.
     this.#removeSignalFiles();
   }
 
   /** The answer to GET /drain: 200 after draining, or 403. */
-  async answer(): Promise<DrainAnswer> {
+  async answer(): Promise<DrainResponse> {
     const error = await this.#readRefusal();
     if (error === undefined) {
       return { status: 200, body: `${JSON.stringify({ result: await this.#drain() })}\n` };
@@ -109,8 +115,9 @@ export class DrainGate {
       while (existsSync(this.#offerFile) && clock.monotonic() < (this.#watchDeadline ?? 0)) {
         await clock.sleep(POLL_INTERVAL_MS, this.#lifetime);
       }
-      // Remove the file "drain.offered" before checking for "drain.requested". Otherwise mysqld.sh
-      // could rename the file after the check, and its request would be missed.
+      // mysqld.sh requests a drain by renaming the file "drain.offered" to "drain.requested".
+      // Remove "drain.offered" before the last check for "drain.requested". Otherwise the rename
+      // could happen after that check, and the request would be missed.
       rmSync(this.#offerFile, { force: true });
       if (existsSync(this.#requestFile)) await this.#drain();
     } finally {

@@ -1,23 +1,24 @@
-// Reports refused requests for /drain, unless the Pod turns out to be stopping.
+// Warns the user when the agent has refused a request to its HTTP endpoint /drain. No warning is
+// given if the Pod stops right afterwards, because the request then came from the kubelet.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 
 /**
- * Delay before a refused request is reported. The kubelet's own request can be refused too. SIGTERM
- * then follows within this time and starts a drain, which cancels the report.
+ * Delay before the agent warns about a refused request for /drain. The kubelet's preStop request
+ * can be refused too. In that case SIGTERM follows within this delay, and no warning is given.
  */
 const WARNING_DELAY_MS = 5_000;
 /**
- * How long the "DrainRefused" warning stays after the last refused request. Callers are not
- * authenticated, and a long duration keeps them from causing more than two updates of the instance
- * report in this time.
+ * How long the "DrainRefused" warning stays after the last refused request. Each change of the
+ * warning is a write to the API server, and any unauthenticated caller can trigger the warning. A
+ * long duration limits these writes to two in this time.
  */
 const WARNING_DURATION_MS = 10 * 60_000;
 
 const DRAIN_REFUSED_WARNING: Finding = {
   reason: "DrainRefused",
-  message: "the agent was asked for /drain although its Pod is not stopping, and refused. Only " +
+  message: "the agent refused a request for /drain, because its Pod is not stopping. Only " +
     "the kubelet should call it: find the client, or close the agent's port with a NetworkPolicy",
 };
 

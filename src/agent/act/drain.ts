@@ -1,9 +1,10 @@
-// Drains a Pod that is stopping: performs a switchover, points the primary Service at the new
-// primary and disconnects clients. drain-gate.ts first verifies that the Pod is stopping. On
-// timeout, or if no member can take over, the group elects a primary when mysqld stops.
+// Prepares a stopping Pod for the shutdown of mysqld, which is called a drain here. A drain
+// performs a switchover, points the primary Service at the new primary and disconnects clients.
+// drain-gate.ts first verifies that the Pod is stopping. If the drain times out, or no member can
+// take over, the group elects a primary when mysqld stops.
 //
 // This file also performs the switchovers for a user's request, a scale-down or an agent upgrade.
-// Those wait while a client would block them, whereas a drain kills that client's connection.
+// These switchovers wait for a blocking client to finish. A drain kills that client's connection.
 
 import { startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -13,10 +14,16 @@ import { isConnectionLimitError, sqlErrno } from "../../mysql/session.ts";
 import { address } from "../../mysql/shell/request.ts";
 import type { Uses } from "../context.ts";
 import { TRANSACTION_TIMEOUT_SECONDS } from "../decide/blockers.ts";
-import { addressOf, isPrimary, type LocalState, ownRow, primariesOf } from "../decide/facts.ts";
+import {
+  addressOf,
+  isPrimary,
+  type LocalState,
+  ownMemberRow,
+  primariesOf,
+} from "../decide/facts.ts";
 import type { Roles } from "../publish/roles.ts";
 import { ownEndpoint, podOfMember } from "../settings.ts";
-import type { Blockers } from "./blockers.ts";
+import type { SwitchoverBlockers } from "./blockers.ts";
 import { ActionError, SwitchoverPostponed, type SwitchoverRequest } from "./call.ts";
 import { DrainRefusals } from "./drain-refusals.ts";
 
@@ -24,7 +31,7 @@ type Dependencies = "identity" | "multiPrimary" | "lease" | "shell" | "client" |
 export type DrainOptions = Uses<Dependencies> & {
   readonly roles: Roles;
   readonly observe: (signal: AbortSignal) => Promise<LocalState>;
-  readonly blockersOf: (primary: ViewMember) => Blockers;
+  readonly blockersOf: (primary: ViewMember) => SwitchoverBlockers;
   /** Kills the application connections on the local server. */
   readonly endClients: () => Promise<unknown>;
   /** Kills the application connections and refuses new ones. */
@@ -35,10 +42,10 @@ export type DrainOptions = Uses<Dependencies> & {
 const DRAIN_TIMEOUT_MS = 45_000;
 const POLL_INTERVAL_MS = 200;
 /**
- * Delay between the Pod's deletion and the switchover, so that kube-proxy can apply the primary
- * Service's new target at once. After each EndpointSlice change, kube-proxy pauses for 1 s (the
- * default minSyncPeriod for iptables and nftables). Deleting this Pod causes one such pause, and
- * the other Pods of a drained node cause a second.
+ * Delay between the Pod's deletion and the switchover. After each EndpointSlice change, kube-proxy
+ * applies no further change for 1 s (the default minSyncPeriod for iptables and nftables). Deleting
+ * this Pod causes one such pause. In a node drain, deleting the node's other Pods causes another.
+ * This delay outlasts both pauses, so kube-proxy routes clients to the new primary immediately.
  */
 const KUBE_PROXY_DELAY_MS = 2_500;
 /** With a shorter termination grace period than this, the drain skips or shortens its waits. */
@@ -51,14 +58,17 @@ const PREPARE_TIMEOUT_MS = 25_000;
 const SHORT_PREPARE_TIMEOUT_MS = 2_000;
 const ROLLBACK_PENDING_MESSAGE = "a killed statement is still being rolled back";
 /**
- * MySQL Shell is retried, because it can hit max_connections on a member before that member's agent
- * has raised the limit.
+ * The maximum number of attempts to run MySQL Shell for the switchover. An attempt can fail because
+ * a member is at max_connections, and that member's agent has not yet raised the limit.
  */
 const MAX_SHELL_ATTEMPTS = 3;
 const PRIMARY_POLL_INTERVAL_MS = 50;
 /** How long to wait for the new primary after MySQL Shell has exited. */
 const NEW_PRIMARY_TIMEOUT_MS = 5_000;
-/** Clients are refused for this long after a drain, in case mysqld does not stop after all. */
+/**
+ * How long the server refuses clients after a drain. The limit lets the server accept clients again
+ * if mysqld does not stop after all.
+ */
 const FENCE_DURATION_MS = 60_000;
 
 export class Drainer {
@@ -122,7 +132,8 @@ export class Drainer {
       if (local.server !== "up" || !isPrimary(local.member)) return "not the primary";
       if (switchoverCandidates(local).length === 0) return "no other ONLINE member";
       const pod = first ? await this.#readDeletionState(signal) : undefined;
-      // The Pod was force-deleted. MySQL Shell connects by name and would reach the replacement.
+      // The Pod was force-deleted, so skip the switchover. MySQL Shell connects by DNS name and
+      // could reach the Pod that has replaced this one.
       if (pod === "gone") return "the Pod is gone, and its name may now resolve to a replacement";
       if (pod === "shortGrace") prepareMs = SHORT_PREPARE_TIMEOUT_MS;
       // During this wait the server stays ready and keeps accepting connections and writes.
@@ -158,8 +169,8 @@ export class Drainer {
     if (pod === "unknown") return undefined;
     if (podUid !== "" && pod?.metadata.uid !== podUid) return "gone";
     const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod?.metadata ?? {};
-    // Only the container is stopping. No endpoint changes, so there is no need to wait for
-    // kube-proxy.
+    // The container is stopping, but the Pod is not being deleted. No EndpointSlice changes, so
+    // there is no need to wait for kube-proxy.
     if (deletionTimestamp === undefined) return undefined;
     return deletionGracePeriodSeconds >= MIN_LONG_GRACE_SECONDS ? "longGrace" : "shortGrace";
   }
@@ -170,12 +181,12 @@ export class Drainer {
   ): Promise<string> {
     const { blockersOf, clock, observe } = this.#options;
     const deadline = clock.monotonic() + prepareMs;
-    let blockers: Blockers | undefined;
+    let blockers: SwitchoverBlockers | undefined;
     try {
       // Members may stop or be elected during the wait, so each iteration chooses a target again.
       for (;;) {
         const local = await observe(signal);
-        const own = local.server === "up" && isPrimary(local.member) && ownRow(local.member);
+        const own = local.server === "up" && isPrimary(local.member) && ownMemberRow(local.member);
         if (!own) return "not the primary";
         const target = await this.#chooseTarget(switchoverCandidates(local), signal);
         if (target === undefined) return "every other member is stopping too";
@@ -185,8 +196,8 @@ export class Drainer {
           await clock.sleep(POLL_INTERVAL_MS, signal);
           continue;
         }
-        // Give up: a switchover would wait for the rollback, but an election after mysqld stops
-        // will not.
+        // Give up on the switchover, because it would block writes until the killed statement is
+        // rolled back. The election that follows mysqld's shutdown does not wait for the rollback.
         if (state === "blocked") throw new Error(ROLLBACK_PENDING_MESSAGE);
         if (!isStillHeld()) throw new Error("the Lease was lost");
         return await this.#switchTo(target, blockers, signal);
@@ -199,10 +210,13 @@ export class Drainer {
   // Kills blocking connections and checks the target's lag. "soon" means that the caller should try
   // again: the target lags, or a server is at max_connections. Other errors give "ready", so that
   // the switchover is still attempted.
-  async #prepare(blockers: Blockers, target: ViewMember): Promise<"ready" | "blocked" | "soon"> {
+  async #prepare(
+    blockers: SwitchoverBlockers,
+    target: ViewMember,
+  ): Promise<"ready" | "blocked" | "soon"> {
     try {
       if ((await blockers.end()).length > 0) return "blocked";
-      return await blockers.catchesUp(target) ? "ready" : "soon";
+      return await blockers.waitForSecondaryCatchUp(target) ? "ready" : "soon";
     } catch (error) {
       this.#options.log.warn("cannot prepare the switchover", { err: describeError(error) });
       return isConnectionLimitError(sqlErrno(error)) ? "soon" : "ready";
@@ -234,7 +248,7 @@ export class Drainer {
   }
 
   // A forced switchover waits only for the rollback of killed statements. @throws on timeout
-  async #killBlockers(blockers: Blockers, signal: AbortSignal): Promise<undefined> {
+  async #killBlockers(blockers: SwitchoverBlockers, signal: AbortSignal): Promise<undefined> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + PREPARE_TIMEOUT_MS;
     while ((await blockers.end()).length > 0) {
@@ -243,10 +257,15 @@ export class Drainer {
     }
   }
 
-  async #switchTo(target: ViewMember, blockers: Blockers, signal: AbortSignal): Promise<string> {
+  async #switchTo(
+    target: ViewMember,
+    blockers: SwitchoverBlockers,
+    signal: AbortSignal,
+  ): Promise<string> {
     const { identity, roles, shell } = this.#options;
-    // Delay role label changes until the primary Service has been updated, because each label
-    // change also makes kube-proxy pause.
+    // Postpone changes to the Pods' role labels until the primary Service has been updated. Each
+    // label change makes kube-proxy wait for its minSyncPeriod, which would delay the Service
+    // update.
     roles.hold();
     void blockers.keepKilling(signal);
     const switching = shell.run(
@@ -326,7 +345,7 @@ export class Drainer {
 /** ONLINE members other than this one, the most up to date first. */
 export function switchoverCandidates(local: LocalState): readonly ViewMember[] {
   if (local.server !== "up") return [];
-  const own = ownRow(local.member);
+  const own = ownMemberRow(local.member);
   return local.member.members
     .filter(({ state, uuid }) => state === "ONLINE" && uuid !== own?.uuid)
     .toSorted((a, b) => a.queued - b.queued);

@@ -19,7 +19,7 @@ import {
   type PerformOptions,
   requireServerUp,
 } from "./call.ts";
-import type { Discarded } from "./save-errant.ts";
+import type { DataToDiscard } from "./save-errant.ts";
 
 /** The maximum length of status.recovery.restarts. */
 const MAX_RECORDED_REBOOTS = 32;
@@ -38,9 +38,9 @@ export async function rebootCluster(
 }
 
 // Discards the transactions that the seed (the member that reboots the group) has received but
-// cannot apply. A server acknowledges a commit only after executing it. So if one of these
-// transactions was acknowledged, another member has it, and the recovery plan lists that member as
-// "Absent" or "Diverges".
+// cannot apply. No client loses a commit unnoticed. A server confirms a commit to its client only
+// after executing it, so any confirmed transaction among these also exists on another member. The
+// recovery plan that the user approved lists that member as "Absent" or "Diverges".
 async function discardReceived(planned: string, { options, permit }: ActionContext): Promise<void> {
   await options.local.withSession(async (session) => {
     const { conflict, executed, received } = await readData(session);
@@ -58,8 +58,8 @@ async function discardReceived(planned: string, { options, permit }: ActionConte
   });
 }
 
-// Adds the reboot to status.recovery.restarts before the reboot starts. If the agent dies in
-// between, the entry describes a reboot that never happened, which is harmless.
+// Adds an entry to status.recovery.restarts before the group is rebooted. If the agent dies after
+// writing the entry, the entry describes a reboot that never happened, which is harmless.
 async function recordReboot(
   plan: RecoveryPlan,
   facts: Facts,
@@ -96,7 +96,7 @@ export async function recloneInstance(
 
 async function saveDiscarded(
   session: Session,
-  discarded: Discarded,
+  discarded: DataToDiscard,
   { log, saveErrant }: PerformOptions,
 ): Promise<void> {
   const folder = await saveErrant(session, discarded);
@@ -105,7 +105,7 @@ async function saveDiscarded(
 
 // Runs `act`, and records the start and completion of the recovery plan in status.recovery. A
 // completed plan never runs again.
-export async function withRecordedPlan(
+export async function runAndRecordRecoveryPlan(
   plan: RecoveryPlan | undefined,
   { options, permit }: ActionContext,
   act: () => Promise<void>,

@@ -1,6 +1,7 @@
-// The guard: a loop that fences and unfences the local server, as decided by decide/guards.ts. It
-// is separate from the agent's main loop, has its own SQL session and takes no Lease. So it never
-// waits for peers, the API server or an action.
+// The fencing loop. It keeps clients and writes away from the local server while that is unsafe,
+// with offline_mode and super_read_only, as decided by decide/guards.ts. The loop is separate from
+// the agent's main loop, has its own SQL session and takes no Lease. So it never waits for peers,
+// the API server or an action.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -17,21 +18,21 @@ import {
   refuseClients,
 } from "../../mysql/statements.ts";
 import {
-  decideGuards,
+  decideFencing,
   GROUP_START_GRACE_MS,
   type Guard,
   isUnfencedOutsideGroup,
 } from "../decide/guards.ts";
 import { type DiskProblem, isOnline, isPrimary, rejectsClients, stateOf } from "../decide/facts.ts";
-import { CatchUp } from "./catch-up.ts";
+import { BacklogCheck } from "./catch-up.ts";
 import type { ExpulsionObserver } from "../observe/expulsion.ts";
 import type { MemberReading } from "../observe/local.ts";
 
 /** What the fencing decision needs to know about the agent, in addition to the server's state. */
-export type GuardContext = {
+export type FencingContext = {
   /**
-   * True if an action is working on the server, or has done so since the server was observed. The
-   * observation may then be outdated.
+   * True if one of the agent's actions is executing, or has executed since the server was observed.
+   * The observation may then be outdated.
    */
   readonly acting: boolean;
   /** The server is leaving the group or about to stop. */
@@ -41,10 +42,10 @@ export type GuardContext = {
   readonly disk: DiskProblem | undefined;
 };
 
-export type GuardOptions = {
+export type FencingLoopOptions = {
   readonly open: () => Promise<Session>;
   /** `at` is the monotonic time at which the observation began. */
-  readonly context: (at: number) => GuardContext;
+  readonly context: (at: number) => FencingContext;
   readonly expulsion: Pick<ExpulsionObserver, "isSuspected" | "awaitsConfirmation" | "check">;
   readonly clock: Clock;
   readonly log: Logger;
@@ -66,9 +67,9 @@ const SHARED_READ_WINDOW_MS = 10;
  */
 const REMOTE_SHELL_TIMEOUT_MS = 5_000;
 /**
- * Minimum delay before super_read_only is set again after it was cleared. Another member's MySQL
- * Shell may have cleared it on purpose. The delay is short, because a failed START
- * GROUP_REPLICATION can also clear it, by restoring its previous value.
+ * Minimum time between two statements that turn super_read_only on. The delay exists because MySQL
+ * Shell on another member may have turned super_read_only off on purpose. The delay is short
+ * because a failed START GROUP_REPLICATION can also leave super_read_only off.
  */
 const REFENCE_DELAY_MS = 2_500;
 
@@ -81,9 +82,9 @@ const FENCING_STATEMENTS: Readonly<Record<Guard, (session: Session) => Promise<u
   endClients: (session) => killClientConnections(session, AGENT_USER),
 };
 
-export class ServerGuard {
-  readonly #options: GuardOptions;
-  readonly #catchUp: CatchUp;
+export class FencingLoop {
+  readonly #options: FencingLoopOptions;
+  readonly #catchUp: BacklogCheck;
   #session: Session | undefined;
   #isApplying = false;
   #reading: { at: number; member: Promise<MemberFacts> } | undefined;
@@ -96,9 +97,9 @@ export class ServerGuard {
   #fencedForDiskSince: number | undefined;
   #lastError = "";
 
-  constructor(options: GuardOptions) {
+  constructor(options: FencingLoopOptions) {
     this.#options = options;
-    this.#catchUp = new CatchUp(options.open);
+    this.#catchUp = new BacklogCheck(options.open);
   }
 
   /** Polls until aborted. */
@@ -112,9 +113,9 @@ export class ServerGuard {
   }
 
   /**
-   * Lets the agent's main loop reuse this loop's query of the member state. Both loops wake at the
-   * same moment, so this saves a query. Returns undefined if no session is open, or while a fencing
-   * statement, which may be slow, is running.
+   * Returns the result of the fencing loop's query of the member state, for the agent's main loop
+   * to reuse. Both loops wake at the same moment, so this saves a query. Returns undefined if no
+   * session is open, or while a fencing statement, which may be slow, is running.
    */
   share(): Promise<MemberReading> | undefined {
     const session = this.#session;
@@ -145,7 +146,8 @@ export class ServerGuard {
     }
     const before = this.#before;
     this.#before = member;
-    // Retry soon: a frozen server serves clients again the moment it resumes.
+    // The server did not answer, so poll again soon. If its process was suspended, it serves
+    // clients as soon as it resumes, and may need to be fenced then.
     if (member === undefined || this.#session === undefined) return UNHEALTHY_POLL_INTERVAL_MS;
     this.#isApplying = true;
     try {
@@ -176,9 +178,9 @@ export class ServerGuard {
     const readOnlyMs = at - (this.#fencedPrimarySince ?? at);
     this.#openSince = isUnfencedOutsideGroup(member) ? this.#openSince ?? at : undefined;
     const unfencedMs = at - (this.#openSince ?? at);
-    // Detect whether another member's MySQL Shell may be working on this server. In a reboot from
-    // complete outage, one MySQL Shell rejoins all other members. On each it creates an account,
-    // turns offline_mode off and starts Group Replication.
+    // Detect whether MySQL Shell in another member's Pod may be reconfiguring this server. In a
+    // reboot from complete outage, one MySQL Shell process rejoins all other members. On each
+    // member it creates an account, turns offline_mode off and starts Group Replication.
     const mayBeStarting = member.offlineMode || unfencedMs < GROUP_START_GRACE_MS;
     const isNewlyWritable = at - this.#readOnlyAt < REMOTE_SHELL_TIMEOUT_MS ||
       at - this.#fencedAt < REFENCE_DELAY_MS;
@@ -189,7 +191,7 @@ export class ServerGuard {
     // would delay shutdown by a minute.
     if (leaving) this.#catchUp.close();
     const caughtUp = !leaving && this.#catchUp.check(member);
-    const guards = decideGuards({
+    const guards = decideFencing({
       before,
       member,
       unfencedMs,

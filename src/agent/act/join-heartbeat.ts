@@ -19,8 +19,9 @@ import { isPrimary } from "../decide/facts.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
 
 /**
- * Interval between heartbeats. It must be shorter than the time from MySQL Shell's last statement
- * to the view change that adds the member, so that a heartbeat falls in between.
+ * Interval between heartbeats (no-op transactions with untagged GTIDs). To avoid the MySQL bug
+ * described above, the last transaction before a member joins must be a heartbeat. So the interval
+ * must be shorter than the pause between MySQL Shell's last write and the join.
  */
 const HEARTBEAT_INTERVAL_MS = 200;
 const SQL_TIMEOUT_MS = 2_000;
@@ -81,8 +82,8 @@ async function writeHeartbeats(
     try {
       session ??= await open({ server, login: await login(), ...timeouts, clock });
       const primary = isPrimary(await readMember(session));
-      // Stop after a failed write. Without quorum each write hangs on the server, so they would
-      // pile up.
+      // Stop after a failed write. Without quorum each write hangs on the server, so further writes
+      // would pile up there.
       if (primary) await writeEmptyTransaction(session).catch(() => writeFailed = true);
     } catch {
       // The primary is probably restarting. The join then fails too, or goes on without heartbeats.

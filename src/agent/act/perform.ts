@@ -1,6 +1,7 @@
-// Performs one action. The agent may be killed after any step, and the restarted agent then decides
-// from a new observation. The caller has observed again after acquiring the Lease, so `facts` is
-// current. Steps that affect other members first check that the Lease is still held.
+// Performs one action. The agent may be killed after any step. The restarted agent does not resume
+// the action, but observes the servers and decides again. `facts` is current, because the caller
+// collected it after acquiring the Lease. Steps that affect other members first check that the
+// Lease is still held.
 
 import { assertNever, describeError } from "../../base/errors.ts";
 import { parseGroupView } from "../../mysql/shell/group-view.ts";
@@ -13,27 +14,27 @@ import {
   enterOfflineMode,
   fence,
   startGroupReplication,
-  startUnderNewAddress,
+  startGroupReplicationWithNewAddressCase,
   stopGroupReplication,
   undoCreateCluster,
 } from "../../mysql/statements.ts";
 import type { AgentAction } from "../decide/actions.ts";
-import { mustStopFirst } from "../decide/join.ts";
+import { mustStopBeforeRejoin } from "../decide/join.ts";
 import type { Facts } from "../decide/facts.ts";
 import { evaluateGroup } from "../decide/group.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { parseAddress } from "../observe/peers.ts";
-import { applyReceived } from "./apply-received.ts";
+import { applyReceivedTransactions } from "./apply-received.ts";
 import {
   type ActionContext,
   ActionError,
+  type ActionPermit,
   assertLeaseHeld,
   callShell,
   type PerformOptions,
-  type Permit,
   requireServerUp,
 } from "./call.ts";
-import { rebootCluster, recloneInstance, withRecordedPlan } from "./forced-recovery.ts";
+import { rebootCluster, recloneInstance, runAndRecordRecoveryPlan } from "./forced-recovery.ts";
 import { withJoinHeartbeat } from "./join-heartbeat.ts";
 import { ownEndpoint } from "../settings.ts";
 
@@ -85,7 +86,7 @@ export async function perform(
     case "start-group-replication":
       return await startMember(facts, options, permit);
     case "leave-group":
-      if (mustStopFirst(requireServerUp(facts))) return await stopIfInError(facts, context);
+      if (mustStopBeforeRejoin(requireServerUp(facts))) return await stopIfInError(facts, context);
       return await leaveGroup(options.local);
     case "set-label": {
       const label = options.identity.podName;
@@ -94,15 +95,21 @@ export async function perform(
     case "keep-account":
       return await options.local.withSession(disablePasswordExpiry);
     case "apply-received":
-      return await options.local.withSession((session) => applyReceived(session, permit));
+      return await options.local.withSession((session) =>
+        applyReceivedTransactions(session, permit)
+      );
     case "reboot-cluster":
-      return await withRecordedPlan(
+      return await runAndRecordRecoveryPlan(
         action.plan,
         context,
         () => rebootCluster(action, facts, context),
       );
     case "reclone-instance":
-      return await withRecordedPlan(action.plan, context, () => recloneInstance(action, context));
+      return await runAndRecordRecoveryPlan(
+        action.plan,
+        context,
+        () => recloneInstance(action, context),
+      );
     default:
       return assertNever(action);
   }
@@ -180,20 +187,26 @@ async function removeMissingMember(
   await callShell({ type: "remove-instance", target, force: true }, via, context);
 }
 
-async function startMember(facts: Facts, options: PerformOptions, permit: Permit): Promise<void> {
+async function startMember(
+  facts: Facts,
+  options: PerformOptions,
+  permit: ActionPermit,
+): Promise<void> {
   const server = requireServerUp(facts);
   const group = evaluateGroup(facts);
   const hasLeft = group.type === "group" &&
     !group.view.some(({ uuid }) => uuid === server.member.uuid);
-  const join = hasLeft ? startUnderNewAddress : startGroupReplication;
+  const join = hasLeft ? startGroupReplicationWithNewAddressCase : startGroupReplication;
   const start = () =>
     options.local.withSession(async (session) => {
-      // Set super_read_only first, because a failed START restores its previous value.
+      // Turn super_read_only on first. If START GROUP_REPLICATION fails, it resets super_read_only
+      // to the value from before the statement, which must not be OFF.
       await fence(session);
-      if (mustStopFirst(server)) await stopGroupReplication(session);
+      if (mustStopBeforeRejoin(server)) await stopGroupReplication(session);
       assertLeaseHeld(permit);
       await join(session).catch(async (error: unknown) => {
-        // Add the applier's error, because MySQL's error message only refers to the server log.
+        // Add the replication applier's error to the message. The error from START
+        // GROUP_REPLICATION gives no cause and only refers to the server log.
         const applier = session.broken ? undefined : await readApplierError(session);
         if (applier === undefined) throw error;
         throw new ActionError("other", `${describeError(error)}; ${applier}`);
@@ -206,10 +219,10 @@ async function startMember(facts: Facts, options: PerformOptions, permit: Permit
 
 const LEAVE_TIMEOUT_MS = 10_000;
 
-// Leaves the group although the disk has failed. STOP GROUP_REPLICATION leaves the group within a
-// second or two and blocks new writes, but then waits for the hanging commits. The statement keeps
-// running after its session is closed, so a timeout is ignored. Clients are disconnected first,
-// because reads may be stale once the member has left.
+// Makes the server leave the group, even if its disk has failed. With STOP GROUP_REPLICATION, the
+// server leaves within two seconds and blocks new writes, but the statement then waits for any
+// hanging commits. A timeout is ignored, because the statement keeps running after its session is
+// closed. Clients are disconnected first, because reads may be stale once the member has left.
 async function leaveGroup(local: LocalObserver): Promise<void> {
   await local.withSession(async (session) => {
     await enterOfflineMode(session);
@@ -223,7 +236,7 @@ async function leaveGroup(local: LocalObserver): Promise<void> {
 // MySQL Shell does this itself before "rejoin-instance", but not before "add-instance".
 async function stopIfInError(facts: Facts, { options, permit }: ActionContext): Promise<void> {
   const server = requireServerUp(facts);
-  if (!mustStopFirst(server)) return;
+  if (!mustStopBeforeRejoin(server)) return;
   assertLeaseHeld(permit);
   await options.local.withSession((session) => stopGroupReplication(session));
 }

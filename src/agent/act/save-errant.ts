@@ -20,21 +20,21 @@ import {
 } from "node:fs/promises";
 import { shortHash } from "../../base/hash.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
-import { binaryLogEvents, binaryLogs, readData, subtractGtids } from "../../mysql/queries.ts";
+import { binaryLogs, readBinaryLogEvents, readData, subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
 /** The local data that a clone or a reboot is about to discard. */
-export type Discarded = {
+export type DataToDiscard = {
   /** GTID set of the errant transactions. */
   readonly errant: string;
   /**
-   * The applier error that shows that rows differ from the group's, or "". If set, all logs are
-   * saved.
+   * The replication error (such as a duplicate key) which shows that local rows differ from the
+   * group's, or "". If it is set, all binary and relay logs are saved.
    */
   readonly conflict: string;
 };
 
-export type SaveOptions = Discarded & {
+export type SaveOptions = DataToDiscard & {
   readonly session: Session;
   readonly volumeDirectory: string;
   readonly dataDirectory: string;
@@ -43,8 +43,9 @@ export type SaveOptions = Discarded & {
 const RELAY_LOG_PATTERN = /-group_replication_applier\.\d+$/;
 
 /**
- * Saves the transactions and returns the directory. The directory's name is a hash of its content,
- * not only of the GTIDs, because later errant transactions may reuse those GTIDs after a clone.
+ * Saves the transactions and returns the directory's path. The directory's name is a hash of its
+ * content. A hash of the GTIDs alone would not be unique, because after a clone the server can
+ * assign the same GTIDs to new errant transactions.
  * @throws if a transaction has been purged from the logs, or if writing fails
  */
 export async function saveErrant(options: SaveOptions): Promise<string> {
@@ -117,7 +118,7 @@ async function listTransactions({ name, set }: Log, { session }: SaveOptions): P
   const wanted = parseGtidSet(set) ?? [];
   const lines = [`\n# ${name}`];
   let keep = false;
-  for await (const { type, info } of binaryLogEvents(session, name)) {
+  for await (const { type, info } of readBinaryLogEvents(session, name)) {
     const gtid = /GTID_NEXT\s*=\s*'([^']+)'/.exec(info)?.[1];
     const [one] = gtid === undefined ? [] : parseGtidSet(gtid) ?? [];
     if (gtid !== undefined) {
@@ -131,8 +132,8 @@ async function listTransactions({ name, set }: Log, { session }: SaveOptions): P
   return lines;
 }
 
-// Changing this text changes the directory's name, which is a hash that covers the file
-// "transactions.txt".
+// Do not change this text. It is written to the file "transactions.txt", whose content is hashed to
+// name the directory of the saved transactions.
 const MYSQLBINLOG_HINT = `\
 # mysqlbinlog comes with MySQL's packages for servers; the official images lack it. A log gets to where it is by
 #   kubectl exec POD -c mysql -- cat FOLDER/LOG > LOG

@@ -8,7 +8,7 @@ import type { RecoveryMethod } from "../../mysql/shell/request.ts";
 export type AgentAction =
   /**
    * Nothing to do: the member is ONLINE, has quorum and is registered in the metadata. `postponed`
-   * is true while a failed action from MAINTENANCE_ACTIONS (below) waits for its retry.
+   * is true while a failed maintenance action, such as a switchover, waits to be retried.
    */
   | { readonly type: "steady"; readonly postponed?: boolean }
   /** The Cluster is paused or being deleted. The agent only observes and answers probes. */
@@ -27,8 +27,8 @@ export type AgentAction =
   | { readonly type: "add-instance"; readonly via: string; readonly method: RecoveryMethod }
   | { readonly type: "start-group-replication" }
   /**
-   * Stop Group Replication. A primary with a failed disk does this to force an election, and a
-   * member in ERROR does it before a reboot from complete outage.
+   * Stop Group Replication. A primary with a failed disk stops it so that the group elects a new
+   * primary. A member in ERROR stops it to prepare for a reboot from complete outage.
    */
   | { readonly type: "leave-group" }
   | {
@@ -48,7 +48,7 @@ export type AgentAction =
     readonly type: "reclone-instance";
     readonly via: string;
     readonly errant: string;
-    /** The applier error that shows that some local rows differ from the group's, or "". */
+    /** The replication error which shows that local rows differ from the group's, or "". */
     readonly conflict: string;
     /** True if the server is in the metadata. It is then rejoined instead of added. */
     readonly registered: boolean;
@@ -70,7 +70,7 @@ export type AgentAction =
   | { readonly type: "set-primary"; readonly to: string; readonly force?: boolean }
   /** Set the member's label in the metadata to its Pod's name. */
   | { readonly type: "set-label" }
-  /** Disable password expiry for an agent account that an earlier version created. */
+  /** Disable password expiry for the agents' MySQL account, which older versions left enabled. */
   | { readonly type: "keep-account" };
 
 export type ActionType = AgentAction["type"];
@@ -109,9 +109,10 @@ const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
 ]);
 
 /**
- * Whether the action is one that a healthy member takes: a scale-down, a switchover, relabelling
- * the member, or disabling password expiry. The member still counts as healthy while such an action
- * runs, waits for the Lease or fails. act/guard.ts keeps enforcing super_read_only meanwhile.
+ * Whether the action is a maintenance action: a scale-down, a switchover, changing the member's
+ * label in the metadata, or disabling password expiry. Only healthy members take these actions, and
+ * the member is still reported as healthy if one of them waits or fails. act/guard.ts keeps
+ * enforcing super_read_only while they run.
  */
 export function isMaintenance(action: AgentAction): boolean {
   return MAINTENANCE_ACTIONS.has(action.type);

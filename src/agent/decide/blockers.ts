@@ -1,7 +1,7 @@
-// Pure: finds the client connections that would block a switchover, and with it all writes. From
-// the start of a switchover, the primary refuses new transactions and waits for the running ones.
-// When that wait times out, MySQL ends only explicit transactions and statements that have already
-// written to the binary log.
+// Pure: finds the client connections that would block a switchover. A blocked switchover blocks all
+// writes, because the primary refuses new transactions while it waits for the running ones. MySQL's
+// timeout for that wait does not end every transaction. It ends only explicit transactions, and
+// statements that have already written to the binary log.
 
 import type { Client } from "../../mysql/clients.ts";
 
@@ -36,8 +36,9 @@ export function findBlockers(clients: readonly Client[], refusingMs = 0): Blocke
 function blockingKind(client: Client, isOverdue: boolean): string | undefined {
   const { lock, rowsModified = 0, seconds, statement, writes } = client;
   if (lock !== undefined) return lock;
-  // Once the switchover's wait has timed out, a statement blocks if it writes or is long-running.
-  // Before that, it blocks only if both are true.
+  // Normally a statement counts as a blocker only if it is a long-running write. Once MySQL's
+  // timeout for running transactions has expired, every write and every long-running statement
+  // counts.
   const isLong = seconds >= LONG_STATEMENT_SECONDS;
   if (statement !== undefined && (isOverdue ? writes || isLong : writes && isLong)) {
     return statement;

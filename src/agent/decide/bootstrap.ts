@@ -15,14 +15,14 @@ import {
   type Facts,
   hasData,
   isRegistered,
+  type RunningServer,
   stateOf,
-  type UpState,
 } from "./facts.ts";
 
-type LocalWithData = UpState & { readonly data: DataFacts };
+type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The next action while no reachable member is ONLINE with quorum. */
-export function decideWithoutGroup(facts: Facts, local: LocalWithData): AgentAction {
+export function decideWithoutGroup(facts: Facts, local: ServerWithData): AgentAction {
   const { cluster } = facts;
   if (cluster === undefined) {
     return wait(
@@ -37,10 +37,10 @@ export function decideWithoutGroup(facts: Facts, local: LocalWithData): AgentAct
   return decideCreate(facts, local, cluster);
 }
 
-// Returns the names of the groups found on volumes that were retained from a deleted Cluster of the
-// same name. Returns none once status.bootstrap names a server, because a group found after that
-// point was created by this Cluster.
-function retainedGroups(facts: Facts, local: LocalWithData, cluster: ClusterFacts): string[] {
+// Returns the names of the replication groups found on volumes that were retained from a deleted
+// Cluster of the same name. Returns an empty list once status.bootstrap.serverUuid is set. This
+// Cluster has then begun to create its own group, which must not be mistaken for a retained one.
+function retainedGroups(facts: Facts, local: ServerWithData, cluster: ClusterFacts): string[] {
   if (cluster.bootstrap.serverUuid !== undefined) return [];
   const servers = [local, ...facts.peers.filter((peer) => peer.reachable)];
   const groups = servers.flatMap(({ data, member }) => {
@@ -52,8 +52,9 @@ function retainedGroups(facts: Facts, local: LocalWithData, cluster: ClusterFact
   return [...new Set(groups.map(({ groupName }) => groupName))];
 }
 
-// Records the group from the retained volumes in status.bootstrap, so that no agent creates a new
-// group. The agents then reboot the recorded group as after any complete outage.
+// Adopts the group found on volumes that were retained from a deleted Cluster. Recording the group
+// in status.bootstrap stops the agents from creating a new one. They reboot the adopted group
+// instead, as they would after a complete outage.
 function adoptRetainedGroup(
   { self }: Facts,
   [groupName = "", ...others]: readonly string[],
@@ -72,7 +73,7 @@ function adoptRetainedGroup(
   );
 }
 
-function waitForBootstrap(local: LocalWithData): AgentAction {
+function waitForBootstrap(local: ServerWithData): AgentAction {
   if (hasData(local.data)) {
     return wait(
       "ForeignData",
@@ -83,7 +84,7 @@ function waitForBootstrap(local: LocalWithData): AgentAction {
   return wait("WaitingForPrimary", "waiting for the first instance to create the group");
 }
 
-function decideCreate(facts: Facts, local: LocalWithData, cluster: ClusterFacts): AgentAction {
+function decideCreate(facts: Facts, local: ServerWithData, cluster: ClusterFacts): AgentAction {
   const hasOwnIntent = cluster.bootstrap.serverUuid === local.member.uuid;
   // If the server's GTID set equals the backup's, nothing was written after the restore.
   const isRestored = facts.restored !== undefined && facts.restored === local.data.executed;

@@ -11,16 +11,16 @@ import { decideWithoutGroup } from "./bootstrap.ts";
 import { withDiskProblem } from "./disk.ts";
 import { decideJoin, decideUnregistered } from "./join.ts";
 import { describeFailure } from "./remedy.ts";
-import { decideSteady } from "./steady.ts";
+import { decideWhenHealthy } from "./steady.ts";
 import {
   type Facts,
   hasQuorum,
   isRegistered,
   type LocalState,
   MAX_AGE_MS,
-  ownRow,
+  ownMemberRow,
+  type RunningServer,
   stateOf,
-  type UpState,
 } from "./facts.ts";
 import { evaluateGroup } from "./group.ts";
 
@@ -39,7 +39,7 @@ function withBackoff(action: AgentAction, facts: Facts): AgentAction {
     : wait("ActionFailed", describeFailure(action.type, facts));
 }
 
-/** Runs the checks in order, and returns the action of the first check that has one. */
+/** Runs the checks below in order, and returns the first action that a check produces. */
 function decideByState(facts: Facts): AgentAction {
   const { local } = facts;
   if (facts.now - local.at > MAX_AGE_MS) return observationIsOld();
@@ -64,7 +64,7 @@ const SWITCHOVER_ERRNO = 4094;
 /** The MySQL errors for reaching max_connections and max_user_connections. */
 const CONNECTION_LIMIT_ERRNOS = [1040, 1203];
 
-function serverDoesNotAnswer(local: Exclude<LocalState, UpState>): AgentAction {
+function serverDoesNotAnswer(local: Exclude<LocalState, RunningServer>): AgentAction {
   const { detail, errno = 0, isSlow, server } = local;
   if (isSlow) {
     return wait(
@@ -98,11 +98,11 @@ function clusterIsPausedOrDeleted({ cluster }: Facts): AgentAction | undefined {
 }
 
 // The agent stops acting once its Pod has been replaced by a new Pod of the same name. MySQL Shell
-// connects by DNS name, so it would act on the new Pod's server and might overwrite it with a
-// clone.
+// connects by DNS name, so MySQL Shell would reach the new Pod's server and might overwrite that
+// server's data with a clone.
 function podWasReplaced(
   { uuidAtOwnAddress, self }: Facts,
-  { member }: UpState,
+  { member }: RunningServer,
 ): AgentAction | undefined {
   if (uuidAtOwnAddress === undefined || uuidAtOwnAddress === member.uuid) return undefined;
   return wait(
@@ -112,7 +112,7 @@ function podWasReplaced(
   );
 }
 
-function memberIsRecovering({ member }: UpState): AgentAction | undefined {
+function memberIsRecovering({ member }: RunningServer): AgentAction | undefined {
   switch (stateOf(member)) {
     case "RECOVERING":
       return wait("Recovering", "the member is catching up with the group");
@@ -123,7 +123,7 @@ function memberIsRecovering({ member }: UpState): AgentAction | undefined {
   }
 }
 
-function memberWasExpelled({ member }: UpState): AgentAction | undefined {
+function memberWasExpelled({ member }: RunningServer): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || member.expelledIn === undefined) return undefined;
   return wait(
     "WaitingForView",
@@ -132,25 +132,26 @@ function memberWasExpelled({ member }: UpState): AgentAction | undefined {
   );
 }
 
-function majorityIsUnreachable({ member }: UpState): AgentAction | undefined {
+function majorityIsUnreachable({ member }: RunningServer): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || hasQuorum(member)) return undefined;
   const unreachable = member.members.filter(({ state }) => state === "UNREACHABLE");
   return wait(
     "NoQuorum",
-    `this member cannot reach the majority (${
+    `this member cannot reach the majority (unreachable: ${
       unreachable.map(({ host }) => host).join(", ")
     }). Commits ` +
       "block until quorum returns, or until this member times out and becomes read-only",
   );
 }
 
-// Handles an interrupted creation of the group: ordinal 0 is ONLINE, but status.bootstrap does not
-// record the group. The agent records the group if it is complete, and otherwise starts over.
-function creationIsNotRecorded(facts: Facts, local: UpState): AgentAction | undefined {
+// Handles an interrupted creation of the group: the member with ordinal 0 is ONLINE, but
+// status.bootstrap does not record the group yet. If the InnoDB Cluster metadata is complete, the
+// agent records the group. Otherwise it creates the group again.
+function creationIsNotRecorded(facts: Facts, local: RunningServer): AgentAction | undefined {
   const { cluster, self } = facts;
   const { data, member } = local;
-  // `data` holds the metadata, which is read again after every view change. Skip this check if the
-  // metadata has not been read.
+  // This check needs the InnoDB Cluster metadata in `data`. Skip the check if the metadata has not
+  // been read.
   if (stateOf(member) !== "ONLINE" || data === undefined) return undefined;
   if (self.ordinal !== 0 || cluster === undefined || cluster.bootstrap.at !== undefined) {
     return undefined;
@@ -164,25 +165,30 @@ function creationIsNotRecorded(facts: Facts, local: UpState): AgentAction | unde
   if (intended && members.length === 1) return { type: "create-cluster", startOver: true };
   return wait(
     "ForeignData",
-    "this server is in a group that this Cluster did not record and that its metadata does not " +
-      "describe. The agent leaves it unchanged. Remove the server from that group, or give it " +
+    "this server is in an unknown replication group: status.bootstrap does not record the group. " +
+      "The agent leaves the server unchanged. Remove the server from that group, or give it " +
       "an empty volume",
   );
 }
 
-function metadataLacksMember(facts: Facts, { data, member }: UpState): AgentAction | undefined {
+function metadataLacksMember(
+  facts: Facts,
+  { data, member }: RunningServer,
+): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || data === undefined) return undefined;
   return isRegistered(data.metadata, member.uuid) ? undefined : decideUnregistered(facts);
 }
 
-function memberIsHealthy(facts: Facts, local: UpState): AgentAction | undefined {
-  return stateOf(local.member) === "ONLINE" ? decideSteady(facts, local) : undefined;
+function memberIsHealthy(facts: Facts, local: RunningServer): AgentAction | undefined {
+  return stateOf(local.member) === "ONLINE" ? decideWhenHealthy(facts, local) : undefined;
 }
 
 // Handles a server whose member state is OFFLINE, ERROR, or a state added by a newer MySQL version.
-function serverIsOutsideGroup(facts: Facts, local: UpState): AgentAction {
+function serverIsOutsideGroup(facts: Facts, local: RunningServer): AgentAction {
   const { data } = local;
-  if (data === undefined) return wait("ServerStarting", "the server's data has not been read yet");
+  if (data === undefined) {
+    return wait("ServerStarting", "the server's GTIDs have not been read yet");
+  }
   if (data.starting === "atBoot") return wait("Recovering", "Group Replication is starting");
   const group = evaluateGroup(facts);
   switch (group.type) {
@@ -202,7 +208,7 @@ function serverIsOutsideGroup(facts: Facts, local: UpState): AgentAction {
 export function needsPeers(facts: Pick<Facts, "local">, recorded: boolean): boolean {
   const { local } = facts;
   if (local.server !== "up") return false;
-  const row = ownRow(local.member);
+  const row = ownMemberRow(local.member);
   if (row?.state === "RECOVERING") return false;
   if (row?.state !== "ONLINE" || !recorded) return true;
   return local.data !== undefined && !isRegistered(local.data.metadata, local.member.uuid);

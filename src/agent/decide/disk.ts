@@ -7,12 +7,12 @@ import { type AgentAction, hasSideEffects, isMaintenance, wait } from "./actions
 import { type DiskProblem, type Facts, isPrimary, stateOf } from "./facts.ts";
 
 /**
- * Wait reasons that are probably symptoms of a disk problem. The agent reports the disk problem
- * instead of these. All other wait reasons are more serious and are kept.
+ * Wait reasons that a disk problem can cause. While the disk has a problem, the agent reports that
+ * problem in place of these reasons. Any other wait reason is more serious and is still reported.
  *
  * "Diverged" is listed so that the agent does not offer to discard transactions that only look
- * errant. When every disk is full, the peers may have this member's last transactions only in
- * memory.
+ * errant. When every disk is full, the peers may have received this member's last transactions
+ * without being able to write them to disk.
  */
 const DISK_SYMPTOM_REASONS: ReadonlySet<string> = new Set([
   "ServerDown",
@@ -24,8 +24,8 @@ const DISK_SYMPTOM_REASONS: ReadonlySet<string> = new Set([
   "Diverged",
 ]);
 /**
- * A primary leaves the group once its disk has been failing for this long. It equals the time after
- * which observe/disk.ts reports a hanging write.
+ * A primary leaves the group once its disk has been failing for this long. The value equals
+ * WRITE_TIMEOUT_MS in observe/disk.ts, after which a test write counts as stalled.
  */
 export const FAILOVER_DELAY_MS = 15_000;
 
@@ -41,14 +41,14 @@ export function withDiskProblem(action: AgentAction, facts: Facts): AgentAction 
 }
 
 /**
- * Builds the "DiskFull" or "DiskStalled" wait. The agent reports it for as long as the disk problem
- * lasts, even while an action runs.
+ * Builds a "wait" action with the reason "DiskFull" or "DiskStalled". The agent reports this reason
+ * for as long as the disk problem lasts, even while another action runs.
  */
 export function waitForDisk(disk: DiskProblem): Extract<AgentAction, { type: "wait" }> {
   return disk.type === "full"
     ? wait(
       "DiskFull",
-      "the data volume is full: commits wait, and a stopped server cannot start. It continues " +
+      "the data volume is full: commits wait, and a stopped server cannot start. MySQL resumes " +
         "within a minute once there is space. " +
         `Raise storage in spec.volumeClaimTemplate. ${disk.detail}`
           .trimEnd(),

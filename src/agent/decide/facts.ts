@@ -30,7 +30,7 @@ export type LocalState =
   };
 
 /** An observation of the local server in which the server answered. */
-export type UpState = Extract<LocalState, { server: "up" }>;
+export type RunningServer = Extract<LocalState, { server: "up" }>;
 
 /** An observation of a peer (another member's server), made over SQL. */
 export type PeerState =
@@ -81,7 +81,7 @@ export type ClusterFacts = {
   readonly upgradeCandidate?: string | undefined;
   readonly switchover?: SwitchoverRequests;
   readonly paused: boolean;
-  /** True after the operator has stopped all members on purpose, until all are running again. */
+  /** True from when the operator deliberately stops all members until all are running again. */
   readonly wasStopped: boolean;
   readonly deleting: boolean;
   readonly bootstrap: {
@@ -98,8 +98,9 @@ export type ClusterFacts = {
 /** How the local server's GTID sets differ from the group's. Sets are in MySQL's text form. */
 export type GtidDifference = {
   /**
-   * Errant transactions: those that only the local server has. They include transactions that a
-   * reboot from complete outage discarded, even if the group has reused their GTIDs since.
+   * Errant transactions: those that only the local server has. Transactions that a reboot from
+   * complete outage discarded count as errant too, even if the rebooted group has assigned the same
+   * GTIDs to new transactions.
    */
   readonly errant: string;
   /** Transactions that the group has and the local server lacks. */
@@ -110,8 +111,8 @@ export type GtidDifference = {
    */
   readonly purged: string;
   /**
-   * Whether the accounts for distributed recovery can log in with their stored passwords. If they
-   * cannot, START GROUP_REPLICATION fails, but only after a minute.
+   * Whether the accounts for distributed recovery can log in with their stored passwords. This is
+   * checked in advance, because START GROUP_REPLICATION takes a minute to fail on a wrong password.
    */
   readonly accountsCurrent: boolean;
 };
@@ -119,9 +120,9 @@ export type GtidDifference = {
 /** The GTID sets of all servers with data during a complete outage, and their differences. */
 export type OutageFacts = {
   /**
-   * One entry per server, sorted by ordinal. `gtids` holds the transactions that the server has
-   * executed. It also holds those that the server has only received, unless the server is known to
-   * be unable to apply them.
+   * The transactions of each server, sorted by ordinal. `gtids` is the server's executed GTID set
+   * plus its received GTID set. The received set is left out if the server is known to be unable to
+   * apply it.
    */
   readonly holdings: readonly {
     readonly address: string;
@@ -129,14 +130,14 @@ export type OutageFacts = {
     readonly gtids: string;
   }[];
   /**
-   * `beyond[i][j]` holds the transactions that server i has executed or received and that are not
-   * in `holdings[j].gtids`. So `beyond[i][i]` holds those that server i has received but cannot
-   * apply.
+   * The pairwise differences between the servers' GTID sets. `beyond[i][j]` is the executed and
+   * received transactions of server i, minus `holdings[j].gtids`. For i = j, that leaves the
+   * transactions that the server has received but cannot apply.
    */
   readonly beyond: readonly (readonly string[])[];
   /** Transactions that the local server has received but not executed. */
   readonly unapplied: string;
-  /** Addresses of the peers that lack transactions that the local server has already purged. */
+  /** Addresses of the peers that need transactions from binary logs that this server has purged. */
   readonly lackPurged: readonly string[];
 };
 
@@ -145,9 +146,15 @@ export type History = {
   readonly failures: Readonly<Partial<Record<string, number>>>;
   readonly retryAt: number;
   readonly lastFailure: string;
-  /** Consecutive failures of any action, including those that `failures` does not count. */
+  /**
+   * The number of consecutive failed actions of any type. Unlike `failures`, it also counts
+   * attempts that failed because the API server or a MySQL server was unreachable.
+   */
   readonly streak?: number;
-  /** True if a switchover would block writes or the members' schemas differ, as last checked. */
+  /**
+   * True if the last check found that a switchover must wait, because it would block writes or
+   * because the members' schemas differ.
+   */
   readonly isSwitchoverBlocked?: boolean;
   /** When the server's current auto-rejoin began. */
   readonly autoRejoinSince?: number | undefined;
@@ -164,7 +171,7 @@ export type DiskProblem = {
  * Whether another member's volume may hold data, judging by its PersistentVolumeClaim and by the
  * instance report on its Pod.
  */
-export type Claim = { readonly address: string; readonly mayHoldData: boolean };
+export type PeerVolume = { readonly address: string; readonly mayHoldData: boolean };
 
 export type Facts = {
   readonly now: number;
@@ -181,8 +188,8 @@ export type Facts = {
   readonly local: LocalState;
   /**
    * The server_uuid of the server that answers at this Pod's DNS name. It differs from the local
-   * server's UUID if this Pod has been replaced. While no server answers, this is the UUID of the
-   * replacement that answered last, or undefined if no replacement has been seen.
+   * server's UUID if a new Pod of the same name has replaced this Pod. If no server answers, the
+   * value is the last UUID seen from such a new Pod, or undefined if none was seen.
    */
   readonly uuidAtOwnAddress?: string | undefined;
   /** Observations of the other members' servers. Empty unless the decision needs them. */
@@ -198,7 +205,7 @@ export type Facts = {
   /**
    * Which other members' volumes may hold data. Only ordinal 0 checks, before it creates the group.
    */
-  readonly claims?: readonly Claim[] | undefined;
+  readonly claims?: readonly PeerVolume[] | undefined;
   /**
    * GTID set of the backup restored to the local volume, if any. Set only until the group is
    * created.
@@ -218,12 +225,12 @@ export const NO_HISTORY: History = { failures: {}, retryAt: 0, lastFailure: "" }
  * The server's own row in performance_schema.replication_group_members. The row's state is OFFLINE
  * while the server is outside a group.
  */
-export function ownRow(member: MemberFacts): ViewMember | undefined {
+export function ownMemberRow(member: MemberFacts): ViewMember | undefined {
   return member.members.find((row) => row.uuid === member.uuid);
 }
 
 export function stateOf(member: MemberFacts): string {
-  return ownRow(member)?.state ?? "OFFLINE";
+  return ownMemberRow(member)?.state ?? "OFFLINE";
 }
 
 export function addressOf(row: ViewMember): string {
@@ -252,13 +259,14 @@ export function rejectsClients(member: MemberFacts): boolean {
 
 /** Whether the server is a primary that is ONLINE and has quorum. */
 export function isPrimary(member: MemberFacts): boolean {
-  return isOnline(member) && ownRow(member)?.role === "PRIMARY";
+  return isOnline(member) && ownMemberRow(member)?.role === "PRIMARY";
 }
 
 /**
- * Whether the peer `other` proves that `member` was expelled. It does if the peer has quorum in a
- * newer view of the same group, and `member` is not in that view. Once `member` has rejoined, its
- * own view is the newer one, so an old observation of the peer proves nothing.
+ * Whether the state of the peer `other` proves that the group has expelled `member`. That is the
+ * case if the peer has quorum in a newer Group Replication view of the same group, and `member` is
+ * not in that view. After a rejoin, `member` has the newer view, so an outdated observation of the
+ * peer is not taken as proof.
  */
 export function provesExpulsion(member: MemberFacts, other: MemberFacts): boolean {
   return isOnline(other) && isOlderView(member.viewId, other.viewId) &&
@@ -276,8 +284,8 @@ export function primariesOf(member: MemberFacts): readonly ViewMember[] {
 }
 
 /**
- * Whether this server is the one primary that does work on behalf of the whole group. In
- * multi-primary mode, that is the ONLINE primary whose host name sorts first.
+ * Whether this server is the primary whose agent runs the tasks that must run only once per group.
+ * In multi-primary mode, that is the ONLINE primary whose host name sorts first.
  */
 export function isCoordinatingPrimary(member: MemberFacts): boolean {
   return isOnline(member) && primariesOf(member)[0]?.uuid === member.uuid;

@@ -14,7 +14,7 @@ export type Group =
     readonly groupName: string;
     /** The group's members, according to the peer with the newest Group Replication view. */
     readonly view: readonly ViewMember[];
-    /** Address of the ONLINE primary. In multi-primary mode, that of the first one in the view. */
+    /** Address of the ONLINE primary. In multi-primary mode, the first primary listed is used. */
     readonly primary: string | undefined;
     /** The reachable peers that are ONLINE in the group. */
     readonly online: readonly ReachablePeer[];
@@ -25,7 +25,8 @@ export type Group =
 export type ExistingGroup = Extract<Group, { type: "group" }>;
 
 /**
- * The group as the peers see it. The local server is ignored, since its membership is in question.
+ * Determines the group's state from the peers' answers alone. The local server's answer is ignored,
+ * because the agent is deciding whether that server is, or should become, a member.
  */
 export function evaluateGroup(facts: Pick<Facts, "peers">): Group {
   const online = facts.peers.filter((peer): peer is ReachablePeer =>
@@ -40,8 +41,8 @@ export function evaluateGroup(facts: Pick<Facts, "peers">): Group {
   const other = online.find((peer) => !sameGroup(newest, peer));
   if (other !== undefined) return { type: "split", message: describeSplit(newest, other) };
   const view = newest.member.members;
-  // Ignore peers that are missing from a newer view. A server that was expelled while it was frozen
-  // still reports ONLINE for a few seconds.
+  // Ignore a peer if another peer's newer Group Replication view does not list it. A server that
+  // was expelled while its process was suspended still reports ONLINE for a few seconds.
   const members = online.filter(({ member: { uuid, viewId } }) =>
     !isOlderView(viewId, newest.member.viewId) || view.some((row) => row.uuid === uuid)
   );
@@ -58,7 +59,8 @@ export function evaluateGroup(facts: Pick<Facts, "peers">): Group {
   };
 }
 
-// Two majorities of the same group always share a member, even if one view is older.
+// Two peers with quorum are in the same group only if their member lists overlap. Two majorities of
+// one group always share a member, even if one peer's list is older.
 function sameGroup(a: ReachablePeer, b: ReachablePeer): boolean {
   if (a.data.groupName !== b.data.groupName) return false;
   return a.member.members.some((row) => b.member.members.some(({ uuid }) => uuid === row.uuid));

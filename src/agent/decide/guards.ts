@@ -4,7 +4,7 @@
 // group.
 
 import type { MemberFacts } from "../../mysql/queries.ts";
-import { isOnline, isPrimary, ownRow, rejectsClients, stateOf } from "./facts.ts";
+import { isOnline, isPrimary, ownMemberRow, rejectsClients, stateOf } from "./facts.ts";
 
 /** One step that fences or unfences the local server. */
 export type Guard =
@@ -24,13 +24,13 @@ export type Guard =
   /** Kill client connections, so that connection pools reconnect to the new primary. */
   | "endClients";
 
-export type GuardInput = {
+export type FencingInput = {
   /** The previous observation. */
   readonly before: MemberFacts | undefined;
   readonly member: MemberFacts;
   /** How long the server has been outside the group with offline_mode off. */
   readonly unfencedMs: number;
-  /** MySQL Shell is, or may be, working on this server and manages super_read_only itself. */
+  /** True if MySQL Shell may be reconfiguring this server, and so controls super_read_only. */
   readonly busy: boolean;
   /** The server has applied every transaction that was acknowledged before it came ONLINE. */
   readonly caughtUp: boolean;
@@ -53,11 +53,11 @@ export type GuardInput = {
 };
 
 /**
- * How long to wait before setting offline_mode on a server that may be starting Group Replication.
- * offline_mode kills every non-administrator session. That includes the start-up threads of START
- * GROUP_REPLICATION or an auto-rejoin, so the start would fail. Those threads start as soon as
- * offline_mode is turned off, and can be killed for about 50 ms, or longer on a busy node. During
- * the wait, "refuseClients" keeps new clients out, and "endClients" disconnects any that got in.
+ * How long to wait before turning offline_mode on for a server that may be starting Group
+ * Replication. Turning it on kills every non-administrator session, including the start-up threads
+ * of START GROUP_REPLICATION or an auto-rejoin, so the start would fail. Those threads run right
+ * after offline_mode is turned off, and are at risk for about 50 ms, or longer on a busy node.
+ * During the wait, the steps "refuseClients" and "endClients" keep clients off the server instead.
  */
 export const GROUP_START_GRACE_MS = 3_000;
 
@@ -67,7 +67,7 @@ export const GROUP_START_GRACE_MS = 3_000;
  */
 const ELECTION_TIMEOUT_MS = 5_000;
 
-export function decideGuards(input: GuardInput): readonly Guard[] {
+export function decideFencing(input: FencingInput): readonly Guard[] {
   const {
     before,
     busy,
@@ -84,8 +84,8 @@ export function decideGuards(input: GuardInput): readonly Guard[] {
   const mayServe = isOnline(member) && caughtUp && !awaitsConfirmation;
   // Admit clients to a member that is back in the group. No other code does this.
   if (mayServe && recorded && !leaving && rejectsClients(member)) guards.push("leaveOfflineMode");
-  // If the user turns offline_mode off in a paused Cluster, also stop refusing clients through
-  // init_connect.
+  // The agent refuses clients in two ways: with offline_mode and with init_connect. If the user
+  // turns offline_mode off in a paused Cluster, lift the init_connect block too.
   const openedByUser = paused && isOutsideGroup(member) && !member.offlineMode && member.refusing &&
     !busy;
   if (openedByUser) guards.push("leaveOfflineMode");
@@ -95,13 +95,13 @@ export function decideGuards(input: GuardInput): readonly Guard[] {
   // Refuse clients before setting super_read_only, because setting it waits for running commits.
   const mustRefuse = !isOnline(member) && !member.refusing && !(isOpen && mayEnterOfflineMode);
   if (isOpen && mayEnterOfflineMode) guards.push("enterOfflineMode");
-  // Refuse clients through init_connect too, which is usually in place before MySQL Shell turns
-  // offline_mode off.
+  // Also refuse clients through init_connect. MySQL Shell turns offline_mode off during a rejoin,
+  // and init_connect then still keeps clients out.
   if (mustRefuse) guards.push("refuseClients");
   const demoted = before?.uuid === member.uuid && isPrimary(before) && !isPrimary(member);
   if (demoted || (isOpen && mustRefuse)) guards.push("endClients");
-  // Clear super_read_only if the agent's own statement set it just after the server became a
-  // primary. If the user set super_read_only, it is left on.
+  // The agent may have turned super_read_only on just as the server was elected primary. Turn it
+  // off again in that case. If the user turned super_read_only on, it stays on.
   if (!rejectsClients(member) && readOnlyMs >= ELECTION_TIMEOUT_MS) guards.push("liftFence");
   const writable = !member.superReadOnly && !busy;
   if (writable && (hasLeft(before, member) || isWritableSecondary(before, member))) {
@@ -131,7 +131,7 @@ function hasLeft(before: MemberFacts | undefined, member: MemberFacts): boolean 
 // Setting super_read_only there again would block all writes.
 function isWritableSecondary(before: MemberFacts | undefined, member: MemberFacts): boolean {
   const secondary = (facts: MemberFacts): boolean =>
-    isOnline(facts) && ownRow(facts)?.role === "SECONDARY" && !facts.superReadOnly;
+    isOnline(facts) && ownMemberRow(facts)?.role === "SECONDARY" && !facts.superReadOnly;
   return before !== undefined && before.viewId === member.viewId && secondary(before) &&
     secondary(member);
 }

@@ -7,8 +7,8 @@ import type { DataFacts } from "../../mysql/queries.ts";
 import { type AgentAction, wait } from "./actions.ts";
 import {
   decideDiverged,
-  hasEntryAt,
-  type LocalWithData,
+  listsAddress,
+  type ServerWithData,
   waitUntilExpelled,
 } from "./recovery/diverged.ts";
 import {
@@ -18,10 +18,10 @@ import {
   hasData,
   hasDataWithoutGtids,
   isRegistered,
-  ownRow,
+  ownMemberRow,
   primariesOf,
+  type RunningServer,
   stateOf,
-  type UpState,
 } from "./facts.ts";
 import type { ExistingGroup } from "./group.ts";
 
@@ -31,9 +31,9 @@ import type { ExistingGroup } from "./group.ts";
  */
 const CLONE_THRESHOLD = 100_000;
 /**
- * An empty server is cloned if it lacks more transactions than this. The threshold is lower,
- * because the server would have to replay the entire history, which is at least as large as the
- * data.
+ * An empty server is cloned if it lacks more transactions than this. The value is lower than
+ * CLONE_THRESHOLD, because an empty server would have to replay the group's entire binary log
+ * history, which is at least as large as the data that a clone copies.
  */
 const EMPTY_SERVER_CLONE_THRESHOLD = 10_000;
 /** How long the agent waits for MySQL's auto-rejoin after an expulsion. */
@@ -46,7 +46,7 @@ const REJOIN_TRIES = 3;
 /** The next action for a server that is outside a running group. */
 export function decideJoin(
   facts: Facts,
-  local: LocalWithData,
+  local: ServerWithData,
   group: ExistingGroup,
 ): AgentAction {
   return checkPreconditions(facts, local, group) ?? decideDiverged(facts, local, group) ??
@@ -55,7 +55,7 @@ export function decideJoin(
 
 function checkPreconditions(
   facts: Facts,
-  local: LocalWithData,
+  local: ServerWithData,
   group: ExistingGroup,
 ): AgentAction | undefined {
   const { cluster, relation, self } = facts;
@@ -91,7 +91,7 @@ function checkPreconditions(
   return undefined;
 }
 
-function joinOrRejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
+function joinOrRejoin(facts: Facts, local: ServerWithData, group: ExistingGroup): AgentAction {
   const waitForExpel = waitUntilExpelled(local, group, facts.self.address);
   if (waitForExpel !== undefined) return waitForExpel;
   return isRegistered(group.metadata, local.member.uuid)
@@ -100,7 +100,7 @@ function joinOrRejoin(facts: Facts, local: LocalWithData, group: ExistingGroup):
 }
 
 /** The next action for a server that is registered in the metadata. */
-function rejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
+function rejoin(facts: Facts, local: ServerWithData, group: ExistingGroup): AgentAction {
   const { cluster, history, now, relation } = facts;
   // The start time is not recorded yet if the auto-rejoin has only just begun.
   const { autoRejoinSince = now } = history;
@@ -143,8 +143,8 @@ function rejoin(facts: Facts, local: LocalWithData, group: ExistingGroup): Agent
 }
 
 /**
- * Whether a scale-down is removing this member and all the members that will remain are ONLINE. If
- * one of those is not ONLINE, the group still needs this member, so it rejoins.
+ * Whether this member should stay outside the group because a scale-down is removing it. False
+ * while any of the remaining members is not ONLINE, because the group then still needs this member.
  */
 function isBeingRemoved({ cluster, self }: Facts, { online }: ExistingGroup): boolean {
   const { members = 0 } = cluster ?? {};
@@ -161,11 +161,12 @@ function waitForRemoval(members: number): AgentAction {
 }
 
 /**
- * Whether the server missed a reboot from complete outage. The group's own GTIDs use the group name
- * or the view change UUID. Just before a reboot, the member that reboots the group writes
- * transactions under its own server_uuid. So a missing GTID with any other UUID indicates a reboot.
+ * Whether the group was rebooted from complete outage while this server was away. The group's GTIDs
+ * normally have the group name or the view change UUID as their source. Just before a reboot,
+ * however, the rebooting member writes transactions under its own server_uuid. So if this server
+ * lacks a GTID from any other source, it has missed a reboot.
  */
-function missedReboot({ relation }: Facts, local: LocalWithData, group: ExistingGroup): boolean {
+function missedReboot({ relation }: Facts, local: ServerWithData, group: ExistingGroup): boolean {
   const missing = normaliseGtidSet(relation?.missing ?? "");
   const isOfGroup = (part: string) =>
     part.startsWith(`${group.groupName}:`) || part.startsWith(`${local.data.viewUuid}:`);
@@ -173,7 +174,7 @@ function missedReboot({ relation }: Facts, local: LocalWithData, group: Existing
 }
 
 /** The next action for a server whose UUID is not in the metadata, although its address may be. */
-function join(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAction {
+function join(facts: Facts, local: ServerWithData, group: ExistingGroup): AgentAction {
   const { cluster, relation, self } = facts;
   if (cluster === undefined || relation === undefined) return waitForApiServer();
   if (cluster.bootstrap.at === undefined) {
@@ -181,7 +182,7 @@ function join(facts: Facts, local: LocalWithData, group: ExistingGroup): AgentAc
   }
   if (self.ordinal >= cluster.members) return waitForRemoval(cluster.members);
   if (group.primary === undefined) return waitForPrimary();
-  if (hasEntryAt(group.metadata, self.address)) {
+  if (listsAddress(group.metadata, self.address)) {
     return { type: "remove-instance", via: group.primary };
   }
   return {
@@ -224,11 +225,12 @@ export function decideUnregistered(facts: Facts): AgentAction {
     return { type: "steady" };
   }
   if (contact.data.metadata?.clusters.some(({ name }) => name === self.clusterName) !== true) {
-    return wait("ForeignData", "this server is in a group whose metadata is not this Cluster's");
+    return wait("ForeignData", "this server's group has the metadata of a different Cluster");
   }
-  // The metadata still has the previous server at this address, because a rejoin was interrupted.
-  // MySQL Shell refuses to add the new one until that entry is removed.
-  if (hasEntryAt(contact.data.metadata, self.address)) {
+  // The metadata still lists this address with the server_uuid of the Pod's previous volume,
+  // because a rejoin was interrupted. MySQL Shell refuses to add this server until that entry is
+  // removed.
+  if (listsAddress(contact.data.metadata, self.address)) {
     return { type: "remove-instance", via: contact.address };
   }
   // A member that is already running in the group cannot be cloned.
@@ -244,7 +246,7 @@ function waitForPrimary(): AgentAction {
 }
 
 /** Whether STOP GROUP_REPLICATION must run before the member can be started again. */
-export function mustStopFirst(local: UpState): boolean {
-  return stateOf(local.member) === "ERROR" || ownRow(local.member)?.state === "UNREACHABLE" ||
+export function mustStopBeforeRejoin(local: RunningServer): boolean {
+  return stateOf(local.member) === "ERROR" || ownMemberRow(local.member)?.state === "UNREACHABLE" ||
     local.data?.starting === "autoRejoin";
 }

@@ -14,14 +14,14 @@ const JOIN_REMEDY =
 const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
   "apply-received": "If the relay log is damaged, copy the volume, then run STOP REPLICA " +
     "SQL_THREAD and RESET REPLICA ALL, both FOR CHANNEL 'group_replication_applier', on this " +
-    "member. That discards what it has not applied; the agents then choose the seed again",
+    "member. That discards its unapplied transactions, and the agents then retry the recovery",
   "reboot-cluster": "To recover by hand, set spec.paused, run " +
     "dba.rebootClusterFromCompleteOutage() in MySQL Shell on this member, and unset spec.paused",
   "start-group-replication": JOIN_REMEDY,
   "rejoin-instance": JOIN_REMEDY,
   "add-instance": JOIN_REMEDY,
   "leave-group": "Deleting the Pod restarts mysqld outside the group",
-  "set-primary": "If the switchover was requested with an annotation, removing that cancels it",
+  "set-primary": "To cancel a switchover that you requested, remove the set-primary annotation",
   "remove-member": "Restoring spec.members cancels the scale-down",
   "set-label": "Only the member's name in the output of MySQL Shell is affected",
   "keep-account": "Run ALTER USER mysqlagent PASSWORD EXPIRE NEVER on the primary, before the " +

@@ -4,7 +4,7 @@
 
 import { RESERVE_PER_ACCOUNT } from "../../mysql/config/connection-limits.ts";
 
-export type ReserveInput = {
+export type ConnectionUsage = {
   readonly isOpen: boolean;
   /** The normal value of max_connections, without the extra connections of the reserve. */
   readonly limit: number;
@@ -20,11 +20,13 @@ export type ReserveInput = {
 const RESERVE_DURATION_MS = 10_000;
 
 /**
- * Whether max_connections should be raised now. Raising it also limits each account's new
- * connections, which would throttle an application whose load has dropped. So the normal limit is
- * restored as soon as RESERVE_PER_ACCOUNT connections are free below that limit.
+ * Whether max_connections should be above its normal value now. While it is raised, each account's
+ * new connections are limited too, which can slow down applications. So the normal value is
+ * restored as soon as the number of connections is RESERVE_PER_ACCOUNT below that value.
  */
-export function needsReserve({ connected, isOpen, limit, sinceFullMs }: ReserveInput): boolean {
+export function shouldRaiseMaxConnections(
+  { connected, isOpen, limit, sinceFullMs }: ConnectionUsage,
+): boolean {
   if (connected <= limit - RESERVE_PER_ACCOUNT) return false;
   return isOpen ? sinceFullMs < RESERVE_DURATION_MS : sinceFullMs === 0;
 }

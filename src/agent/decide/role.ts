@@ -24,8 +24,8 @@ export type RolePlan = {
   /** For each Pod name, the server_uuid of the group member whose role the label shows. */
   readonly servers?: ReadonlyMap<string, string>;
   /**
-   * The Pod that the primary Service must select, and the Group Replication view in which it is the
-   * primary. A selector that was set from a newer view is left unchanged.
+   * The Pod that the primary Service must select, and the ID of the Group Replication view in which
+   * that Pod is the primary. The agent does not overwrite a selector that was set for a newer view.
    */
   readonly primary?: { readonly pod: string; readonly viewId: string };
   /** True if no primary is ONLINE, so this server may be elected next. */
@@ -82,8 +82,9 @@ function rolesOfMembers(
 }
 
 /**
- * The wait reasons of a primary that is not registered in the metadata: "ForeignData" if it can
- * reach an ONLINE peer, and "WaitingForPrimary" if it cannot.
+ * The reasons that the agent reports while its server is a primary but is not registered in the
+ * metadata. The reason is "ForeignData" if an ONLINE peer is reachable, and otherwise
+ * "WaitingForPrimary".
  */
 const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
 

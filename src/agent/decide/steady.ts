@@ -11,14 +11,14 @@ import {
   type Facts,
   isCoordinatingPrimary,
   isPrimary,
-  ownRow,
+  ownMemberRow,
   rejectsClients,
-  type UpState,
+  type RunningServer,
 } from "./facts.ts";
 import { nameOf } from "./recovery/outage.ts";
 
 /** The next action for a healthy member. */
-export function decideSteady(facts: Facts, local: UpState): AgentAction {
+export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentAction {
   return waitForBacklog(local) ??
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??
@@ -31,14 +31,14 @@ export function decideSteady(facts: Facts, local: UpState): AgentAction {
  * The address of the member that a pending switchover would promote, even if that switchover is
  * blocked. Undefined if no switchover is pending.
  */
-export function switchoverTarget(facts: Facts, local: UpState): string | undefined {
+export function switchoverTarget(facts: Facts, local: RunningServer): string | undefined {
   const wanted = [scaleDown(facts, local), requestedSwitchover(facts, local)]
     .flatMap((action) => action?.type === "set-primary" ? action.to : []);
-  return wanted.find((to) => isForced(facts, to)) ?? wanted[0];
+  return wanted.find((to) => isSwitchoverForced(facts, to)) ?? wanted[0];
 }
 
 /** Whether the user has forced a switchover to this address. */
-export function isForced(facts: Facts, to: string): boolean {
+export function isSwitchoverForced(facts: Facts, to: string): boolean {
   const { switchover, wantedPrimary } = facts.cluster ?? {};
   return wantedPrimary === nameOf(facts, to) && switchover?.forcedTo === wantedPrimary;
 }
@@ -47,15 +47,15 @@ export function isForced(facts: Facts, to: string): boolean {
 // tasks/switchover-check.ts reports the cause to the user, with the reason "SwitchoverBlocked".
 function unlessBlocked(action: AgentAction | undefined, facts: Facts): AgentAction | undefined {
   if (action?.type !== "set-primary") return action;
-  if (isForced(facts, action.to)) return { ...action, force: true };
+  if (isSwitchoverForced(facts, action.to)) return { ...action, force: true };
   const isBlocked = facts.history.isSwitchoverBlocked || facts.cluster?.switchover?.schemasDiffer;
   return isBlocked ? undefined : action;
 }
 
 // Waits while a member that has just come ONLINE applies its queued transactions. act/guard.ts
 // admits clients once they are applied.
-function waitForBacklog({ member }: UpState): AgentAction | undefined {
-  const { queued = 0 } = ownRow(member) ?? {};
+function waitForBacklog({ member }: RunningServer): AgentAction | undefined {
+  const { queued = 0 } = ownMemberRow(member) ?? {};
   if (!rejectsClients(member) || queued === 0) return undefined;
   return wait(
     "Recovering",
@@ -68,7 +68,7 @@ function waitForBacklog({ member }: UpState): AgentAction | undefined {
 // primary whose host name sorts first does this. An ONLINE member is removed only while all
 // remaining members are ONLINE. In single-primary mode, a primary that must itself be removed
 // switches over first.
-function scaleDown({ cluster, self }: Facts, local: UpState): AgentAction | undefined {
+function scaleDown({ cluster, self }: Facts, local: RunningServer): AgentAction | undefined {
   const { data, member } = local;
   if (cluster?.bootstrap.at === undefined || cluster.members === 0) return undefined;
   if (!isCoordinatingPrimary(member)) return undefined;
@@ -86,7 +86,7 @@ function scaleDown({ cluster, self }: Facts, local: UpState): AgentAction | unde
   return { type: "remove-member", address, via: isSelf ? to : self.address, online };
 }
 
-function requestedSwitchover(facts: Facts, local: UpState): AgentAction | undefined {
+function requestedSwitchover(facts: Facts, local: RunningServer): AgentAction | undefined {
   const { cluster, self } = facts;
   const { upgradeCandidate, wantedPrimary } = cluster ?? {};
   if (self.multiPrimary) return undefined;
@@ -99,16 +99,16 @@ function requestedSwitchover(facts: Facts, local: UpState): AgentAction | undefi
   return { type: "set-primary", to };
 }
 
-function isOnlineAt({ member }: UpState, address: string): boolean {
+function isOnlineAt({ member }: RunningServer, address: string): boolean {
   return member.members.some((row) => row.state === "ONLINE" && addressOf(row) === address);
 }
 
-// Changes the first member's label in the metadata from its address, which "create-cluster" sets,
-// to its Pod name, which the other members use. This waits until all members have joined. A label
-// other than the address is kept, because the user may have set it.
+// Sets the first member's label in the InnoDB Cluster metadata to its Pod name, to match the other
+// members. "create-cluster" labels the first member with its address. The change waits until all
+// members have joined. Any other label is kept, because the user may have set it.
 function relabelMember(
   { cluster }: Facts,
-  { data, member }: UpState,
+  { data, member }: RunningServer,
 ): AgentAction | undefined {
   const entry = data?.metadata?.instances.find(({ uuid }) => uuid === member.uuid);
   if (cluster?.bootstrap.at === undefined || entry === undefined) return undefined;
@@ -117,6 +117,6 @@ function relabelMember(
   return entry.label === entry.address ? { type: "set-label" } : undefined;
 }
 
-function disablePasswordExpiry({ data, member }: UpState): AgentAction | undefined {
+function disablePasswordExpiry({ data, member }: RunningServer): AgentAction | undefined {
   return data?.expires && isPrimary(member) ? { type: "keep-account" } : undefined;
 }

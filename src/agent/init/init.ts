@@ -25,7 +25,7 @@ import {
 import {
   dataDirectory,
   renderInitializeScript,
-  renderServerScript,
+  renderMysqldWrapperScript,
   STARTUP_SQL_FILE,
 } from "./scripts.ts";
 import { type AgentSettings, type Identity, ownEndpoint } from "../settings.ts";
@@ -64,8 +64,8 @@ const TAKE_OVER_SQL_FILE = "take-over.sql";
 /** Writes all files. @throws when a mounted file is missing or a password cannot be used */
 export async function initialise(options: InitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
-  // Create MySQL Shell's directory in the agent's directory and also in `runDirectory`. An older
-  // agent expects it in `runDirectory` after a rollback of the operator.
+  // Create MySQL Shell's directory in two places. This agent uses the one in the agent's directory.
+  // After a rollback of the operator, an older agent uses the one in `runDirectory`.
   for (const directory of [runDirectory, agentDirectoryOf(options)]) {
     await mkdir(`${directory}/shell`, { recursive: true });
   }
@@ -97,7 +97,7 @@ export async function initialise(options: InitOptions): Promise<void> {
     [BUILT_IN_SETTINGS_FILE, renderOperatorSettings(), 0o644],
     ["initialize.cnf", (await renderServerFile(options, true)).text, 0o644],
     ["initialize.sh", renderInitializeScript(options, owner), 0o755],
-    ["mysqld.sh", renderServerScript(options), 0o755],
+    ["mysqld.sh", renderMysqldWrapperScript(options), 0o755],
     [INIT_SQL_FILE, renderInitSql(accounts), 0o600],
     [TAKE_OVER_SQL_FILE, renderRestoredAccountsSql(accounts), 0o600],
     [STARTUP_SQL_FILE, renderAgentSql(accounts), 0o600],
@@ -106,7 +106,7 @@ export async function initialise(options: InitOptions): Promise<void> {
   if (caFile !== undefined) {
     await replaceFile(caFile, await readFile(`${options.tlsDirectory}/ca.crt`, "utf8"), 0o644);
   }
-  await writeClientFile(options, agentPassword);
+  await writeClientOptionFile(options, agentPassword);
   log.info("instance files written", {
     directory: runDirectory,
     files: files.map(([name]) => name),
@@ -114,9 +114,9 @@ export async function initialise(options: InitOptions): Promise<void> {
 }
 
 /**
- * Writes the SQL file with which every later start of mysqld repairs the agent's account. Call this
- * only after the agent has logged in with `agentPassword`. Also removes the init container's SQL
- * files, which still contain passwords in Pods created by earlier operator versions.
+ * Writes the SQL file that mysqld runs at every later start to repair the agent's account. Call
+ * this only after the agent has logged in with `agentPassword`. Also removes the init container's
+ * SQL files, because in Pods created by earlier operator versions they still contain passwords.
  */
 export async function writeStartupSql(
   { runDirectory, settings: { clusterUid } }: ClientFileOptions,
@@ -141,7 +141,10 @@ export function agentDirectoryOf({ agentDirectory, runDirectory }: Directories):
 }
 
 /** Writes the option file with which mysqladmin and MySQL Shell log in. */
-export async function writeClientFile(place: ClientFileOptions, password: string): Promise<void> {
+export async function writeClientOptionFile(
+  place: ClientFileOptions,
+  password: string,
+): Promise<void> {
   const text = renderOptionFile({ user: AGENT_USER, password, caFile: caFileIfTls(place) });
   await replaceFile(clientFile(agentDirectoryOf(place)), text, 0o600);
 }
@@ -169,7 +172,7 @@ export async function renderServerFile(
   options: ServerFileOptions,
   initialize = false,
 ): Promise<MyCnf> {
-  const userText = (await Promise.all(options.userConfigFiles.map(readOptional))).join("\n");
+  const userText = (await Promise.all(options.userConfigFiles.map(readOptionalFile))).join("\n");
   const { mysqld } = options.settings;
   return renderMyCnf({ place: instanceConfigOf(options), userText, mysqld, initialize });
 }
@@ -200,7 +203,7 @@ export async function readPassword(file: string): Promise<string> {
 }
 
 /** Reads a file, or returns "" if it does not exist. @throws on any other error */
-export async function readOptional(file: string): Promise<string> {
+export async function readOptionalFile(file: string): Promise<string> {
   try {
     return decodeText(await readFile(file));
   } catch (error) {

@@ -69,11 +69,11 @@ export function renderOwnerFile(mark: VolumeOwner): string {
 }
 
 /**
- * Renders the shell commands that move the previous data directory aside after a Restore, so that
- * the previous group cannot start again on any volume. The commands recognise the previous data by
- * the group name in its mysqld-auto.cnf. Data of a different group is left in place for the agent
- * to assess. It is moved too if a group name is unknown, or if the backup was restored to this
- * volume.
+ * Renders the shell commands that rename the old data directory after a Restore, so that the old
+ * replication group cannot start again on any volume. The directory is renamed if the group name in
+ * its mysqld-auto.cnf is the old group's, if either group name is unknown, or if the backup was
+ * restored to this volume. Otherwise the data belongs to some other group, and is left in place for
+ * the agent to assess.
  */
 function renderMovePreviousData({ volumeDirectory }: ScriptPaths, mark: VolumeOwner): string {
   const { endedGroup = "", restoreUid = "" } = mark;
@@ -96,9 +96,9 @@ ${isFirst ? "" : renderDeletePreviousData({ volumeDirectory }, mark)}
 
 /**
  * Renders the shell command that deletes the data from before a Restore, if the Restore asks for
- * that. The first member runs it after its server has run on the restored data. The other members
- * run it at once, to free space for their clone. That is safe because the operator starts them only
- * after the first server is up.
+ * that. The first member deletes its old data only after mysqld has started on the restored data.
+ * The other members delete theirs immediately, to free space for their clone. That is safe because
+ * the operator starts the other members only after the first member's server is up.
  */
 function renderDeletePreviousData(
   { volumeDirectory }: Pick<ScriptPaths, "volumeDirectory">,
@@ -218,7 +218,7 @@ sync
 `;
 }
 
-export function renderServerScript(places: ScriptPaths): string {
+export function renderMysqldWrapperScript(places: ScriptPaths): string {
   const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
   return `${SCRIPT_HEADER}
 restarts=${run}/restarts

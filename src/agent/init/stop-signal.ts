@@ -2,7 +2,10 @@
 // SIGTERM. The script and the agent communicate through files on the Pod's memory volume, because
 // the MySQL image has no HTTP client. The agent's side is in act/drain-gate.ts.
 
-/** The agent creates this file after refusing a preStop request, and then watches for SIGTERM. */
+/**
+ * The agent creates this file to tell mysqld.sh that it will run a drain (a switchover before
+ * shutdown) on SIGTERM. It does so after it has refused a preStop request.
+ */
 export const DRAIN_OFFERED_FILE = "drain.offered";
 /**
  * On SIGTERM, mysqld.sh renames the file "drain.offered" to this name, to request a drain. The

@@ -19,7 +19,7 @@ import { dataClaimName, podName } from "../../api/names.ts";
 import { switchoverRequests } from "../../api/agent/switchover.ts";
 import { isConflict } from "../../kube/api-error.ts";
 import { persistentVolumeClaims, pods } from "../../api/kinds.ts";
-import type { Claim, ClusterFacts } from "../decide/facts.ts";
+import type { ClusterFacts, PeerVolume } from "../decide/facts.ts";
 import type { Uses } from "../context.ts";
 import { addressOfOrdinal } from "../settings.ts";
 
@@ -96,7 +96,7 @@ export class ClusterReader {
   }
 
   /** Checks which other members' volumes may already hold data. @throws as read() does */
-  async claims(cluster: ClusterFacts, signal: AbortSignal): Promise<Claim[]> {
+  async claims(cluster: ClusterFacts, signal: AbortSignal): Promise<PeerVolume[]> {
     const { identity } = this.#options;
     const others = Array.from({ length: cluster.members }, (_, ordinal) => ordinal)
       .filter((ordinal) => ordinal !== identity.ordinal);

@@ -16,7 +16,7 @@ import { describeForeignMetadata, isMemberAddress } from "./metadata.ts";
 import { openPeer, type PeerOptions } from "./peers.ts";
 
 /** Wraps `open` so that it connects only to the local server and the Cluster's members. */
-export function confineSessions(open: OpenSession, identity: Identity): OpenSession {
+export function restrictSessionsToMembers(open: OpenSession, identity: Identity): OpenSession {
   return async (options) => {
     const { host, port } = options.server;
     const isLocal = [identity.local, identity.admin].some((own) =>
@@ -36,7 +36,7 @@ type ConfinedShellOptions = ShellOptions & PeerOptions & Uses<"identity"> & {
  * Runs MySQL Shell only if every address in the metadata and in the member table belongs to this
  * Cluster. MySQL Shell connects to all of those addresses.
  */
-export class ConfinedShell extends Shell {
+export class MembersOnlyShell extends Shell {
   readonly #options: ConfinedShellOptions;
 
   constructor(options: ConfinedShellOptions) {
@@ -68,7 +68,7 @@ export class ConfinedShell extends Shell {
     if (call.type === "create-cluster") return undefined;
     const { primary = address(session), refusal } = await this.#inspect(address(session));
     if (refusal !== undefined || primary === address(session)) return refusal;
-    // MySQL Shell goes on to use the primary's copy of the metadata, so check that too.
+    // MySQL Shell also reads the metadata on the primary, so check the primary's copy too.
     return (await this.#inspect(primary)).refusal;
   }
 

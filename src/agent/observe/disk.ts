@@ -18,8 +18,8 @@ export type DiskIo = {
 
 const CHECK_INTERVAL_MS = 5_000;
 /**
- * The volume counts as full below this much free space, because mysqld extends its files in larger
- * steps than this.
+ * The volume counts as full below this much free space. mysqld grows its files in larger
+ * increments, so it cannot use the remaining space.
  */
 export const MIN_FREE_BYTES = 1 << 20;
 /**

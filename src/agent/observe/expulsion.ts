@@ -11,14 +11,15 @@ import { openPeer, type PeerOptions } from "./peers.ts";
 /** Interval between queries to each peer while an expulsion is suspected. */
 const FAST_POLL_INTERVAL_MS = 100;
 /**
- * Interval between queries while no expulsion is suspected. Each query goes to the next peer in
- * turn. These queries are needed because about one expelled server in twenty never sees a peer as
- * UNREACHABLE, so nothing else would stop its stale reads.
+ * Interval between queries to the peers while no expulsion is suspected. Each query goes to the
+ * next peer in turn. About one expelled server in twenty never sees a peer as UNREACHABLE. Without
+ * these queries, such a server would keep serving stale reads.
  */
 const NORMAL_POLL_INTERVAL_MS = 500;
 /**
- * A longer gap between two observations makes the agent suspect an expulsion. The local server may
- * have been frozen during the gap, and the group suspects a server after 5 s of silence.
+ * If two observations of the local server are further apart than this, the agent suspects that the
+ * server was expelled. The server may have been suspended in between, and the group starts to expel
+ * a member after 5 s of silence.
  */
 const MAX_OBSERVATION_GAP_MS = 3_000;
 /**
@@ -29,8 +30,9 @@ const MIN_SUSPICION_MS = 3_000;
 /** How long the agent trusts a peer's confirmation that the local server is still in the group. */
 const CONFIRMATION_TTL_MS = 1_000;
 /**
- * How long to wait for a peer to confirm that the local server is in the group. No peer may ever do
- * so, for example if a peer's DNS name resolves to a server outside the group.
+ * How long to wait for a peer to confirm that the local server is in the group. The timeout is
+ * needed because a confirmation may never come, for example if a peer's DNS name resolves to a
+ * server outside the group.
  */
 const CONFIRMATION_TIMEOUT_MS = 2_500;
 
@@ -133,7 +135,7 @@ export class ExpulsionObserver {
       const isUnreachable = !(error instanceof SqlError && error.alive);
       if (isUnreachable && this.#peers.get(address) === peer) this.#suspectedAt = clock.monotonic();
     }
-    if (this.#peers.get(address) !== peer) peer.session?.close(); // the peer was dropped meanwhile
+    if (this.#peers.get(address) !== peer) peer.session?.close(); // the peer is no longer tracked
     peer.isQuerying = false;
     peer.answeredAt = clock.monotonic();
   }

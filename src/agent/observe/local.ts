@@ -7,7 +7,7 @@ import type { Ping } from "../../mysql/admin.ts";
 import { type DataFacts, type MemberFacts, readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
-import { type LocalState, ownRow, type UpState } from "../decide/facts.ts";
+import { type LocalState, ownMemberRow, type RunningServer } from "../decide/facts.ts";
 import type { Uses } from "../context.ts";
 
 type LocalOptions = Uses<"login" | "open" | "clock"> & {
@@ -72,9 +72,9 @@ export class LocalObserver {
   }
 
   /**
-   * Observes the local server once, and never throws. Concurrent calls are serialised. `share` may
-   * return a membership query that the fencing loop (act/guard.ts) is running at the same moment.
-   * Its result is then reused instead of running the query twice.
+   * Observes the local server once, and never throws. Concurrent calls are serialised. If the
+   * fencing loop (act/guard.ts) is querying the member state at the same moment, `share` returns
+   * that query's result, so the query runs only once.
    */
   observe(
     signal: AbortSignal,
@@ -127,8 +127,9 @@ export class LocalObserver {
     try {
       if (this.#session === undefined || this.#session.broken) this.#session = await this.open();
       const shared = await share?.()?.catch((error: unknown) => {
-        // If the shared query failed slowly, the server hangs and a retry would hang too. If it
-        // failed quickly, only the fencing loop's session was closed, so query again below.
+        // The query shared with the fencing loop has failed. If it took long to fail, the server is
+        // hanging and a retry would hang too. A quick failure only means that the fencing loop's
+        // session was closed, so repeat the query on this session.
         if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
       const { at, member: seen } = shared ?? { at: now, member: await readMember(this.#session) };
@@ -147,7 +148,7 @@ export class LocalObserver {
   // group's view changes, for at most 30 s.
   async #dataOf(session: Session, member: MemberFacts): Promise<DataFacts> {
     const now = this.#options.clock.monotonic();
-    const state = ownRow(member)?.state ?? "OFFLINE";
+    const state = ownMemberRow(member)?.state ?? "OFFLINE";
     const key = `${member.uuid} ${state} ${member.viewId}`;
     const cached = this.#data;
     const fresh = state === "ONLINE" && cached?.key === key && now - cached.at < DATA_CACHE_TTL_MS;
@@ -160,7 +161,7 @@ export class LocalObserver {
   async #diagnose(
     error: unknown,
     signal: AbortSignal,
-  ): Promise<Omit<Exclude<LocalState, UpState>, "at">> {
+  ): Promise<Omit<Exclude<LocalState, RunningServer>, "at">> {
     const detail = describeError(error);
     if (!(error instanceof SqlError)) return { server: "unusable", detail };
     if (error.refused) {

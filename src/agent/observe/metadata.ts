@@ -74,8 +74,8 @@ export function describeMetadataDamage(
   identity: Identity,
 ): string | undefined {
   if (local.server !== "up" || cluster?.bootstrap.at === undefined) return undefined;
-  // Two cases are not damage. A server of another group is reported as "ForeignData" instead, and a
-  // joining server may not have received the metadata yet.
+  // Do not report damaged metadata in two cases. A server that belongs to another group is reported
+  // as "ForeignData" instead. A joining server may not have received the metadata yet.
   const state = stateOf(local.member);
   if (groupName !== cluster.bootstrap.groupName || state === "RECOVERING") return undefined;
   const isMissing = metadata === undefined || metadata.clusters.length === 0;

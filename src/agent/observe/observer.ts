@@ -43,7 +43,7 @@ type ObserverOptions = Uses<"identity" | "multiPrimary" | "open" | "clock" | "lo
   readonly readRestored: () => Promise<string | undefined>;
 };
 
-/** What ordinal 0 must know about the volumes before it creates the group. */
+/** The state of the volumes, which the first member's agent checks before it creates the group. */
 type BootstrapFacts = Pick<Facts, "claims" | "restored">;
 
 const VOLUME_CHECK_TTL_MS = 1_000;
@@ -56,7 +56,7 @@ export class Observer {
   readonly #self: Facts["self"];
   #cachedAccountCheck: { at: number; current: boolean } | undefined;
   #cachedBootstrapFacts: { at: number; facts: BootstrapFacts } | undefined;
-  /** server_uuid of the Pod that has replaced this one, if there is one. */
+  /** The server_uuid in the new Pod of the same name that has replaced this Pod, if any. */
   #replacementUuid: string | undefined;
 
   constructor(options: ObserverOptions) {
@@ -168,7 +168,8 @@ export class Observer {
         errant: await findDiscardedGtids(session, { uuid, mine, theirs }, restarts) ||
           await subtractGtids(session, mine, theirs),
         missing: await subtractGtids(session, theirs, mine),
-        // One donor with all the binary logs is enough, because MySQL tries each donor in turn.
+        // Report no purged transactions if any one member still has the binary logs that the local
+        // server needs. Distributed recovery tries each donor in turn.
         purged: gaps.includes("") ? "" : gaps[0] ?? "",
         accountsCurrent: await this.#accountsCurrent(group),
       };
@@ -205,7 +206,7 @@ export class Observer {
       ...peers.flatMap((peer) =>
         peer.reachable ? holding(peer.address, peer.member.uuid, peer.data) : []
       ),
-    ].toSorted((a, b) => a.address < b.address ? -1 : 1); // one-digit ordinals sort as text
+    ].toSorted((a, b) => a.address < b.address ? -1 : 1); // by ordinal, which is always one digit
     try {
       const sets = holdings.map(({ all }) => all);
       const theirs = unionGtidSets(...sets);
@@ -224,8 +225,9 @@ export class Observer {
     }
   }
 
-  // Whether the accounts for distributed recovery can log in where they will be used: the local
-  // server's account on the primary, and the peers' accounts on the local server.
+  // Whether the stored passwords of the distributed recovery accounts still work. The check logs in
+  // to the primary with the local server's recovery account. It also logs in to the local server
+  // with each peer's recovery account.
   async #accountsCurrent(group: ExistingGroup): Promise<boolean> {
     const { clock, identity, local, peers } = this.#options;
     const cached = this.#cachedAccountCheck;
@@ -286,8 +288,8 @@ export class Observer {
 }
 
 /**
- * Makes the GTID comparisons that MySQL Shell makes before a reboot from complete outage. They
- * count only executed transactions as present on a server.
+ * Repeats the GTID checks that MySQL Shell makes before a reboot from complete outage. In these
+ * checks, a server has a transaction only if it has executed it, not if it has merely received it.
  */
 async function compareExecuted(
   session: Session,

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Rounds } from "../../base/rounds.ts";
-import { readRestartObstacles } from "../../mysql/shell/reboot-check.ts";
+import { readGroupRebootBlockers } from "../../mysql/shell/reboot-check.ts";
 import { readUpgradeObstacles } from "../../mysql/upgrade-check.ts";
 import type { LocalObserver } from "./local.ts";
 
@@ -30,7 +30,7 @@ const MIN_CHECK_INTERVAL_MS = 60_000;
  */
 const CHECK_DELAY_FACTOR = 100;
 
-export class ObstacleObserver {
+export class RebootAndUpgradeChecker {
   readonly #options: ObstacleOptions;
   readonly #rounds: Rounds;
   #lastResult: Obstacles = NO_OBSTACLES;
@@ -58,7 +58,7 @@ export class ObstacleObserver {
     const startedAt = clock.monotonic();
     try {
       this.#lastResult = await local.withSession(async (session) => ({
-        restart: await readRestartObstacles(session),
+        restart: await readGroupRebootBlockers(session),
         upgrade: await readUpgradeObstacles(session),
       }));
     } catch (error) {

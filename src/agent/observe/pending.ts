@@ -10,7 +10,7 @@ import { withoutFenceMarker } from "../../mysql/client-fencing.ts";
 import type { UserSettings } from "../../mysql/config/my-cnf.ts";
 import { parseOptionFile } from "../../mysql/config/option-file.ts";
 
-export type ServerFile = {
+export type MyCnfFile = {
   /** The content of the option file. */
   readonly text: string;
   /**
@@ -21,8 +21,8 @@ export type ServerFile = {
 };
 /** Reads my.cnf as written at Pod start (`written`) and as it would be rendered now (`wanted`). */
 export type ServerFiles = () => Promise<{
-  readonly written: ServerFile;
-  readonly wanted: ServerFile;
+  readonly written: MyCnfFile;
+  readonly wanted: MyCnfFile;
   /** Hash of the inputs from which `wanted` was rendered. */
   readonly by: string;
   /** The part of `wanted` that the user wrote. */
@@ -31,7 +31,7 @@ export type ServerFiles = () => Promise<{
 
 const CHECK_INTERVAL_MS = 15_000;
 
-export class PendingSettings {
+export class PendingRestartChecker {
   readonly #files: ServerFiles;
   readonly #log: Logger;
   readonly #rounds: Rounds;
@@ -78,7 +78,7 @@ export class PendingSettings {
  * the operator's built-in settings are ignored, or every operator upgrade would restart all
  * servers.
  */
-export function changedSettings(written: ServerFile, wanted: ServerFile): string[] {
+export function changedSettings(written: MyCnfFile, wanted: MyCnfFile): string[] {
   if (written.text === wanted.text) return [];
   const before = settingsOf(written.text);
   const after = settingsOf(wanted.text);

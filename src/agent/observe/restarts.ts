@@ -32,9 +32,9 @@ export async function findDiscardedGtids(
 ): Promise<string> {
   const parts: string[] = [];
   for (const { gtids, serverUuid, without } of restarts) {
-    // Check only members that were left out of this reboot. A server that joins later receives new
-    // transactions before it receives the marker transactions, so it would be mistaken for a server
-    // with the old history.
+    // Check only members that were left out of this reboot. A server that joins after the reboot
+    // can briefly have new transactions but no marker transactions, so the check would wrongly
+    // report its transactions as discarded.
     if (!without.includes(uuid)) continue;
     const markers = filterGtidsBySource(await subtractGtids(session, theirs, gtids), serverUuid);
     const missingMarkers = await subtractGtids(session, markers, mine);

@@ -9,10 +9,10 @@ import type { LogFile } from "../../mysql/binlog/retention.ts";
 import { ignoreNotFound } from "../../objectstore/folder.ts";
 
 /** Size and free space of the file system, in bytes. */
-export type Space = { readonly total: number; readonly free: number };
+export type DiskSpace = { readonly total: number; readonly free: number };
 
 /** Bytes used on the volume, by kind of file. */
-export type Contents = {
+export type VolumeUsage = {
   readonly data: number;
   readonly binaryLogs: number;
   readonly relayLogs: number;
@@ -32,7 +32,7 @@ export class Volume {
     this.#directory = directory;
   }
 
-  async space(): Promise<Space> {
+  async space(): Promise<DiskSpace> {
     const { bavail, blocks, bsize } = await statfs(this.#directory);
     return { total: blocks * bsize, free: bavail * bsize };
   }
@@ -67,7 +67,7 @@ export class Volume {
   }
 
   /** Adds up the space used by each kind of file. This is slow, because it visits every file. */
-  async contents(): Promise<Contents> {
+  async contents(): Promise<VolumeUsage> {
     const sums = { data: 0, binaryLogs: 0, relayLogs: 0, kept: 0, other: 0 };
     // Count each inode once, because the saved copies of binary logs are hard links.
     const counted = new Set<number>();
@@ -96,7 +96,7 @@ export class Volume {
   }
 }
 
-function kindOf(path: string): keyof Contents {
+function kindOf(path: string): keyof VolumeUsage {
   if (/^data\/binlog\.\d+$/.test(path)) return "binaryLogs";
   if (/^data\/relay-bin[^/]*$/.test(path)) return "relayLogs";
   if (/^(errant|data\.before-\w+)\//.test(path)) return "kept";
@@ -104,7 +104,7 @@ function kindOf(path: string): keyof Contents {
 }
 
 const FILE_KINDS: Readonly<
-  Record<keyof Contents, { readonly name: string; readonly remedy: string }>
+  Record<keyof VolumeUsage, { readonly name: string; readonly remedy: string }>
 > = {
   data: { name: "data", remedy: "DROP TABLE frees space afterwards, DELETE does not" },
   binaryLogs: {
@@ -126,8 +126,8 @@ const FILE_KINDS: Readonly<
  * Pure: describes what fills the volume, largest kind of file first, and how to free space from the
  * largest kind.
  */
-export function describeContents(contents: Contents): string {
-  const parts = (Object.keys(FILE_KINDS) as (keyof Contents)[])
+export function describeContents(contents: VolumeUsage): string {
+  const parts = (Object.keys(FILE_KINDS) as (keyof VolumeUsage)[])
     .map((kind) => ({ ...FILE_KINDS[kind], mebibytes: Math.round(contents[kind] / 2 ** 20) }))
     .filter(({ mebibytes }) => mebibytes > 0)
     .toSorted((a, b) => b.mebibytes - a.mebibytes);

@@ -1,16 +1,19 @@
-// The agent's Prometheus metrics: those of oracle/mysql-operator, with the same names and labels,
-// and additional ones for alerting. Counters are incremented when an event happens. Gauges are
-// updated after each observation.
+// The agent's Prometheus metrics. They include the metrics of oracle/mysql-operator, with the same
+// names and labels, and additional metrics for alerting. Counters are incremented when an event
+// happens. Gauges are updated each time the agent polls mysqld.
 
 import { DEFAULT_BUCKETS_SECONDS, MetricRegistry } from "../../base/metrics.ts";
 import type { Counter, Gauge, Histogram } from "../../base/metrics.ts";
 import { countTransactions } from "../../mysql/replication/gtid.ts";
 import type { ActionType } from "../decide/actions.ts";
-import { hasQuorum, type LocalState, ownRow } from "../decide/facts.ts";
+import { hasQuorum, type LocalState, ownMemberRow } from "../decide/facts.ts";
 import { instanceState } from "./report.ts";
 import type { Identity } from "../settings.ts";
 
-/** The success and failure counters of oracle/mysql-operator, by the action that they count. */
+/**
+ * For each action type, the names of its success and failure counters. The names are the same as in
+ * oracle/mysql-operator.
+ */
 const ACTION_COUNTERS: Readonly<
   Partial<Record<ActionType, readonly [ok: string, failed: string]>>
 > = {
@@ -118,7 +121,7 @@ export class AgentMetrics {
     this.#set(this.#online, state === "Online" ? 1 : 0);
     if (local.server === "up") this.#answeredAt = local.at;
     this.#answeredAt ??= local.at;
-    const own = local.server === "up" ? ownRow(local.member) : undefined;
+    const own = local.server === "up" ? ownMemberRow(local.member) : undefined;
     this.#set(this.#role, state === "Online" && own?.role === "PRIMARY" ? 1 : 0);
     if (local.server !== "up") return;
     this.#set(this.#gauges.queued, own?.queued ?? 0);
@@ -130,7 +133,7 @@ export class AgentMetrics {
     this.#set(this.#gauges.executed, countTransactions(executed));
   }
 
-  /** Sets the gauge of the time up to which binary logs are archived, given as Unix time in ms. */
+  /** Sets the gauge "archived_until_seconds". `until` is a Unix time in milliseconds. */
   setArchivedUntil(until: number): void {
     this.#set(this.#gauges.archived, Math.floor(until / 1000));
   }
@@ -141,7 +144,8 @@ export class AgentMetrics {
     this.#gauges.lag.set(this.#labels, lagSeconds);
   }
 
-  // Skips unchanged values to save CPU, because most polls find no change.
+  // Sets a gauge only if its value has changed. This saves CPU, because most values rarely
+  // change.
   #set(gauge: Gauge, value: number): void {
     if (this.#lastValues.get(gauge) === value) return;
     this.#lastValues.set(gauge, value);

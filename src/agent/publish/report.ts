@@ -16,7 +16,7 @@ import {
   isCoordinatingPrimary,
   isPrimary,
   type LocalState,
-  ownRow,
+  ownMemberRow,
   stateOf,
 } from "../decide/facts.ts";
 
@@ -26,7 +26,7 @@ const NEW_PRIMARY_GRACE_PERIOD_MS = 2_000;
 export type TaskReport = {
   /** The names of changed settings that take effect only after a restart. */
   readonly pending?: readonly string[];
-  /** The hash of the configuration files for which the `pending` settings were computed. */
+  /** A hash that identifies the version of the option files on which `pending` is based. */
   readonly pendingBy?: string;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: Obstacles;
@@ -34,7 +34,7 @@ export type TaskReport = {
   readonly switchover?: InstanceReport["switchover"];
   /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
   readonly archive?: string;
-  /** True if there is no base backup on which the archived binary logs can be replayed. */
+  /** True if point-in-time recovery is impossible because there is no usable base backup. */
   readonly lacksBackup?: boolean;
   readonly archived?: InstanceReport["archived"];
 };
@@ -134,9 +134,10 @@ type GroupFields = Pick<
 >;
 
 /**
- * Whether the report may say that the primary is read-only. A new primary is normally read-only for
- * a moment. So the member must have been the primary for NEW_PRIMARY_GRACE_PERIOD_MS, or must
- * already have been reported as read-only.
+ * Whether the instance report may show the primary as read-only. A new primary is normally
+ * read-only for a moment, which should not be reported. Returns true if the member has been the
+ * primary for NEW_PRIMARY_GRACE_PERIOD_MS, or if the previous report already showed it as
+ * read-only.
  */
 function mayReportReadOnly({ before, time }: ReportInput): boolean {
   const age = (parseTime(time) ?? 0) - (parseTime(before?.observedAt) ?? 0);
@@ -150,7 +151,7 @@ function groupFields(local: LocalState, reportsReadOnly: boolean): GroupFields {
   }
   const { member, data } = local;
   const quorum = hasQuorum(member);
-  const own = ownRow(member);
+  const own = ownMemberRow(member);
   const online = own?.state === "ONLINE" && quorum;
   return {
     quorum,
@@ -173,8 +174,9 @@ function clusterNameField({ local }: Facts): { clusterName?: string } {
 }
 
 /**
- * Lists the members in MySQL Shell's metadata. Only the primary reports this list. A member that is
- * neither in this list nor in the Group Replication view has been removed.
+ * Returns the report's `registered` field, which lists the members in the InnoDB Cluster metadata.
+ * Only the primary reports this field. A member counts as removed once it is neither in this list
+ * nor in the replication group.
  */
 function registeredMembersField(facts: Facts): Pick<InstanceReport, "registered"> {
   const { local } = facts;

@@ -1,19 +1,19 @@
-// Keeps the local server reachable for the agents, MySQL Shell and joining members when clients
-// have used up max_connections, and warns about it. For this it temporarily raises the server's
-// connection limits, which the code calls opening the reserve. The original limits are saved on the
-// Pod's memory-backed volume, so that a restarted agent can restore them.
+// Temporarily raises the local server's connection limits when clients have used up
+// max_connections, and reports a warning. The extra connections, called the reserve, let the
+// agents, MySQL Shell and joining members still connect. The original limits are saved on the Pod's
+// memory-backed volume, so that a restarted agent can restore them.
 
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import type { Finding } from "../../api/agent/findings.ts";
 import {
   changeConnectionLimits,
   type ConnectionLimits,
-  readConnectionUse,
+  readConnectionUsage,
   withConnectionReserve,
 } from "../../mysql/config/connection-limits.ts";
 import { isConnectionLimitError, type Session } from "../../mysql/session.ts";
 import type { Uses } from "../context.ts";
-import { needsReserve } from "../decide/reserve.ts";
+import { shouldRaiseMaxConnections } from "../decide/reserve.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
@@ -40,8 +40,8 @@ export class ConnectionReserve implements Task {
     "Close client connections, or raise max_connections in spec.mysqld",
   );
   /**
-   * The original connection limits while they are raised, and undefined while they are not. The
-   * value is "unread" until the file with the saved limits has been read.
+   * The connection limits to restore later, or undefined if the limits are not currently raised.
+   * The value is "unread" at startup, until the file with the saved limits has been read.
    */
   #original: ConnectionLimits | undefined | "unread" = "unread";
   #refusedCount = Infinity;
@@ -83,8 +83,8 @@ export class ConnectionReserve implements Task {
   }
 
   /**
-   * Connects to mysqld's admin interface. Returns undefined on failure, without a warning, because
-   * the agent's main loop already reports the reason "TooManyConnections".
+   * Connects to mysqld's administrative port (admin_port). Returns undefined on failure. No warning
+   * is needed, because the agent's main loop already reports "TooManyConnections".
    */
   async #openAdmin(): Promise<Session | undefined> {
     const { clock, identity: { admin: server }, log, login, open } = this.#options;
@@ -100,7 +100,7 @@ export class ConnectionReserve implements Task {
 
   async #adjust(session: Session, isPaused: boolean): Promise<void> {
     if (this.#original === "unread") this.#original = this.#readOriginal();
-    const use = await readConnectionUse(session);
+    const use = await readConnectionUsage(session);
     const original = this.#original;
     const now = this.#options.clock.monotonic();
     // True if the raised max_connections has been overwritten by an administrator or a restart.
@@ -114,7 +114,12 @@ export class ConnectionReserve implements Task {
     this.#refusedCount = use.refused;
     const isOpen = original !== undefined;
     const isNeeded = !isPaused &&
-      needsReserve({ isOpen, limit, connected: use.connected, sinceFullMs: now - this.#fullAt });
+      shouldRaiseMaxConnections({
+        isOpen,
+        limit,
+        connected: use.connected,
+        sinceFullMs: now - this.#fullAt,
+      });
     if (isOpen && !isNeeded) await this.#closeReserve(session, original);
     if (!isOpen && isNeeded) {
       await this.#openReserve(session, { total: limit, perAccount: use.perAccount });

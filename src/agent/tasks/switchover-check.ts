@@ -1,17 +1,24 @@
-// Postpones a non-urgent switchover while it would block writes, for example behind a long
-// transaction, and reports why. The check runs only while a switchover is wanted, so long
-// statements cause no queries and no warnings at other times.
+// Postpones a non-urgent switchover that would block client writes, and reports the reason. For
+// example, a switchover blocks writes while it waits for a long transaction to finish. The check
+// runs only while a switchover is pending. At other times it sends no queries and gives no
+// warnings.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../api/labels.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
-import { addressOf, type Facts, isPrimary, primariesOf, type UpState } from "../decide/facts.ts";
-import { isForced, switchoverTarget } from "../decide/steady.ts";
+import {
+  addressOf,
+  type Facts,
+  isPrimary,
+  primariesOf,
+  type RunningServer,
+} from "../decide/facts.ts";
+import { isSwitchoverForced, switchoverTarget } from "../decide/steady.ts";
 import { RepeatedFailure } from "../observe/failures.ts";
 import type { Observer } from "../observe/observer.ts";
 import type { TaskReport } from "../publish/report.ts";
 import type { Actor } from "../act/actor.ts";
-import { type BlockerOptions, Blockers } from "../act/blockers.ts";
+import { type BlockerOptions, SwitchoverBlockers } from "../act/blockers.ts";
 import { type Drainer, switchoverCandidates } from "../act/drain.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
@@ -35,10 +42,10 @@ export class SwitchoverCheck implements Task {
     "Check that the agents can log in to every member",
   );
   /**
-   * The check of the pending switchover. `key` is the current primary's UUID. A result that arrives
-   * after this field has changed is discarded.
+   * Tracks what blocks the pending switchover. `key` is the current primary's server UUID. If this
+   * field changes while a check is running, that check's result is discarded.
    */
-  #wanted: { readonly key: string; readonly blockers: Blockers } | undefined;
+  #wanted: { readonly key: string; readonly blockers: SwitchoverBlockers } | undefined;
   #blockingReason: string | undefined;
   #isClear = false;
   #isRestartNext = false;
@@ -55,8 +62,8 @@ export class SwitchoverCheck implements Task {
   }
 
   /**
-   * "clear" if this primary is the next Pod in a rolling restart and can switch over without
-   * blocking writes. The operator reads this value from the instance report.
+   * Returns "clear" if this member is the primary, is next in a rolling restart, and can switch
+   * over without blocking writes. The operator reads this value from the instance report.
    */
   get switchover(): "clear" | "unchecked" {
     return this.#isRestartNext && this.#isClear ? "clear" : "unchecked";
@@ -83,14 +90,14 @@ export class SwitchoverCheck implements Task {
     actor.setSwitchoverBlocked(schemasDiffer || this.#blockingReason !== undefined);
   }
 
-  #targetOf(facts: Facts, local: UpState): ViewMember | undefined {
+  #targetOf(facts: Facts, local: RunningServer): ViewMember | undefined {
     const to = switchoverTarget(facts, local);
     if (to === undefined) {
       return this.#isRestartNext && isPrimary(local.member)
         ? switchoverCandidates(local)[0]
         : undefined;
     }
-    if (isForced(facts, to)) return undefined;
+    if (isSwitchoverForced(facts, to)) return undefined;
     return local.member.members.find((row) => addressOf(row) === to);
   }
 
@@ -105,7 +112,10 @@ export class SwitchoverCheck implements Task {
   #check(primary: ViewMember, target: ViewMember, rounds: TaskRounds): void {
     if (this.#wanted?.key !== primary.uuid) {
       this.#reset(undefined);
-      this.#wanted = { key: primary.uuid, blockers: new Blockers(this.#options, primary) };
+      this.#wanted = {
+        key: primary.uuid,
+        blockers: new SwitchoverBlockers(this.#options, primary),
+      };
     }
     const wanted = this.#wanted;
     rounds.startIfDue(async () => {

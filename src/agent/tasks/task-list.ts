@@ -9,8 +9,8 @@ import type { BaseContext } from "../context.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { MetadataObserver } from "../observe/metadata.ts";
 import type { Observer } from "../observe/observer.ts";
-import { ObstacleObserver } from "../observe/obstacles.ts";
-import { PendingSettings, type ServerFiles } from "../observe/pending.ts";
+import { RebootAndUpgradeChecker } from "../observe/obstacles.ts";
+import { PendingRestartChecker, type ServerFiles } from "../observe/pending.ts";
 import type { Volume } from "../observe/volume.ts";
 import type { TaskReport } from "../publish/report.ts";
 import { AccountKeeper } from "./accounts/account-keeper.ts";
@@ -52,12 +52,12 @@ export type TaskDependencies = {
   readonly serverFiles: ServerFiles;
   readonly rootAccount: Account;
   readonly agentAccount: Account;
-  /** Writes the agents' password to the files that MySQL Shell and the next mysqld start read. */
+  /** Writes the agents' password to the files that MySQL Shell and mysqld read when they start. */
   readonly adoptPassword: (password: Secret) => Promise<void>;
   readonly readExporterPassword: () => Promise<Secret | undefined>;
-  /** Undefined in the simulation, whose servers have no files. */
+  /** The data volume. Undefined in simulation tests, whose fake servers have no files. */
   readonly volume: Volume | undefined;
-  /** Undefined in the simulation, whose servers have no grant tables. */
+  /** Reads the MySQL grant tables. Undefined in simulation tests, whose fake servers have none. */
   readonly readAccounts: typeof readAccounts | undefined;
 };
 
@@ -71,8 +71,8 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
   const exporter = new ExporterAccount({ ...context, local, readExporterPassword });
   const accountKeeper = readAccounts &&
     new AccountKeeper({ ...context, rootAccount, rootRotation, exporter, readAccounts });
-  const pending = new PendingSettings({ ...context, serverFiles });
-  const obstacles = new ObstacleObserver({ ...context, local });
+  const pending = new PendingRestartChecker({ ...context, serverFiles });
+  const obstacles = new RebootAndUpgradeChecker({ ...context, local });
   return {
     early: [
       new Certificates({ ...context, local, directory: deps.tlsDirectory, caFile: deps.caFile }),
@@ -85,8 +85,8 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
         () => ({ pending: pending.poll(), pendingBy: pending.inputHash }),
       ),
       reportingTask("obstacles", (view) => ({ obstacles: obstacles.poll(view.actsForGroup) })),
-      // Root's password rotation comes before ScheduledEventSync, so that on a new primary that
-      // task logs in as root only after the rotation.
+      // rootRotation must come before ScheduledEventSync, which logs in as root. On a new primary,
+      // that login may work only after root's password has been rotated.
       rootRotation,
       new ScheduledEventSync({ ...context, root: rootRotation }),
       exporter,
@@ -107,7 +107,7 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
   };
 }
 
-/** The tasks that keep caches and binary logs within the container's memory and the volume. */
+/** Creates the tasks that limit mysqld's memory use and the disk space of its binary logs. */
 function createResourceLimitTasks(context: BaseContext, deps: TaskDependencies): Task[] {
   const { local, rootAccount, runDirectory, volume } = deps;
   if (volume === undefined) return [];
@@ -128,8 +128,8 @@ function createResourceLimitTasks(context: BaseContext, deps: TaskDependencies):
 }
 
 /**
- * Wraps an observer that schedules its own reads as a Task. The observer's latest result goes into
- * the instance report.
+ * Creates a Task that copies an observer's latest result into the instance report. The observer
+ * schedules its own reads.
  */
 function reportingTask(name: string, read: (view: TaskInput) => TaskReport): Task {
   let report: TaskReport = {};
@@ -145,8 +145,8 @@ function reportingTask(name: string, read: (view: TaskInput) => TaskReport): Tas
 }
 
 /**
- * A Task that does no work of its own. It only adds the warnings about failing actions and refused
- * drain requests to the instance report.
+ * Creates a Task that only adds warnings to the instance report. The warnings are about failing
+ * agent actions and about refused requests to the agent's drain endpoint.
  */
 function actionFindingsTask(actor: Actor, drainer: Drainer): Task {
   return {

@@ -4,7 +4,11 @@ import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
 import { Actor, type ActorOptions } from "../../../src/agent/act/actor.ts";
 import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
-import { ActionError, type Permit, SwitchoverPostponed } from "../../../src/agent/act/call.ts";
+import {
+  ActionError,
+  type ActionPermit,
+  SwitchoverPostponed,
+} from "../../../src/agent/act/call.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { LeaseLock } from "../../../src/runtime/lease.ts";
@@ -149,7 +153,7 @@ t.test("the own member is started without the API server", async (t) => {
 });
 
 t.test("a step learns that the Lease is lost", async (t) => {
-  let permit: Permit | undefined;
+  let permit: ActionPermit | undefined;
   const w = world({
     perform: (_action, _facts, given) => {
       permit = given;

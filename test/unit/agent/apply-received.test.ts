@@ -1,7 +1,7 @@
-// applyReceived() against a scripted server: when it stops the applier, and what it reports.
+// applyReceivedTransactions() against a scripted server: when it stops the applier, and what it reports.
 
 import t from "tap";
-import { applyReceived } from "../../../src/agent/act/apply-received.ts";
+import { applyReceivedTransactions } from "../../../src/agent/act/apply-received.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { GROUP } from "./builders.ts";
 
@@ -20,7 +20,7 @@ async function apply(look: (n: number) => Look, leasedLooks = Infinity): Promise
     return Promise.resolve([sql.includes("backlog") ? look(looks++) : error]);
   };
   const permit = { isStillHeld: () => looks < leasedLooks, signal: new AbortController().signal };
-  await applyReceived({ query } as unknown as Session, permit)
+  await applyReceivedTransactions({ query } as unknown as Session, permit)
     .catch(({ message }) => seen.push(message));
   return seen;
 }

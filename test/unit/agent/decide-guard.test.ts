@@ -1,9 +1,9 @@
 import t from "tap";
 import {
-  decideGuards,
+  decideFencing,
+  type FencingInput,
   GROUP_START_GRACE_MS,
   type Guard,
-  type GuardInput,
 } from "../../../src/agent/decide/guards.ts";
 import * as a from "./builders.ts";
 
@@ -15,7 +15,7 @@ const writable = { superReadOnly: false };
 const closed = { offlineMode: true };
 const secondary = a.member(1, writable);
 
-type Row = Partial<GuardInput> & Pick<GuardInput, "member"> & { name: string; expect: Guard[] };
+type Row = Partial<FencingInput> & Pick<FencingInput, "member"> & { name: string; expect: Guard[] };
 
 const GUARDS: readonly Row[] = [
   { name: "a healthy primary", before: a.member(0), member: a.member(0), expect: [] },
@@ -242,7 +242,7 @@ const GUARDS: readonly Row[] = [
 ];
 
 for (const { name, expect, ...input } of GUARDS) {
-  t.test(`decideGuards() ${name}`, (t) => {
+  t.test(`decideFencing() ${name}`, (t) => {
     const settled = { before: undefined, unfencedMs: GROUP_START_GRACE_MS, readOnlyMs: 0 };
     const calm = {
       busy: false,
@@ -252,7 +252,7 @@ for (const { name, expect, ...input } of GUARDS) {
       recorded: true,
       paused: false,
     };
-    t.same(decideGuards({ ...settled, ...calm, ...input }), expect);
+    t.same(decideFencing({ ...settled, ...calm, ...input }), expect);
     t.end();
   });
 }

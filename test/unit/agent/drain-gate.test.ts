@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { DrainGate, type DrainGateOptions } from "../../../src/agent/act/drain-gate.ts";
+import { DrainAuthorizer, type DrainAuthorizerOptions } from "../../../src/agent/act/drain-gate.ts";
 import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../../../src/agent/init/stop-signal.ts";
 import { abortReason } from "../../../src/base/errors.ts";
 import { unlessAborted } from "../../../src/base/clock.ts";
@@ -39,7 +39,7 @@ function world(t: Test, read: Read, { podUid = "uid-0", files = {} } = {}) {
       return "done";
     },
   };
-  const gate = new DrainGate(options as unknown as DrainGateOptions, lifetime.signal);
+  const gate = new DrainAuthorizer(options as unknown as DrainAuthorizerOptions, lifetime.signal);
   const request = join(runDirectory, DRAIN_REQUESTED_FILE);
   return {
     ...{ api, clock, counts, gate, lifetime },

@@ -1,7 +1,7 @@
 // The drift tasks and the confined MySQL Shell, on servers that answer from a table.
 
 import t from "tap";
-import { ConfinedShell } from "../../../src/agent/observe/confine.ts";
+import { MembersOnlyShell } from "../../../src/agent/observe/confine.ts";
 import { ErrantObserver } from "../../../src/agent/tasks/drift/errant-transactions.ts";
 import { MetadataObserver } from "../../../src/agent/observe/metadata.ts";
 import { SchemaObserver } from "../../../src/agent/tasks/drift/schemas.ts";
@@ -167,7 +167,7 @@ t.test("missing metadata is confirmed on the server", async (t) => {
 
 t.test("MySQL Shell runs only if it would stay inside the Cluster", async (t) => {
   const outcome = async (via: number, ...servers: Server[]) => {
-    const shell = new ConfinedShell({
+    const shell = new MembersOnlyShell({
       ...world(...servers).parts,
       exec: () => Promise.reject(new Error("started")),
       places: { file: "mysqlsh", optionFile: "", workDirectory: "", path: "" },

@@ -1,6 +1,10 @@
 import t from "tap";
 import { GROUP_START_GRACE_MS } from "../../../src/agent/decide/guards.ts";
-import { type GuardContext, type GuardOptions, ServerGuard } from "../../../src/agent/act/guard.ts";
+import {
+  type FencingContext,
+  FencingLoop,
+  type FencingLoopOptions,
+} from "../../../src/agent/act/guard.ts";
 import { AgentLoop, type LoopOptions } from "../../../src/agent/loop.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { MemberFacts } from "../../../src/mysql/queries.ts";
@@ -105,15 +109,15 @@ t.test("a peer that hangs keeps it from nothing", async (t) => {
 
 function guarded(
   member: MemberFacts,
-  known: Partial<GuardContext> = {},
-  expulsion: GuardOptions["expulsion"] = calm,
+  known: Partial<FencingContext> = {},
+  expulsion: FencingLoopOptions["expulsion"] = calm,
 ) {
   const clock = new FakeClock();
   const { open, server } = ownServer(member);
   const idle = { acting: false, leaving: false, recorded: true, paused: false, disk: undefined };
   const all = { ...idle, ...known };
   const stop = new AbortController();
-  const guard = new ServerGuard({
+  const guard = new FencingLoop({
     ...{ open, context: () => all, expulsion, clock, log: silentLogger },
   });
   t.teardown(() => stop.abort());

@@ -1,5 +1,5 @@
 import t from "tap";
-import { confineSessions } from "../../../src/agent/observe/confine.ts";
+import { restrictSessionsToMembers } from "../../../src/agent/observe/confine.ts";
 import { describeMetadataDamage } from "../../../src/agent/observe/metadata.ts";
 import type { DataFacts, MemberFacts } from "../../../src/mysql/queries.ts";
 import type { Session, SessionOptions } from "../../../src/mysql/session.ts";
@@ -58,7 +58,7 @@ t.test("damaged metadata", async (t) => {
 
 t.test("sessions are opened only inside the Cluster", async (t) => {
   const opened: string[] = [];
-  const open = confineSessions(({ server }) => {
+  const open = restrictSessionsToMembers(({ server }) => {
     opened.push(server.host);
     return Promise.resolve({} as Session);
   }, identity(0));

@@ -1,5 +1,5 @@
 import t from "tap";
-import { changedSettings, PendingSettings } from "../../../src/agent/observe/pending.ts";
+import { changedSettings, PendingRestartChecker } from "../../../src/agent/observe/pending.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 
@@ -50,14 +50,14 @@ t.test("what another version sets by itself is nobody's change", (t) => {
   t.end();
 });
 
-t.test("PendingSettings looks again after a while, and keeps what it knows when a file is gone", async (t) => {
+t.test("PendingRestartChecker looks again after a while, and keeps what it knows when a file is gone", async (t) => {
   const clock = new FakeClock();
   let wanted: string | undefined = "a = 1";
   const serverFiles = () =>
     wanted === undefined
       ? Promise.reject(new Error("gone"))
       : Promise.resolve({ written: file("a = 1"), wanted: file(wanted), by: wanted });
-  const pending = new PendingSettings({ serverFiles, clock, log: silentLogger });
+  const pending = new PendingRestartChecker({ serverFiles, clock, log: silentLogger });
   const poll = async () => {
     pending.poll();
     await settle();

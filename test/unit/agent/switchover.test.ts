@@ -7,7 +7,7 @@ import {
 } from "../../../src/agent/tasks/switchover-check.ts";
 import { describeBlockers, findBlockers } from "../../../src/agent/decide/blockers.ts";
 import type { ClusterFacts } from "../../../src/agent/decide/facts.ts";
-import { needsReserve } from "../../../src/agent/decide/reserve.ts";
+import { shouldRaiseMaxConnections } from "../../../src/agent/decide/reserve.ts";
 import type { Finding } from "../../../src/api/agent/findings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { Client } from "../../../src/mysql/clients.ts";
@@ -57,7 +57,7 @@ const RESERVE: readonly [string, boolean, number, number, boolean][] = [
 
 for (const [name, isOpen, connected, sinceFullMs, expected] of RESERVE) {
   t.test(`reserve: ${name}`, async (t) => {
-    t.equal(needsReserve({ isOpen, limit: 151, connected, sinceFullMs }), expected);
+    t.equal(shouldRaiseMaxConnections({ isOpen, limit: 151, connected, sinceFullMs }), expected);
   });
 }
 

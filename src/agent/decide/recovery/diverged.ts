@@ -5,16 +5,16 @@
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts, MetadataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
-import { addressOf, type Facts, isRegistered, type UpState } from "../facts.ts";
+import { addressOf, type Facts, isRegistered, type RunningServer } from "../facts.ts";
 import type { ExistingGroup } from "../group.ts";
 import { approvalCommand, isApproved, planReclone } from "./recovery-plan.ts";
 
-export type LocalWithData = UpState & { readonly data: DataFacts };
+export type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The action for a diverged server, or undefined if no divergence is known. */
 export function decideDiverged(
   facts: Facts,
-  local: LocalWithData,
+  local: ServerWithData,
   group: ExistingGroup,
 ): AgentAction | undefined {
   const { cluster, relation, self } = facts;
@@ -35,8 +35,9 @@ export function decideDiverged(
   const message = describeDivergence(errant, conflict);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
   const plan = planReclone(facts, local, errant);
-  // spec.recovery.diverged only covers errant transactions. Replacing rows that differ always needs
-  // the user's approval, because this member's rows may be the correct ones.
+  // spec.recovery.diverged can allow an automatic clone only for errant transactions. If this
+  // member's rows differ from the group's, the clone always needs the user's approval, because this
+  // member's rows may be the correct ones.
   const needsApproval = cluster.recovery.diverged === "Report" || conflict !== "";
   if (needsApproval && !isApproved(plan, cluster)) {
     const saved = conflict === "" ? "those transactions" : "its logs";
@@ -47,7 +48,7 @@ export function decideDiverged(
   const listed = waitUntilExpelled(local, group, self.address);
   if (listed !== undefined) return listed;
   const via = primary.address;
-  if (!registered && hasEntryAt(group.metadata, self.address)) {
+  if (!registered && listsAddress(group.metadata, self.address)) {
     return { type: "remove-instance", via };
   }
   const approved = needsApproval ? { plan } : {};
@@ -63,10 +64,10 @@ function describeDivergence(errant: string, conflict: string): string {
 }
 
 /**
- * Whether the metadata has an entry at this address. For a server whose UUID is not registered,
- * that entry is stale: the volume was replaced.
+ * Whether the InnoDB Cluster metadata lists an instance at this address. If it does, but the
+ * server's UUID is not registered, the entry is left over from a volume that was replaced.
  */
-export function hasEntryAt(metadata: MetadataFacts | undefined, ownAddress: string): boolean {
+export function listsAddress(metadata: MetadataFacts | undefined, ownAddress: string): boolean {
   return metadata?.instances.some(({ address }) => address === ownAddress) === true;
 }
 
@@ -75,7 +76,7 @@ export function hasEntryAt(metadata: MetadataFacts | undefined, ownAddress: stri
  * address. The server can rejoin only after that entry has been expelled.
  */
 export function waitUntilExpelled(
-  { member: { uuid } }: UpState,
+  { member: { uuid } }: RunningServer,
   { view }: ExistingGroup,
   ownAddress: string,
 ): AgentAction | undefined {

@@ -166,8 +166,8 @@ function absentMembers(
     const answers = servers.some((server) => server.address === address);
     absent.set(address, answers ? "replaced" : "silent");
   }
-  // A member that is not in the metadata may still have been in the group, because a server joins
-  // before it is registered.
+  // Also check the addresses that the metadata does not list. A server joins the group before MySQL
+  // Shell adds it to the metadata, so an unlisted server may have been a member.
   for (const address of facts.self.addresses.slice(0, cluster.members)) {
     if (!servers.some((server) => server.address === address)) absent.set(address, "silent");
   }

@@ -12,19 +12,19 @@ import {
   type Facts,
   hasData,
   hasDataWithoutGtids,
+  type RunningServer,
   stateOf,
-  type UpState,
 } from "../facts.ts";
 import { assessOutage, nameOf, type Outage, planReboot } from "./outage.ts";
 import { approvalCommand, describePlan, isApproved } from "./recovery-plan.ts";
-import { decideSeed } from "./seed.ts";
+import { decideSeedAction } from "./seed.ts";
 
-type LocalWithData = UpState & { readonly data: DataFacts };
+type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The next action for a server in a complete outage. */
 export function decideOutage(
   facts: Facts,
-  local: LocalWithData,
+  local: ServerWithData,
   cluster: ClusterFacts,
 ): AgentAction {
   return waitForAccess(facts) ?? waitForData(facts, local, cluster) ??
@@ -47,7 +47,7 @@ function waitForAccess(facts: Facts): AgentAction | undefined {
 
 function waitForData(
   facts: Facts,
-  local: LocalWithData,
+  local: ServerWithData,
   cluster: ClusterFacts,
 ): AgentAction | undefined {
   const unreachable = facts.peers.filter((peer) => !peer.reachable).map(({ address }) => address);
@@ -71,7 +71,7 @@ function waitForData(
     );
 }
 
-function decideReboot(facts: Facts, local: LocalWithData, cluster: ClusterFacts): AgentAction {
+function decideReboot(facts: Facts, local: ServerWithData, cluster: ClusterFacts): AgentAction {
   const outage = assessOutage(facts, cluster);
   if (outage === undefined) {
     return wait("WaitingForPeers", "the members' GTID sets cannot be compared yet");
@@ -103,7 +103,7 @@ function decideReboot(facts: Facts, local: LocalWithData, cluster: ClusterFacts)
   if (reason !== undefined) {
     return rebootWithApproval(facts, { local, outage, cluster, reason, isSeed });
   }
-  if (isSeed) return rebootWhenReady(facts, outage, decideSeed(facts, { local, outage }));
+  if (isSeed) return rebootWhenReady(facts, outage, decideSeedAction(facts, { local, outage }));
   return leaveIfInError(facts) ?? wait(
     "CompleteOutage",
     `every member is up and none is in the group; ${nameOf(facts, seed.address)} has ` +
@@ -163,7 +163,8 @@ function approvalReason(facts: Facts, outage: Outage, cluster: ClusterFacts): st
     const cause = why.join("; ") || "their GTID sets have diverged";
     return `no member has every transaction: ${cause}`;
   }
-  // Even with "Manual", a reboot needs no approval if the operator stopped the members on purpose.
+  // Even if the policy is "Manual", a reboot needs no approval when the operator itself has stopped
+  // all members.
   if (cluster.recovery.completeOutage === "Manual" && !cluster.wasStopped) {
     return "no member is in the group, and spec.recovery.completeOutage is Manual";
   }
@@ -173,7 +174,7 @@ function approvalReason(facts: Facts, outage: Outage, cluster: ClusterFacts): st
 function rebootWithApproval(
   facts: Facts,
   { local, outage, cluster, reason, isSeed }: {
-    local: LocalWithData;
+    local: ServerWithData;
     outage: Outage;
     cluster: ClusterFacts;
     reason: string;
@@ -199,9 +200,9 @@ function rebootWithApproval(
       `(${describePlan(plan)})`;
     return { ...wait("CompleteOutage", message), plan };
   }
-  return rebootWhenReady(facts, outage, decideSeed(facts, { local, outage, plan }));
+  return rebootWhenReady(facts, outage, decideSeedAction(facts, { local, outage, plan }));
 }
 
-function describeLocalGtids(local: LocalWithData): string {
+function describeLocalGtids(local: ServerWithData): string {
   return describeGtidSet(unionGtidSets(local.data.executed, local.data.received));
 }

@@ -1,24 +1,23 @@
 // Pure: the actions of the seed, the member from which the group is rebooted after a complete
-// outage. They are needed to pass the checks in MySQL Shell's reboot command. The agents and MySQL
-// Shell both choose the seed by executed plus received transactions. But MySQL Shell then compares
-// each member with the seed by executed transactions alone, and it does not start a stopped
-// applier.
+// outage. The seed must apply its relay log before the reboot. The agents and MySQL Shell both
+// choose the seed by its executed plus received transactions. But MySQL Shell then checks the other
+// members against the seed's executed transactions alone, and does not start a stopped applier.
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import type { AgentAction } from "../actions.ts";
-import type { LocalWithData } from "./diverged.ts";
+import type { ServerWithData } from "./diverged.ts";
 import { type Facts, isRegistered } from "../facts.ts";
 import type { Outage } from "./outage.ts";
 
 type Seed = {
-  readonly local: LocalWithData;
+  readonly local: ServerWithData;
   readonly outage: Outage;
   /** The approved plan; undefined when the reboot loses nothing. */
   readonly plan?: RecoveryPlan;
 };
 
 /** The seed's next action, once it is allowed to reboot the group. */
-export function decideSeed(facts: Facts, seed: Seed): AgentAction {
+export function decideSeedAction(facts: Facts, seed: Seed): AgentAction {
   const { local, outage, plan } = seed;
   // Apply the relay log first, unless the applier has failed on conflicting rows. In that case the
   // recovery plan discards the relay log.
@@ -35,10 +34,10 @@ function mayLoseTransactions(plan: RecoveryPlan | undefined): boolean {
 }
 
 /**
- * Whether MySQL Shell would refuse the reboot although the seed has every transaction. It treats a
- * seed without an applier channel as empty. It also refuses if a member is empty or needs purged
- * binary logs. With the "force" option it leaves that member out, and the member's own agent
- * rejoins it later.
+ * Whether MySQL Shell needs the "force" option to reboot the group, although the seed has every
+ * transaction. It does if the seed has no applier channel, because MySQL Shell then takes the seed
+ * for empty. It also does if another member is empty or needs purged binary logs. A forced reboot
+ * leaves such a member out, and the member's own agent rejoins it later.
  */
 function shellRefusesSafeReboot({ peers }: Facts, { local, outage }: Seed): boolean {
   const members = peers.filter((peer) => peer.reachable)

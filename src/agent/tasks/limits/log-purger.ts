@@ -1,7 +1,9 @@
-// Purges the local server's binary logs when they exceed their share of the volume (see
-// mysql/binlog/retention.ts). It warns about logs that it cannot purge, and about logs that it had
-// to purge although a reader still needed them. A reader is another member or the binary log
-// archive. While the logs fit within their share, this task mostly just reads file sizes.
+// Purges the local server's binary logs when they exceed their size limit, which is a fraction of
+// the data volume (see mysql/binlog/retention.ts). While the logs are within the limit, this task
+// mostly just reads file sizes.
+//
+// The task warns if it cannot purge logs. It also warns if it had to purge logs that a reader still
+// needed. A reader is another member or the binary log archive.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -15,7 +17,7 @@ import {
   decideRetention,
   type LogConsumer,
   type LogFile,
-  type RetentionFacts,
+  type LogRetentionInput,
 } from "../../../mysql/binlog/retention.ts";
 import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
@@ -25,8 +27,8 @@ import {
   allMembersOnline,
   type ClusterFacts,
   isOnline,
+  type RunningServer,
   stateOf,
-  type UpState,
 } from "../../decide/facts.ts";
 import type { GrantedResourcesObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
@@ -56,13 +58,20 @@ const BUSY_CHECK_INTERVAL_MS = 1_000;
 /** If the binary logs grew by more than this since the last check, the next check comes sooner. */
 const BUSY_GROWTH_THRESHOLD_BYTES = 2 ** 20;
 /**
- * The delay before the agent warns that binary logs exceed their share of the volume and cannot be
- * purged. Brief excesses are normal, because under load the archive always lags a little.
+ * The delay before the agent warns that the binary logs exceed their size limit and cannot be
+ * purged. Exceeding the limit briefly is normal under load, because logs are kept until they are
+ * archived.
  */
 export const RETENTION_WARNING_DELAY_MS = 30_000;
-/** How long the warning stays after binary logs that were still needed have been purged. */
+/**
+ * How long the BinaryLogsPurged warning stays after the agent has purged binary logs that a peer or
+ * the archive still needed.
+ */
 export const PURGE_WARNING_DURATION_MS = 3_600_000;
-/** The delay before a refused root login is retried, as failed logins can lock an account. */
+/**
+ * The delay before a refused root login is tried again. It is long because repeated failed logins
+ * can lock the account.
+ */
 const ROOT_LOGIN_RETRY_DELAY_MS = 600_000;
 const MISSING_PRIVILEGE_ERRNO = 1227;
 
@@ -71,8 +80,8 @@ export class LogPurger implements Task {
   readonly #options: PurgerOptions;
   #newest: LogFile | undefined;
   /**
-   * The newest binary log's number and the Group Replication view ID at the time when the GTID sets
-   * of the peers and the archive were last read.
+   * The newest binary log's number and the Group Replication view ID. When either changes, the GTID
+   * sets of the peers and the archive are read again.
    */
   #positionsReadFor = "";
   #retained: { readonly since: number; readonly findings: readonly Finding[] } | undefined;
@@ -100,7 +109,7 @@ export class LogPurger implements Task {
     if (local.server === "up") rounds.startIfDue(() => this.#round(local, cluster));
   }
 
-  async #round(local: UpState, cluster: ClusterFacts | undefined): Promise<number> {
+  async #round(local: RunningServer, cluster: ClusterFacts | undefined): Promise<number> {
     const { clock, log } = this.#options;
     const before = this.#newest;
     const findings = await this.#enforceRetention(local, cluster).catch((error: unknown) => {
@@ -120,10 +129,13 @@ export class LogPurger implements Task {
   }
 
   /**
-   * Purges binary logs that exceed their share of the volume. Returns warnings that explain why
-   * some logs had to stay.
+   * Purges the oldest binary logs if the logs exceed their size limit. Returns warnings that
+   * explain why some logs could not be purged.
    */
-  async #enforceRetention(view: UpState, cluster: ClusterFacts | undefined): Promise<Finding[]> {
+  async #enforceRetention(
+    view: RunningServer,
+    cluster: ClusterFacts | undefined,
+  ): Promise<Finding[]> {
     const { archive, local, readers } = this.#options;
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
@@ -145,7 +157,7 @@ export class LogPurger implements Task {
     });
   }
 
-  async #observe({ member }: UpState): Promise<RetentionFacts> {
+  async #observe({ member }: RunningServer): Promise<LogRetentionInput> {
     const { resources, volume } = this.#options;
     const [logs, { free, total }] = await Promise.all([volume.binaryLogs(), volume.space()]);
     return {
@@ -157,14 +169,18 @@ export class LogPurger implements Task {
     };
   }
 
-  async #purge(session: Session, view: UpState, positions: GtidSetsByReader): Promise<Finding[]> {
+  async #purge(
+    session: Session,
+    view: RunningServer,
+    positions: GtidSetsByReader,
+  ): Promise<Finding[]> {
     const { clock, log, volume } = this.#options;
     const facts = await this.#observe(view);
     const readers = await findOldestNeededLogs(session, facts, positions);
     const { givenUp, keepFrom, ...retention } = decideRetention({ ...facts, readers });
     if (keepFrom !== undefined) {
-      // PURGE BINARY LOGS first writes a list of the files to delete, and would block on a full
-      // disk. So free some space by deleting the oldest log file directly.
+      // If the disk is full, free some space by deleting the oldest log file directly. PURGE BINARY
+      // LOGS would block, because it first writes a list of the files to delete.
       const [first] = facts.logs;
       if (first !== undefined && facts.free < MIN_FREE_BYTES) {
         await volume.removeBinaryLog(first.number);
@@ -183,8 +199,9 @@ export class LogPurger implements Task {
   }
 
   /**
-   * Purges the binary logs before log `number`, as root if the agent lacks BINLOG_ADMIN. Accounts
-   * from earlier releases lack that privilege, and it cannot be granted while the disk is full.
+   * Purges the binary logs numbered below `number`. Falls back to root if the agent's account lacks
+   * BINLOG_ADMIN. Earlier operator releases created the account without that privilege, and a GRANT
+   * cannot run while the disk is full.
    */
   async #purgeBefore(session: Session, number: number): Promise<void> {
     const { clock, local, rootLogin } = this.#options;
@@ -202,10 +219,11 @@ export class LogPurger implements Task {
   }
 
   /**
-   * Rotates a relay log that has grown too large. This is needed if the server started without
-   * max_relay_log_size, because the group's applier channel ignores a later SET.
+   * Rotates a relay log that has grown too large. MySQL does not do this itself if it started
+   * without max_relay_log_size, because the Group Replication applier channel ignores changes to
+   * that variable at runtime.
    */
-  async #rotateRelayLog({ member }: UpState): Promise<void> {
+  async #rotateRelayLog({ member }: RunningServer): Promise<void> {
     const { local, volume } = this.#options;
     if (!isOnline(member) || await volume.relayLogBytes() <= MAX_RELAY_LOG_BYTES) return;
     await local.withSession(async (session) => {
@@ -217,20 +235,22 @@ export class LogPurger implements Task {
 }
 
 /**
- * Finds the oldest binary log that each peer, and the archive, still needs. One that is missing
- * transactions whose logs are already purged is left out, because it needs a clone or a new backup.
+ * Finds the oldest binary log that each reader (a peer or the archive) still needs. A reader is
+ * omitted if it needs logs that are already purged. Keeping logs would not help, because such a
+ * peer needs a clone and such an archive needs a new backup.
  */
 async function findOldestNeededLogs(
   session: Session,
-  { isInGroup, logs }: RetentionFacts,
+  { isInGroup, logs }: LogRetentionInput,
   positions: GtidSetsByReader,
 ): Promise<LogConsumer[]> {
   const numbers = logs.filter(({ bytes }) => bytes > 0).map(({ number }) => number);
   const readers: LogConsumer[] = [];
   for (const [name, has] of positions) {
     const first = has === undefined ? 0 : await findOldestNeededLog(session, numbers, has);
-    // If this member is outside the group, keep all logs for such a reader. The purged transactions
-    // that the reader lacks may be errant ones that it will never need.
+    // `first` is undefined if the reader lacks transactions that are already purged here. If this
+    // member is outside the group, keep all logs for that reader anyway. The purged transactions
+    // may be errant, in which case the reader does not need them.
     const needsFrom = first ?? (isInGroup ? undefined : 0);
     if (needsFrom !== undefined) readers.push({ name, needsFrom });
   }
@@ -239,7 +259,7 @@ async function findOldestNeededLogs(
 
 const AUTO_PURGE_VARIABLE = "binlog_expire_logs_auto_purge";
 
-/** Returns the variable with which the user has configured log retention, if there is one. */
+/** Returns the name of a binary log expiry variable that the user has set, if there is one. */
 async function readUserRetentionSetting(session: Session): Promise<string | undefined> {
   const names = ["binlog_expire_logs_seconds", "expire_logs_days", AUTO_PURGE_VARIABLE];
   const variables = await readVariables(session, names);

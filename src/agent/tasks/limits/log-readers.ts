@@ -1,16 +1,16 @@
-// Tracks the readers that may still need this member's binary logs (the other members and the
-// archive) and the GTID set that each one has. Every member does this, because any member can
-// become a donor or the primary.
+// Tracks which transactions the other members and the binary log archive already have. They are
+// called readers, because they may still need to read this member's binary logs. Every agent tracks
+// them, because any member can become a recovery donor or the primary.
 //
-// A reader that does not answer keeps its last known GTID set. GTID sets only grow, so this can
-// retain too many logs but never too few.
+// If a reader does not answer, its last known GTID set is used. GTID sets only grow, so an outdated
+// set can cause extra logs to be kept, but never causes needed logs to be purged.
 
 import { startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { readData } from "../../../mysql/queries.ts";
 import type { Uses } from "../../context.ts";
-import type { UpState } from "../../decide/facts.ts";
+import type { RunningServer } from "../../decide/facts.ts";
 import { podOfMember } from "../../settings.ts";
 import { openPeer, parseAddress } from "../../observe/peers.ts";
 
@@ -26,8 +26,8 @@ type ReadGtids = () => Promise<string | undefined>;
 
 export const ARCHIVE_READER_NAME = "the archive";
 /**
- * How long to wait for the GTID sets of the peers and the archive. The wait is short because the
- * volume keeps filling. An answer that arrives later is used in the next check.
+ * How long to wait for the GTID sets of the peers and the archive. The wait is short because it
+ * delays the purge of binary logs. An answer that arrives later is used in the next check.
  */
 const READ_TIMEOUT_MS = 2_000;
 
@@ -44,7 +44,7 @@ export class LogReaders {
    * Returns the GTID sets of the peers and the archive. `archived` reads the archive's set, and is
    * undefined if the Cluster has no archive.
    */
-  async read(local: UpState, archived: ReadGtids | undefined): Promise<GtidSetsByReader> {
+  async read(local: RunningServer, archived: ReadGtids | undefined): Promise<GtidSetsByReader> {
     const readers = this.#peersOf(local);
     if (archived !== undefined) readers.set(ARCHIVE_READER_NAME, archived);
     const answers = Promise.all(
@@ -57,7 +57,7 @@ export class LogReaders {
   }
 
   /** The peers that are in MySQL Shell's metadata or are joining the group. */
-  #peersOf({ data, member }: UpState): Map<string, ReadGtids> {
+  #peersOf({ data, member }: RunningServer): Map<string, ReadGtids> {
     const { identity } = this.#options;
     const registered = (data?.metadata?.instances ?? []).map(({ address }) =>
       parseAddress(address)
