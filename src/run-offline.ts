@@ -3,7 +3,7 @@
 
 import { openOfflineStorage } from "./backup/offline/access.ts";
 import { extractBackup } from "./backup/offline/extract.ts";
-import { renderExtraction } from "./backup/offline/instructions.ts";
+import { renderExtractionSummary } from "./backup/offline/instructions.ts";
 import { readInventory } from "./backup/offline/inventory.ts";
 import { renderInventory } from "./backup/offline/inventory-table.ts";
 import type { Clock } from "./base/clock.ts";
@@ -32,7 +32,7 @@ export async function runOffline(
     }
     const options = { ...command.config, ...access, ...deps, replaySettings: REPLAY_SETTINGS };
     const extraction = await extractBackup(options, signal);
-    return json ? JSON.stringify(extraction, null, 2) : renderExtraction(extraction);
+    return json ? JSON.stringify(extraction, null, 2) : renderExtractionSummary(extraction);
   } catch (error) {
     throw new Error(replaceFieldsWithFlags(describeError(error)));
   } finally {

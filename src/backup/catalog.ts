@@ -1,7 +1,7 @@
-// The backup catalog is a folder in the storage. It has one small, unencrypted entry for each
-// backup that can start a point-in-time recovery. The agent reads the catalog to compute the
-// recovery window. The pruning of archived logs reads it to learn the GTID sets of encrypted
-// backups without their keys.
+// The backup catalog is a folder in the backup storage. It has one small, unencrypted entry for
+// each backup that can start a point-in-time recovery. The agent reads the catalog to compute the
+// recovery window. The code that prunes archived logs reads each backup's GTID set from the
+// catalog, so it does not need the backups' encryption keys.
 
 import {
   archiveRootOfBackup,
@@ -15,7 +15,7 @@ import {
 import { listKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getText, putRecord } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
-import { type Manifest, manifestKey, readManifest } from "./manifest.ts";
+import { decodeManifest, type Manifest, manifestKey } from "./manifest.ts";
 
 export type CatalogLocation = {
   readonly store: ObjectStore;
@@ -30,8 +30,8 @@ export type Catalog = {
 };
 
 /**
- * Adds a new backup to the catalog. Also writes the object `backup` in the binary log archive, from
- * which the agents learn of the backup.
+ * Adds a new backup to the catalog. Also writes a marker object named `backup` into the binary log
+ * archive. That marker tells the agents that a new backup exists.
  * @throws StoreError
  */
 export async function registerBackup(
@@ -55,8 +55,8 @@ export async function syncCatalog(
   { key, root, store }: CatalogLocation,
   signal: AbortSignal,
 ): Promise<Catalog> {
-  // List the catalog before the backups. Otherwise an entry that another Job adds in between would
-  // be deleted as stale.
+  // List the catalog entries first and the backups second. In the opposite order, the entry of a
+  // backup that finishes between the two listings would be deleted as stale.
   const stale = new Set(await listKeys(store, `${catalogFolder(root)}/`, signal));
   const entries: CatalogEntry[] = [];
   const unknown: string[] = [];
@@ -71,7 +71,7 @@ export async function syncCatalog(
     }
     const data = await store.get(found.key, signal);
     if (data === undefined) continue;
-    const manifest = await readManifest(data, key).catch(() => void unknown.push(folder));
+    const manifest = await decodeManifest(data, key).catch(() => void unknown.push(folder));
     if (manifest?.epoch === undefined) continue;
     const record = {
       epoch: manifest.epoch,

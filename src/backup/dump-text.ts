@@ -22,7 +22,7 @@ export function assertDumpComplete(
   { code, stderr }: { readonly code: number | null; readonly stderr: string },
   end: string,
 ): void {
-  if (code === 0 && end.includes(CLOSING_LINE)) return;
+  if (code === 0 && end.includes(DUMP_COMPLETED_LINE)) return;
   const lines = stderr.split("\n").filter((line) => line !== "" && !line.includes("[Warning]"));
   const why = lines.at(-1) ??
     `mysqldump ended with ${code === null ? "a signal" : `exit code ${code}`}`;
@@ -30,22 +30,26 @@ export function assertDumpComplete(
 }
 
 /** The start of the last line that mysqldump writes. */
-export const CLOSING_LINE = "-- Dump completed";
+export const DUMP_COMPLETED_LINE = "-- Dump completed";
 /**
- * How much of a dump's end is kept: enough for the closing line and thousands of statements after
- * it.
+ * How many bytes at the end of a dump are kept in memory to check that the dump is complete. They
+ * must include mysqldump's "Dump completed" line, which thousands of ALTER EVENT statements may
+ * follow.
  */
 const TAIL_BYTES = 1 << 20;
 const QUOTED_IDENTIFIER = "`(?:[^`]|``)*`";
-/** Matches the statements that earlier operator versions appended after the dump's closing line. */
+/**
+ * Matches the ALTER EVENT ... ENABLE statements that earlier operator releases appended after
+ * mysqldump's "Dump completed" line.
+ */
 const ENABLE_EVENT_STATEMENT = new RegExp(
   `^ALTER DEFINER = ${QUOTED_IDENTIFIER}@${QUOTED_IDENTIFIER} EVENT ${QUOTED_IDENTIFIER}\\.${QUOTED_IDENTIFIER} ENABLE;$`,
   "gm",
 );
 
 /**
- * Keeps the end of a dump, to check that mysqldump finished it. A truncated dump can still be a
- * valid gzip file.
+ * Keeps the last bytes of a dump, to check that mysqldump ran to completion. Checking the gzip file
+ * is not enough, because a truncated dump can still be valid gzip.
  */
 export class DumpTail {
   #chunks: Buffer[] = [Buffer.from("\n")];
@@ -61,9 +65,9 @@ export class DumpTail {
 
   get isComplete(): boolean {
     const text = Buffer.concat(this.#chunks).toString("latin1");
-    // Find the last closing line. Row data cannot imitate it, because line breaks in rows are
-    // escaped. A routine's body can, so that case is checked below.
-    const closing = text.lastIndexOf(`\n${CLOSING_LINE}`);
+    // Find the last "Dump completed" line. Row data cannot contain such a line, because line breaks
+    // in rows are escaped. The body of a stored routine can, so `isInRoutine` rules that out.
+    const closing = text.lastIndexOf(`\n${DUMP_COMPLETED_LINE}`);
     if (closing < 0) return false;
     const delimiter = text.lastIndexOf("\nDELIMITER ", closing);
     const isInRoutine = delimiter >= 0 && !/^\nDELIMITER ;\r?\n/.test(text.slice(delimiter));
@@ -78,9 +82,12 @@ const SEMICOLON = 59;
 const LINE_PREFIX_BYTES = 40;
 
 /**
- * Removes mysqldump's GTID_PURGED and SQL_LOG_BIN statements from a dump. A group rejects another
- * server's GTIDs, and without the binary log the other members would not get the data. User data is
- * never removed, because it appears only within a line or between DELIMITER lines.
+ * Removes mysqldump's SET GTID_PURGED and SET SQL_LOG_BIN statements from a dump. GTID_PURGED
+ * cannot be set on a group member. Turning SQL_LOG_BIN off would keep the loaded data from
+ * replicating to the other members.
+ *
+ * The filter never removes user data. It matches only at the start of a line, and line breaks in
+ * row data are escaped. It also skips routine bodies, which lie between DELIMITER lines.
  */
 export class GtidFilter {
   /** The start of a line that is still too short to classify. */
@@ -122,7 +129,7 @@ export class GtidFilter {
       /^SET @@(GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b/.test(head);
   }
 
-  /** Drops text up to the semicolon, because a GTID set may span many lines. */
+  /** Discards the statement up to its semicolon, because its GTID set may span many lines. */
   #drop(part: Buffer, isLineOver: boolean): void {
     this.#lastDropped = part.at(-1) ?? this.#lastDropped;
     if (isLineOver && this.#lastDropped === SEMICOLON) this.#isDropping = false;

@@ -11,13 +11,19 @@ import { formatTime } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { createProgressLogger } from "../base/progress.ts";
 import { readEnableEventStatements } from "../mysql/scheduled-events.ts";
-import { type PipedProgram, startPiped } from "../mysql/pipe.ts";
+import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { type ObjectStore, PART_BYTES, StoreError } from "../objectstore/object-store.ts";
 import { chooseDonor, choosePrimary } from "./create/donor.ts";
-import { assertDumpComplete, CLOSING_LINE, DUMP_FLAGS, DumpTail, GtidFilter } from "./dump-text.ts";
+import {
+  assertDumpComplete,
+  DUMP_COMPLETED_LINE,
+  DUMP_FLAGS,
+  DumpTail,
+  GtidFilter,
+} from "./dump-text.ts";
 import { findMember, type Group, withMemberSession } from "./group.ts";
-import { findSizeProblem } from "./create/read-back.ts";
+import { describeUploadSizeProblem } from "./create/read-back.ts";
 import { openStore, type StorageOptions } from "./storage.ts";
 
 export type DumpOptions = StorageOptions & Group & {
@@ -38,7 +44,10 @@ const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 const BROKEN_VIEWS_SQL =
   `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW' AND TABLE_SCHEMA IN `;
-/** How much of the dump's end is held back: enough for mysqldump's closing line. */
+/**
+ * How many bytes at the end of the dump are buffered until mysqldump exits. They must include its
+ * "Dump completed" line.
+ */
 const DUMP_TAIL_BYTES = 200;
 const PROGRESS_SLICE_BYTES = 64 * 1024;
 
@@ -76,8 +85,8 @@ export async function dumpDatabases(
       activity: "dumping the databases",
       unit: "bytes",
     });
-    // Hold back the last bytes of the dump, so that statements can be inserted before mysqldump's
-    // closing line.
+    // Buffer the last bytes of the dump, so that ALTER EVENT statements can be inserted before
+    // mysqldump's final "Dump completed" line.
     let end: Buffer = Buffer.alloc(0);
     for await (const chunk of program.stdout as AsyncIterable<Buffer>) {
       bytes += chunk.length;
@@ -87,26 +96,30 @@ export async function dumpDatabases(
       if (data.length > DUMP_TAIL_BYTES) yield data.subarray(0, -DUMP_TAIL_BYTES);
     }
     assertDumpComplete(await program.end, end.toString("latin1"));
-    // Enable only the scheduled events that were enabled both before and after the dump. Any other
-    // event may be missing from the dump.
+    // Add ENABLE statements only for the scheduled events that were enabled both before and after
+    // the dump. Any other event may be missing from the dump, and its statement would then fail.
     const after = await readEvents();
     const events = before.filter((statement) => after.includes(statement));
-    const closing = end.lastIndexOf(CLOSING_LINE);
+    const closing = end.lastIndexOf(DUMP_COMPLETED_LINE);
     yield end.subarray(0, closing);
     yield Buffer.from(events.map((statement) => `${statement};\n`).join(""));
     yield end.subarray(closing);
   }
   const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
-    // The callback ignores errors, because they reach putParts() through the stream. putParts() can
-    // then discard its upload before the store is closed.
+    // The pipeline's callback ignores errors, because putParts() gets the same errors from the
+    // stream. That lets putParts() abort its upload before the store is closed.
     const packed = connect(Readable.from(text()), createGzip({ level: 1 }), () => {});
     const count = (part: Buffer): void => {
       storedBytes += part.length;
       hash.update(part);
     };
     await store.putParts(path, splitIntoParts(packed, count), signal);
-    const problem = await findSizeProblem(store, { key: path, bytes: storedBytes }, signal);
+    const problem = await describeUploadSizeProblem(
+      store,
+      { key: path, bytes: storedBytes },
+      signal,
+    );
     if (problem !== undefined) {
       throw new StoreError(
         `the storage has lost uploaded data: ${problem}; check the storage and any proxy in front of it`,
@@ -217,7 +230,9 @@ async function checkDump(
     throw isGzipError ? new Error(refusal(`is damaged (${cause.message})`)) : cause;
   }
   if (!tail.isComplete) {
-    throw new Error(refusal(`is incomplete (it does not end with the line "${CLOSING_LINE}")`));
+    throw new Error(
+      refusal(`is incomplete (it does not end with the line "${DUMP_COMPLETED_LINE}")`),
+    );
   }
   if (expected && totalHash.digest("hex") !== expected) {
     throw new Error(refusal("is not the one that its Backup stored (the SHA-256 differs)"));
@@ -248,7 +263,8 @@ async function* readVerifiedParts(
     if (part === undefined || sha256(part) !== hash) {
       throw new StoreError(`the dump at ${path} changed in the storage while it was loaded`);
     }
-    // Yield slices to report progress, because one part may take minutes to load.
+    // Yield each part in small slices and report progress per slice, because mysql may take minutes
+    // to load one part.
     for (let at = 0; at < part.length; at += PROGRESS_SLICE_BYTES) {
       report(from + at);
       yield part.subarray(at, at + PROGRESS_SLICE_BYTES);
@@ -272,7 +288,7 @@ async function pipeDumpToPrimary(
   const sent = pipeline(Readable.from(parts), createGunzip(), withoutGtids, program.stdin);
   const failure = await sent.then(() => undefined, (error: unknown) => error);
   const { code, stderr } = await program.end;
-  // Report a storage error first: mysql would only complain about a truncated statement.
+  // Prefer the storage error to mysql's error, which would only mention a truncated statement.
   if (failure instanceof StoreError) throw failure;
   // The mysql client exits at its first error, which also breaks the pipe. Report the client's
   // message, because the broken pipe is only a consequence.
@@ -304,9 +320,9 @@ function startClient(
   { env, optionFile }: Pick<DumpOptions, "env" | "optionFile">,
   { args, server }: { readonly args: readonly string[]; readonly server: Endpoint },
   signal: AbortSignal,
-): PipedProgram {
+): StreamingProcess {
   const connectionArgs = [`--host=${server.host}`, `--port=${server.port}`, "--protocol=TCP"];
-  return startPiped({
+  return spawnStreamingProcess({
     file,
     args: [`--defaults-file=${optionFile}`, ...connectionArgs, ...args],
     env: { PATH: env["PATH"] ?? "/usr/bin", LC_ALL: "C.UTF-8" },

@@ -36,11 +36,13 @@ const manifestSchema = z.object({
   lowerCaseTableNames: z.int().optional(),
   innodbPageSize: z.int().optional(),
   gtidExecuted: z.string(),
-  /** The archive folder (epoch) that holds the binary logs written after this backup. */
+  /** The folder of the binary log archive that holds the logs written after this backup. */
   epoch: z.string().optional(),
-  /** When the clone ended. The copy has no later write. */
+  /** When the clone ended. The backup contains no write made after this time. */
   copiedAt: z.string(),
-  /** The copy has every write that was acknowledged up to this time, and some later ones. */
+  /**
+   * The backup has every write that was acknowledged up to this time. It may have later ones too.
+   */
   completeUntil: z.string().optional(),
   completedAt: z.string(),
   chunkBytes: z.int().positive(),
@@ -53,8 +55,8 @@ const manifestSchema = z.object({
 export type Manifest = z.infer<typeof manifestSchema>;
 
 /**
- * Returns the point in time that the backup restores to without binary logs. Backups of operator
- * release 696730c lack `completeUntil`, so the end of their clone is used.
+ * Returns the time that a restore of this backup reaches if no binary logs are replayed. Backups
+ * made by operator release 696730c lack `completeUntil`, so for them it returns `copiedAt`.
  */
 export function timeOfBackup(manifest: Pick<Manifest, "completeUntil" | "copiedAt">): string {
   return manifest.completeUntil ?? manifest.copiedAt;
@@ -68,10 +70,13 @@ const encryptedManifestSchema = z.object({
 
 export const manifestKey = (folder: string): string => `${folder}/manifest.json`;
 
-/** A chunk's object key, relative to the backup's folder. Decryption also needs this name. */
+/**
+ * A chunk's object key, relative to the backup's folder. It is also an input to the chunk's
+ * encryption.
+ */
 export const chunkName = (number: number): string => `data/${String(number).padStart(6, "0")}`;
 
-export async function writeManifest(manifest: Manifest, key?: EncryptionKey): Promise<Buffer> {
+export async function encodeManifest(manifest: Manifest, key?: EncryptionKey): Promise<Buffer> {
   const text = Buffer.from(JSON.stringify(manifest));
   if (key === undefined) return text;
   const sealed = (await seal(text, "manifest", key)).toString("base64");
@@ -79,7 +84,7 @@ export async function writeManifest(manifest: Manifest, key?: EncryptionKey): Pr
 }
 
 /** @throws an error that explains why the manifest cannot be used */
-export async function readManifest(data: Buffer, key?: EncryptionKey): Promise<Manifest> {
+export async function decodeManifest(data: Buffer, key?: EncryptionKey): Promise<Manifest> {
   const outer = JSON.parse(data.toString()) as unknown;
   const { format } = z.looseObject({ format: z.int() }).parse(outer);
   if (format > FORMAT_VERSION) {
@@ -147,7 +152,10 @@ export function computeChunkLayout({ files, chunkBytes }: Pick<Manifest, "files"
   };
 }
 
-/** Uses a binary search, because a database may have a hundred thousand files. */
+/**
+ * Returns the index of the last element of `starts` that is at most `value`. Uses a binary search,
+ * because a database may have a hundred thousand files.
+ */
 function findLastAtOrBefore(starts: readonly number[], value: number): number {
   let low = 0;
   let high = starts.length - 1;

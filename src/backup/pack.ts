@@ -96,7 +96,8 @@ export async function unpack(
       const file = await open(join(directory, path), "r+");
       const { bytesWritten } = await file.write(data, offset, length, position)
         .finally(() => file.close());
-      // The file has its final size already, so a short write would leave zeros in it.
+      // Check for a partial write. The file was created at its full size, so unwritten bytes would
+      // silently remain zeros.
       if (bytesWritten !== length) {
         throw new Error(`cannot write all of ${path}: is the volume full?`);
       }
@@ -154,7 +155,8 @@ async function assertFreeSpace(directory: string, bytes: number): Promise<void> 
 }
 
 /**
- * Runs `work` for each chunk number, PARALLEL_CHUNKS at a time. No chunk starts after a failure.
+ * Runs `work` for each chunk number, PARALLEL_CHUNKS at a time. After one call has failed, no
+ * further call is started.
  */
 async function forEachChunk(
   count: number,

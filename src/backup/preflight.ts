@@ -1,5 +1,5 @@
-// Checks of a backup that need no server. A restore runs them before it downloads the backup, or
-// before it deletes the previous data to free space.
+// Backup checks that run without a MySQL server. A restore runs them before it downloads the
+// backup, or before it deletes the volume's previous data to free space.
 
 import { lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -69,7 +69,7 @@ function describeSettingMismatch(
   const settings = [{
     name: "lower_case_table_names",
     stored: source.lowerCaseTableNames,
-    // On a case-sensitive file system mysqld replaces 2 with 0.
+    // On a case-sensitive file system, mysqld treats lower_case_table_names=2 as 0.
     wanted: valueOf("lower_case_table_names", 0) % 2,
     error: " (MY-011087)",
   }, {

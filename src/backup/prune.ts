@@ -16,10 +16,12 @@ type PruneCandidate = Pick<ArchivedLog, "isClosed"> & {
 };
 
 /**
- * Pure: selects the archived logs to remove. `logs` must be in upload order. The newest closed
- * (completely uploaded) log is kept, because the next primary continues archiving from it. A log
- * that a former primary never closed is removed together with a later closed log, which has the
- * same transactions.
+ * Pure: selects the archived logs to remove. `logs` must be in upload order. A log is "closed" once
+ * it is completely uploaded.
+ *
+ * The newest closed log is always kept, because a new primary uses it to find where to resume
+ * archiving. A failover can leave a log that is never closed. Such a log is removed as soon as a
+ * later closed log is removed, because the new primary uploaded the same transactions again.
  */
 export function findUnneededLogs<T extends PruneCandidate>(logs: readonly T[]): T[] {
   const newest = logs.findLastIndex(({ isClosed }) => isClosed);
@@ -67,14 +69,14 @@ export async function pruneLogs(
     const unneeded = findUnneededLogs(candidates);
     const gtids = unneeded.at(-1)?.end?.after;
     if (gtids !== undefined) {
-      // Record the GTID set of the pruned logs. A slow backup that completes later may need those
-      // logs, and must then not count towards the recovery window.
+      // Record the GTID set of the pruned logs. A backup that is still running may turn out to need
+      // these logs. The record lets the agent leave such a backup out of the recovery window.
       const record = { until: formatTime(clock.now()), gtids };
       await putRecord(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
     }
     for (const { chunks, folder } of unneeded) {
-      // Delete the file `end.json` last. It tells a restore, or a retry of this Job, that the
-      // partly deleted log is not needed.
+      // Delete the log's file `end.json` last. If this Job is interrupted, a restore or a retry
+      // needs the GTID set in that file to see that the partly deleted log can be skipped.
       const logKeys = [
         `${folder}/begin.json`,
         ...chunks.map(({ key }) => key),

@@ -6,7 +6,7 @@ import { archiveRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteKeys, listKeys } from "../objectstore/object-store.ts";
 import { pruneLogs } from "./prune.ts";
-import { openStore, readSealKey, type StorageOptions } from "./storage.ts";
+import { openStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
 
 export type RemoveOptions = StorageOptions & {
   /** The Backup's path in the storage: the prefix of its folders, or the object key of a dump. */
@@ -27,7 +27,7 @@ export async function removeBackup(options: RemoveOptions, signal: AbortSignal):
     await store.delete(path, signal);
     const root = archiveRootOfBackup(path);
     const isDump = path.endsWith(".sql.gz") || root === path;
-    const key = await readSealKey(options).catch(() => undefined); // the Secret may be gone
+    const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone
     const location = { root, store, key, clock, log };
     const logs = isDump ? 0 : await pruneLogs(location, signal);
     log.info("removed", { path, objects: keys.length, logs });

@@ -23,10 +23,10 @@ import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
 import {
   computeChunkLayout,
+  decodeManifest,
   findManifestEncryptionKey,
   type Manifest,
   manifestKey,
-  readManifest,
   timeOfBackup,
 } from "./manifest.ts";
 import { type BackupLocation, readFreeBytes, unpack } from "./pack.ts";
@@ -37,27 +37,31 @@ import {
   verifyChunks,
 } from "./preflight.ts";
 import { checkRecoveryTarget } from "./point-in-time/open-recovery.ts";
-import { openStore, readKeys, readSealKey, type StorageOptions } from "./storage.ts";
+import { openStore, readBackupEncryptionKey, readKeys, type StorageOptions } from "./storage.ts";
 
 export type RestoreOptions = StorageOptions & {
   /** The backup's folder, as in the Backup's status.location. */
   readonly path: string;
-  /** The recovery target of the replay that follows (point-in-time/replay.ts), or "" for none. */
+  /**
+   * The recovery target that `backup replay` will use after the download, or "" if there is none.
+   */
   readonly until: string;
   readonly volumeDirectory: string;
   readonly archiveKeyDirectory?: string;
   /**
-   * For an in-place restore, which downloads next to the existing data: the Restore's ID. Else "".
+   * The Restore's ID for an in-place restore, which downloads the backup next to the existing data.
+   * Otherwise "".
    */
   readonly beside?: string;
   readonly previousData?: PreviousData;
   /**
-   * The server that will run on the restored data. If set, `backup replay` runs next even when
-   * `until` is "".
+   * The MySQL version and options of the server that will use the restored data. If set, the
+   * download is always followed by `backup replay`, even when `until` is "".
    */
   readonly target?: TargetServer | undefined;
   /**
-   * Called before the volume's previous data is deleted, and again by retries that find it gone.
+   * Called before the volume's previous data is deleted. Also called if a retry finds that an
+   * earlier attempt has already deleted the data.
    */
   readonly reportDeletion?: () => Promise<void>;
   /** Returns the free bytes of a volume. By default the file system is asked. */
@@ -67,7 +71,9 @@ export type RestoreOptions = StorageOptions & {
 
 const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 const MANIFEST_RETRY_TIMEOUT_MS = 20_000;
-/** Space for the redo log and the temporary tablespaces of the server that starts on the data. */
+/**
+ * Extra disk space that mysqld needs for its redo log and temporary tablespaces after the restore.
+ */
 const SERVER_OVERHEAD_BYTES = 128 << 20;
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
@@ -124,7 +130,7 @@ async function fetchManifest(
   signal: AbortSignal,
 ): Promise<{ key: EncryptionKey | undefined; manifest: Manifest }> {
   const { encryptionDirectory, path } = options;
-  const current = await readSealKey(options);
+  const current = await readBackupEncryptionKey(options);
   const store = openStore(options, MANIFEST_RETRY_TIMEOUT_MS);
   const data = await store.get(manifestKey(path), signal).finally(() => store.close());
   if (data === undefined) {
@@ -133,7 +139,7 @@ async function fetchManifest(
     );
   }
   const key = findManifestEncryptionKey(data, await readKeys(encryptionDirectory)) ?? current;
-  const manifest = await readManifest(data, key).catch((cause: unknown) => {
+  const manifest = await decodeManifest(data, key).catch((cause: unknown) => {
     throw new TerminalError(`cannot use the backup at ${path}`, { cause });
   });
   return { key, manifest };
@@ -167,9 +173,9 @@ async function deletePreviousDataIfNeeded(
   await verifyChunks(manifest, location, progress, signal);
   log.info("deleting the previous data, because the volume cannot hold it and the backup");
   await options.reportDeletion?.();
-  // Move the previous data atomically into the download directory, which unpack() then empties. If
-  // a member has started meanwhile, it has removed the download directory. The rename then fails,
-  // and the member keeps its data.
+  // Delete the previous data by renaming it into the download directory, which unpack() then
+  // empties. This is safe even if the member's Pod has started in the meantime. A starting Pod
+  // removes the download directory, so the rename fails and the member keeps its data.
   await rename(data, `${unpackingDirectory(volume)}/previous`).catch((error: unknown) => {
     throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
   });

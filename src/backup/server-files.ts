@@ -1,6 +1,6 @@
-// A physical backup holds the data directory of a copy made by CLONE. This module finds the data
-// that it would lack: files outside the data directory, and tables of engines that CLONE does not
-// copy. The Backup then fails and names them.
+// Finds data that a physical backup would miss: files outside the data directory, and tables whose
+// storage engine CLONE does not copy. If there is any, the Backup fails with a message that names
+// those files or tables.
 
 import { basename, relative, resolve } from "node:path";
 import { quoteName } from "../mysql/quote.ts";
@@ -18,15 +18,18 @@ export type ServerFile = {
 
 export type ServerFiles = { readonly dataDirectory: string; readonly files: readonly ServerFile[] };
 
-/** Long, because a data dictionary query opens every tablespace, and there may be 100,000. */
+/**
+ * The timeout is long, because a data dictionary query opens every tablespace, and a server may
+ * have 100,000 of them.
+ */
 const DICTIONARY_TIMEOUT_MS = 3_600_000;
 const DIRECTORY_SETTINGS_SQL =
   `SELECT @@datadir data, @@innodb_data_home_dir home, @@innodb_data_file_path systemFiles,
   @@innodb_undo_directory undoDirectory, @@innodb_log_group_home_dir redoDirectory`;
 /**
  * Selects the InnoDB files. The system tablespace is left out, because information_schema.FILES
- * ignores innodb_data_home_dir in its path. The result includes discarded tablespaces, which have
- * no file.
+ * shows a wrong path for it when innodb_data_home_dir is set. The result includes discarded
+ * tablespaces, which have no file.
  */
 const FILES_SQL =
   `SELECT FILE_NAME name, FILE_TYPE type, TABLESPACE_NAME tablespace FROM information_schema.FILES
@@ -97,8 +100,8 @@ const NON_INNODB_TABLES_SQL =
     AND NOT (TABLE_SCHEMA = 'mysql' AND TABLE_NAME IN ('general_log', 'slow_log'))
   ORDER BY 1, 2`;
 /**
- * CLONE copies the tables of these engines without their rows. For the other non-InnoDB engines it
- * creates no file at all.
+ * CLONE creates the tables of these storage engines as empty tables. For tables of the other
+ * non-InnoDB engines, it creates no file at all.
  */
 const ENGINES_CLONED_EMPTY = new Set(["MyISAM", "CSV"]);
 const ER_NO_SUCH_TABLE = 1146;
@@ -135,8 +138,8 @@ async function hasRows(session: Session, table: string): Promise<boolean> {
   }
 }
 
-/** @throws if one of the server's files is not among the stored ones */
-export function assertAllStored(
+/** @throws if a file that the server's data dictionary lists is missing from the backup */
+export function assertAllFilesInBackup(
   needed: readonly string[],
   stored: readonly { readonly path: string }[],
 ): void {
@@ -144,14 +147,14 @@ export function assertAllStored(
   const missing = needed.filter((path) => !paths.has(path));
   if (missing.length === 0) return;
   throw new Error(
-    `the data dictionary names files that are not regular files in the copy: ${
+    `the cloned server's data dictionary lists files that are missing or are not regular files: ${
       formatNames(missing)
     }. Check these tablespaces on the members`,
   );
 }
 
 /**
- * The most names that an error lists. The error must fit into a container's termination message.
+ * The maximum number of names in an error, which must fit into a container's termination message.
  */
 const MAX_LISTED_NAMES = 6;
 

@@ -1,5 +1,4 @@
-// Opens the object store that a resource's storage provider describes, and reads the encryption
-// keys.
+// Opens the object store that a `storageProvider` field describes, and reads the encryption keys.
 
 import { readdir, readFile } from "node:fs/promises";
 import type { StorageProvider } from "../api/backup/storage-provider.ts";
@@ -20,7 +19,7 @@ export type StorageOptions = {
   readonly encryptionDirectory: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
-  /** Gets a warning for each storage request that is retried. */
+  /** The logger that receives a warning whenever a storage request is retried. */
   readonly log?: Logger | undefined;
 };
 
@@ -88,7 +87,7 @@ function encryptionHeaders(
 }
 
 /** Reads the encryption key; undefined if the Pod has none. @throws if the key is unusable */
-export async function readSealKey(
+export async function readBackupEncryptionKey(
   { encryptionDirectory }: StorageOptions,
 ): Promise<EncryptionKey | undefined> {
   if (!await exists(encryptionDirectory)) return undefined;

@@ -7,12 +7,12 @@ import type { Exec, ExecRequest, ExecResult } from "./exec.ts";
 import type { Endpoint } from "./shell/request.ts";
 
 export type Ping =
-  | { readonly state: "alive" } // answers, possibly with an error such as "access denied"
+  | { readonly state: "alive" } // the server answers, even if only with an error
   | { readonly state: "down"; readonly detail: string } // nothing listens on the port
-  | { readonly state: "unusable"; readonly detail: string }; // listens, but no session is possible
+  | { readonly state: "unusable"; readonly detail: string }; // the port is open, but no session is possible
 
 /** Pure: builds the command line of mysqladmin. */
-export function pingRequest(
+export function buildPingCommand(
   server: Endpoint,
   paths: { file: string; optionFile: string; path: string },
 ): ExecRequest {
@@ -51,5 +51,5 @@ export async function ping(
   paths: { file: string; optionFile: string; path: string },
   signal: AbortSignal,
 ): Promise<Ping> {
-  return parsePing(await exec(pingRequest(server, paths), signal));
+  return parsePing(await exec(buildPingCommand(server, paths), signal));
 }

@@ -3,7 +3,7 @@
 // `readClients` uses only performance_schema, one table at a time: during a switchover the primary
 // refuses every statement that names another table, even a derived one.
 
-import { PRIMARY_IS_CHANGING, type Session, sqlErrno } from "./session.ts";
+import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "./session.ts";
 
 export type Client = {
   readonly id: number;
@@ -12,9 +12,7 @@ export type Client = {
   readonly statement?: string | undefined;
   /** How long the statement has been running, as PROCESSLIST_TIME reports it in seconds. */
   readonly seconds: number;
-  /**
-   * True if the statement changes data or schema, which keeps the server from becoming read-only.
-   */
+  /** True if the statement changes data or schema. Such a statement blocks SET super_read_only. */
   readonly writes?: boolean;
   /** The explicit lock that the connection holds between statements, if any. */
   readonly lock?: "LOCK TABLES" | "FLUSH TABLES WITH READ LOCK" | undefined;
@@ -43,7 +41,10 @@ const STATEMENTS_SQL = `
   SELECT THREAD_ID thread, EVENT_NAME name FROM performance_schema.events_statements_current
    WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'statement/sql/%' ORDER BY EVENT_ID`;
 
-/** Recognises write statements on a server whose metadata locks are not instrumented. */
+/**
+ * Matches the kinds of statements that write. It is the fallback for servers on which
+ * performance_schema does not record metadata locks.
+ */
 const WRITE_STATEMENT =
   /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE)/;
 
@@ -106,7 +107,7 @@ export async function withRowsModified(
 }
 
 const ER_NO_SUCH_THREAD = 1094;
-/** The error for killing a connection that has SYSTEM_USER from a session that lacks it. */
+/** The MySQL error for a session without SYSTEM_USER that tries to kill a session with it. */
 export const ER_KILL_DENIED = 1095;
 
 /** Kills a connection. The server rolls back its transaction afterwards. @throws SqlError */
@@ -117,21 +118,22 @@ export async function killConnection(session: Session, id: number): Promise<void
 }
 
 /** Whether a switchover has begun, so that the server refuses new transactions. @throws SqlError */
-export async function refusesTransactions(session: Session): Promise<boolean> {
+export async function isRefusingNewTransactions(session: Session): Promise<boolean> {
   try {
     await session.query("SELECT 1 FROM (SELECT 1) probe");
     return false;
   } catch (error) {
-    if (sqlErrno(error) === PRIMARY_IS_CHANGING) return true;
+    if (sqlErrno(error) === ER_SWITCHOVER_IN_PROGRESS) return true;
     throw error;
   }
 }
 
 /**
- * Whether `secondary` applies everything that `primary` has committed so far within `seconds`.
+ * Waits up to `seconds` for `secondary` to apply the transactions that `primary` has committed so
+ * far. Returns false on a timeout.
  * @throws SqlError
  */
-export async function catchesUp(
+export async function waitForSecondaryCatchUp(
   { primary, secondary }: { primary: Session; secondary: Session },
   seconds: number,
 ): Promise<boolean> {

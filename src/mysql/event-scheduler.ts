@@ -11,7 +11,7 @@ export async function suspendEventScheduler(session: Session): Promise<void> {
   if (row?.state === "ON") await session.query("SET GLOBAL event_scheduler = OFF");
 }
 
-/** Turns the scheduler on again, unless it was the user who turned it off. @throws SqlError */
+/** Turns the event scheduler on again, unless a user has turned it off. @throws SqlError */
 export async function resumeEventScheduler(session: Session): Promise<void> {
   const suspended = await session.query(
     `SELECT 1 FROM performance_schema.variables_info

@@ -64,9 +64,8 @@ export class BoundedText {
 }
 
 /**
- * Sends a signal without child.kill(). On Deno, child.kill() treats the process as exited as soon
- * as a signal is sent. It could then not send SIGKILL after SIGINT, and the exit code would be
- * lost.
+ * Sends a signal to the child process. It avoids child.kill(), because Deno then treats the process
+ * as exited at once. A later SIGKILL would not be sent, and the exit code would be lost.
  */
 function sendSignal(child: ChildProcess, name: "SIGINT" | "SIGKILL"): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;

@@ -7,7 +7,7 @@ import { BoundedText, type ExecRequest, STDERR_LIMIT_BYTES } from "./exec.ts";
 
 export type ProgramExit = { readonly code: number | null; readonly stderr: string };
 
-export type PipedProgram = {
+export type StreamingProcess = {
   readonly stdin: Writable;
   readonly stdout: Readable;
   /**
@@ -20,10 +20,10 @@ export type PipedProgram = {
 /**
  * Starts a program, and kills it when `signal` is aborted. Never put secrets in `args` or `env`.
  */
-export function startPiped(
+export function spawnStreamingProcess(
   { args, env, file }: Pick<ExecRequest, "args" | "env" | "file">,
   signal: AbortSignal,
-): PipedProgram {
+): StreamingProcess {
   const child = spawn(file, [...args], { env: { ...env }, shell: false, stdio: "pipe" });
   const stderr = new BoundedText(STDERR_LIMIT_BYTES);
   child.stderr.on("data", (chunk: Uint8Array) => stderr.add(chunk));

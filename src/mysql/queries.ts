@@ -41,8 +41,8 @@ export type MemberFacts = {
    */
   readonly members: readonly ViewMember[];
   /**
-   * The ID of the Group Replication view that expelled this server, as reported by another member.
-   * The server itself has not noticed the expulsion yet.
+   * Set if another member reports that the group has expelled this server, while this server has
+   * not noticed yet. The value is the ID of the group's view that no longer includes this server.
    */
   readonly expelledIn?: string | undefined;
 };
@@ -56,8 +56,8 @@ export type DataFacts = {
   /** The GTID set that the server has received from the group, whether applied or not. */
   readonly received: string;
   /**
-   * Whether the channel group_replication_applier exists. It does not before Group Replication
-   * first starts, or after RESET REPLICA ALL.
+   * Whether the channel group_replication_applier exists. The channel is created when Group
+   * Replication first starts, and removed by RESET REPLICA ALL.
    */
   readonly hasApplier: boolean;
   readonly groupName: string;
@@ -69,11 +69,14 @@ export type DataFacts = {
   /** Whether Group Replication is starting at boot, or auto-rejoining after an expulsion. */
   readonly starting: "no" | "atBoot" | "autoRejoin";
   readonly userSchemas: number;
-  /** The applier error that shows that this server's data differs from the group's, or empty. */
+  /**
+   * The applier's error message if it proves that this server's data differs from the group's, such
+   * as a duplicate key. Otherwise "".
+   */
   readonly conflict: string;
   /**
-   * True if an interrupted `dba.createCluster()` has left behind the replication channel with which
-   * MySQL Shell marks a creation in progress.
+   * True if the marker channel of `dba.createCluster()` exists. MySQL Shell creates this
+   * replication channel while it creates a cluster, and leaves it behind if it is interrupted.
    */
   readonly creating: boolean;
   /** True if the password of the session's account has a limited lifetime. */
@@ -248,11 +251,11 @@ const EVENTS_PER_PAGE = 5_000;
 const EVENTS_TIMEOUT_MS = 60_000;
 
 /** The events of a binary log, in pages. @throws SqlError */
-export async function* binaryLogEvents(
+export async function* readBinaryLogEvents(
   session: Session,
   name: string,
 ): AsyncGenerator<{ type: string; info: string }> {
-  let from = 4; // after the magic number
+  let from = 4; // the first event follows the log's 4-byte magic number
   for (;;) {
     const rows = await session.query(
       `SHOW BINLOG EVENTS IN ? FROM ${from} LIMIT ${EVENTS_PER_PAGE}`,
@@ -286,9 +289,11 @@ export async function compareGtids(
 
 /**
  * Reads the credentials that this server uses for distributed recovery, or undefined if it has
- * none. MySQL Shell gives all members new recovery passwords whenever it adds or rejoins an
- * instance. A member that missed the change cannot start Group Replication by itself. The other
- * members reject its login for a minute, and then the start fails.
+ * none.
+ *
+ * MySQL Shell gives all members new recovery passwords whenever it adds or rejoins an instance. A
+ * member that was offline at that time still has its old password. On such a member, START
+ * GROUP_REPLICATION retries the login for a minute and then fails.
  * @throws SqlError
  */
 export async function readRecoveryLogin(session: Session): Promise<Login | undefined> {

@@ -1,7 +1,7 @@
 // Keeps the users' scheduled events (CREATE EVENT) running after a change of primary. A replica
-// stores every event as REPLICA_SIDE_DISABLED, whether or not the event is enabled on the primary.
-// So the primary's agent lists the disabled events in a cluster tag in the AdminAPI's metadata.
-// That metadata is replicated and cloned with the data.
+// stores every event as REPLICA_SIDE_DISABLED, so a new primary cannot tell which events were
+// enabled. The primary's agent therefore records the disabled events in the AdminAPI's metadata, as
+// a cluster tag. That metadata is replicated and cloned with the data.
 
 import { applyEventChanges, type EventChange, type EventName } from "./binlog/logged-statements.ts";
 import { quoteName } from "./quote.ts";
@@ -134,7 +134,10 @@ async function enable(session: Session, event: UserEvent): Promise<void> {
   await session.query(enableEventStatement(event));
 }
 
-/** Without DEFINER, the session's account would become the definer. */
+/**
+ * Builds an ALTER EVENT statement. It repeats the event's DEFINER, because otherwise the session's
+ * account would become the definer.
+ */
 const alterEventStatement = ({ definer, name }: UserEvent, status: "ENABLE" | "DISABLE"): string =>
   `ALTER DEFINER = ${definer} EVENT ${name} ${status}`;
 

@@ -19,7 +19,7 @@ export type Checksums = Map<string, string>;
  * What a checksum covers. "names" covers only the names and types of objects. "definitions" also
  * covers columns and indexes, which different MySQL versions may describe differently.
  */
-export type ChecksumDepth = "names" | "definitions";
+export type SchemaChecksumScope = "names" | "definitions";
 
 const QUERY_TIMEOUT_MS = 120_000;
 const CATCH_UP_TIMEOUT_SECONDS = 60;
@@ -75,7 +75,10 @@ export async function readDdlCount(session: Session): Promise<number> {
 }
 
 /** Reads a single checksum over all objects. @throws SqlError */
-export async function readSchemaDigest(session: Session, depth: ChecksumDepth): Promise<string> {
+export async function readSchemaDigest(
+  session: Session,
+  depth: SchemaChecksumScope,
+): Promise<string> {
   const { sql } = checksumRowsSql(depth);
   const [row] = await session.query(
     `SELECT COUNT(*) objects, SUM(crc) digest FROM (${sql}) parts`,
@@ -86,13 +89,13 @@ export async function readSchemaDigest(session: Session, depth: ChecksumDepth): 
 }
 
 /**
- * Reads the checksum of each schema object. If `only` is given, the result has those objects and
- * may omit the others.
+ * Reads the checksum of each schema object. `only` narrows the query to the given objects, but the
+ * result may still include others.
  * @throws SqlError
  */
 export async function readChecksums(
   session: Session,
-  depth: ChecksumDepth,
+  depth: SchemaChecksumScope,
   only?: readonly SchemaObject[],
 ): Promise<Checksums> {
   const { sql, values } = checksumRowsSql(depth, only);
@@ -137,7 +140,7 @@ export function parseObjectKey(key: string): SchemaObject {
 
 /** Builds a query that returns one row with a CRC for each object, column and index column. */
 function checksumRowsSql(
-  depth: ChecksumDepth,
+  depth: SchemaChecksumScope,
   only?: readonly SchemaObject[],
 ): { sql: string; values: SqlValue[] } {
   const values: SqlValue[] = [];

@@ -67,8 +67,8 @@ export function sqlErrno(error: unknown): number | undefined {
 
 const SESSION_SETUP_STATEMENTS = [
   "SET SESSION autocommit = 1, sql_mode = '', lock_wait_timeout = 3, group_concat_max_len = 1048576",
-  // The session's reads must not wait for the group. This variable exists only if the Group
-  // Replication plugin is loaded.
+  // With EVENTUAL consistency, this session's reads never wait for other members. The variable
+  // exists only if the Group Replication plugin is loaded.
   "SET SESSION group_replication_consistency = 'EVENTUAL'",
 ];
 const ER_UNKNOWN_SYSTEM_VARIABLE = 1193;
@@ -82,7 +82,7 @@ export const TOO_MANY_USER_CONNECTIONS = 1203;
  * The MySQL error with which the old primary refuses statements during a switchover. Statements
  * that read only performance_schema still work.
  */
-export const PRIMARY_IS_CHANGING = 4094;
+export const ER_SWITCHOVER_IN_PROGRESS = 4094;
 
 /** Whether the error number means that a connection limit is reached. */
 export function isConnectionLimitError(errno: number | undefined): boolean {
@@ -95,8 +95,8 @@ export class Session {
   readonly #options: SessionOptions;
   #broken = false;
   /**
-   * One function for each pending statement, which rejects its promise. They are needed because
-   * mysql2 never runs a statement's callback after the connection is destroyed.
+   * The functions that reject the promises of the pending statements. The session must call them
+   * itself, because mysql2 never runs a statement's callback after the connection is destroyed.
    */
   readonly #abandon = new Set<() => void>();
 
@@ -131,7 +131,8 @@ export class Session {
         finish(new SqlError(`no answer within ${effectiveTimeoutMs} ms`, { timedOut: true }));
       });
       this.#abandon.add(abandon);
-      // Given an empty array, mysql2 would still look for placeholders.
+      // Pass null if there are no values. With an empty array, mysql2 would still parse
+      // placeholders.
       const given = values.length === 0 ? null : [...values];
       this.#connection.query(sql, given, (error: QueryError | null, rows: unknown) => {
         if (error !== null) return finish(toSqlError(error));
@@ -206,7 +207,8 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
     user: login.user,
     password: login.password.reveal(),
     connectTimeout: options.connectTimeoutMs,
-    // Only the CA is verified, because the certificates need not contain the Pods' names.
+    // Verify the certificate's CA but not its host name, because a user's certificate need not list
+    // the Pods' DNS names.
     ssl: login.ca === undefined
       ? TLS_WITHOUT_VERIFICATION
       : { ca: login.ca, rejectUnauthorized: true, verifyIdentity: false },

@@ -8,7 +8,8 @@ import { CREATE_CLUSTER_MARKER_CHANNEL } from "./queries.ts";
 import { type Session, sqlErrno } from "./session.ts";
 
 /**
- * Long, because START GROUP_REPLICATION takes a minute if other members reject the recovery login.
+ * The timeout is long, because START GROUP_REPLICATION takes a minute to fail if the other members
+ * reject this server's recovery password.
  */
 const START_TIMEOUT_MS = 180_000;
 const STOP_TIMEOUT_MS = 120_000;
@@ -34,7 +35,11 @@ export async function leaveOfflineMode(session: Session): Promise<void> {
   await session.query(`SET ${REMOVE_FENCE_MARKER}, GLOBAL offline_mode = OFF`);
 }
 
-/** Rejects new clients, even if offline_mode is turned off. Safe at any time. @throws SqlError */
+/**
+ * Makes the server reject new clients through `init_connect`, which works even if offline_mode is
+ * off. It is safe to call in any state of Group Replication.
+ * @throws SqlError
+ */
 export async function refuseClients(session: Session): Promise<void> {
   await session.query(`SET ${ADD_FENCE_MARKER}`);
 }
@@ -51,7 +56,8 @@ export async function catchUp(session: Session): Promise<void> {
       CATCH_UP_TIMEOUT_MS / 1000
     }`,
   );
-  // Read any table, because consistency level BEFORE makes only such statements wait.
+  // Query an arbitrary table, because consistency level BEFORE does not delay statements that read
+  // no table.
   await session.query(
     "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.clusters",
     [],
@@ -60,9 +66,9 @@ export async function catchUp(session: Session): Promise<void> {
 }
 
 /**
- * The group_replication_member_weight that makes a member the last choice for primary. Only the
- * agent uses this value. So a restarted agent that finds the value knows that the user did not set
- * it, and may restore the normal weight.
+ * The group_replication_member_weight that makes a member the last choice for primary. This exact
+ * value is reserved for the agent. If the agent finds it after a restart, it can assume that it set
+ * the value itself, and restore the normal weight.
  */
 const LOWERED_ELECTION_WEIGHT = 1;
 
@@ -92,13 +98,15 @@ export async function startGroupReplication(session: Session): Promise<void> {
 }
 
 /**
- * Starts Group Replication on an expelled member, with the letter case of its address changed. The
- * other members keep retrying the old address, with a delay that grows by a second each time.
- * Writes would stall for that delay when the member joins. They treat an address in different
- * letter case as new, and connect to it at once. The changed address is not persisted.
+ * Starts Group Replication on an expelled member, after changing the letter case of its local
+ * address. The change is not persisted.
+ *
+ * The other members keep retrying the expelled member's address, with a backoff that grows by a
+ * second each time. If the member rejoined with the same spelling, writes would stall until the
+ * next retry. With a different spelling, the other members see a new address and connect at once.
  * @throws SqlError
  */
-export async function startUnderNewAddress(session: Session): Promise<void> {
+export async function startGroupReplicationWithNewAddressCase(session: Session): Promise<void> {
   const [row] = await session.query("SELECT @@group_replication_local_address address");
   const address = randomizeCase(String(row?.address), () => randomInt(2) === 1);
   await session.query("SET GLOBAL group_replication_local_address = ?", [address]);
@@ -130,7 +138,7 @@ export async function disablePasswordExpiry(session: Session): Promise<void> {
   await session.query("ALTER USER CURRENT_USER() PASSWORD EXPIRE NEVER");
 }
 
-/** Commits a transaction that changes nothing but takes the group's next GTID. @throws SqlError */
+/** Commits an empty transaction, which uses up the group's next GTID. @throws SqlError */
 export async function writeEmptyTransaction(session: Session): Promise<void> {
   await session.query("FLUSH OPTIMIZER_COSTS");
 }
@@ -171,8 +179,10 @@ export async function discardRelayLog(session: Session): Promise<void> {
 
 /**
  * Undoes an interrupted `dba.createCluster()`, so that it can run again. Afterwards gtid_executed
- * is empty or, on a server restored from a backup, equals `restored`. Use this only if the group's
- * creation was never recorded. Only then is it certain that no client was routed to the group.
+ * is empty or, on a server restored from a backup, equals `restored`.
+ *
+ * Call this only if the Cluster has never been recorded as having a group. Otherwise clients may
+ * already have written to the group, and their transactions' GTIDs would be erased.
  * @throws SqlError
  */
 export async function undoCreateCluster(
@@ -206,7 +216,7 @@ export async function undoCreateCluster(
 
 const ER_REPLICA_CHANNEL_DOES_NOT_EXIST = 3074;
 const ER_NO_SUCH_THREAD = 1094; // the connection has already closed
-const KILL_DENIED_ERRORS = [1095, 1227]; // the connection has SYSTEM_USER
+const KILL_DENIED_ERRORS = [1095, 1227]; // the connection to be killed has SYSTEM_USER
 
 /**
  * Kills the applications' connections, and returns their number. Spares the connections of the

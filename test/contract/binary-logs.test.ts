@@ -17,8 +17,8 @@ import { BinlogScanner, type Transaction } from "../../src/mysql/binlog/file.ts"
 import { formatGtid } from "../../src/mysql/replication/gtid-set.ts";
 import {
   executedGtids,
-  previousGtids,
   readLogPosition,
+  readPreviousGtids,
 } from "../../src/mysql/binlog/binary-logs.ts";
 import { bodyOf } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
@@ -133,7 +133,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
     }
     if (!isClosed) continue;
     const { after } = parseLogEnd(String(await store.get(`${folder}/end.json`, signal))) ?? {};
-    t.equal(after, await withSession(server, (session) => previousGtids(session, number + 1)));
+    t.equal(after, await withSession(server, (session) => readPreviousGtids(session, number + 1)));
   }
 
   // After a restore, or a restart that gave something up, the group has another history.

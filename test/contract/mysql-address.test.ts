@@ -2,7 +2,10 @@
 // on as before, also when the majority is lost and the AdminAPI forces another one, which names members by that address.
 
 import t from "tap";
-import { randomizeCase, startUnderNewAddress } from "../../src/mysql/statements.ts";
+import {
+  randomizeCase,
+  startGroupReplicationWithNewAddressCase,
+} from "../../src/mysql/statements.ts";
 import { withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -17,7 +20,7 @@ await t.test("a member comes back under an address that is spelt in another way"
   await server.query("STOP GROUP_REPLICATION");
   const given = `localhost:${server.port}`;
   await server.query(`SET PERSIST group_replication_local_address = '${given}'`);
-  await withSession(server, startUnderNewAddress);
+  await withSession(server, startGroupReplicationWithNewAddressCase);
   await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 3);
   const [row] = await server.query(ADDRESS);
   t.equal(String(row?.address).toLowerCase(), given);

@@ -3,7 +3,7 @@ import t, { type Test } from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { readData } from "../../src/mysql/queries.ts";
-import { readRestartObstacles } from "../../src/mysql/shell/reboot-check.ts";
+import { readGroupRebootBlockers } from "../../src/mysql/shell/reboot-check.ts";
 import { disablePasswordExpiry } from "../../src/mysql/statements.ts";
 import { readUpgradeObstacles } from "../../src/mysql/upgrade-check.ts";
 import { openTestSession } from "./mysql-session.ts";
@@ -21,7 +21,7 @@ async function start(t: Test, port: number) {
 }
 
 // That MySQL Shell refuses to start a group again for just these: recordings N11, N12 and N19.
-t.test("readRestartObstacles()", async (t) => {
+t.test("readGroupRebootBlockers()", async (t) => {
   const { run, session } = await start(t, 10_390);
   await run(
     "CREATE DATABASE shop",
@@ -30,13 +30,13 @@ t.test("readRestartObstacles()", async (t) => {
     "CREATE VIEW shop.v AS SELECT 1",
     "CREATE TEMPORARY TABLE shop.t (id INT)",
   );
-  t.strictSame(await readRestartObstacles(session), []);
+  t.strictSame(await readGroupRebootBlockers(session), []);
   await run(
     "CREATE TABLE shop.log (id INT)",
     "CREATE TABLE shop.`od``d` (id INT UNIQUE)",
     "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'old' FOR CHANNEL 'migration'",
   );
-  const [tables = "", channel = ""] = await readRestartObstacles(session);
+  const [tables = "", channel = ""] = await readGroupRebootBlockers(session);
   t.match(tables, /^tables without a primary key: shop\.log, shop\.od`d\. /);
   t.match(channel, /'migration'.*RESET REPLICA ALL FOR CHANNEL 'migration'/);
   // What they say to do ends them.
@@ -45,7 +45,7 @@ t.test("readRestartObstacles()", async (t) => {
     "DROP TABLE shop.`od``d`",
     /(RESET REPLICA .*)$/.exec(channel)?.[1] ?? "",
   );
-  t.strictSame(await readRestartObstacles(session), []);
+  t.strictSame(await readGroupRebootBlockers(session), []);
 });
 
 t.test("readUpgradeObstacles()", async (t) => {

@@ -25,7 +25,7 @@ export async function logCloneProgress(
         server,
         (session) => session.query(PROGRESS_SQL),
       );
-      if (total === 0) { // until the server has an estimate
+      if (total === 0) { // no size estimate has been read yet
         total = Number(row?.total ?? 0);
         report = createProgressLogger({
           clock,
@@ -35,11 +35,11 @@ export async function logCloneProgress(
           total,
         });
       }
-      // Cap the progress at the first estimate. The clone also copies pages and redo log that
-      // change meanwhile, so it can exceed that estimate.
+      // Never report more bytes than the first size estimate. The clone can exceed that estimate,
+      // because it also copies the pages and redo log that change while it runs.
       report?.(Math.min(Number(row?.done), total));
     } catch (error) {
-      // Expected at the end of the clone, when the server restarts.
+      // This error is expected at the end of the clone, when the recipient server restarts.
       log.debug("cannot read the clone's progress", { err: error });
     }
   }

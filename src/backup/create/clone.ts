@@ -1,7 +1,7 @@
-// Copies a member's data into the scratch server, the temporary mysqld in the backup Job's Pod. It
-// uses CLONE, which takes no lock that applications notice. The scratch server then restarts on the
-// copy, which proves that the copy is usable. The group's metadata, recovery accounts and channels
-// are removed from the copy before it is uploaded.
+// Copies a member's data into the scratch server, the temporary mysqld in the backup Job's Pod. The
+// copy is made with CLONE, which does not block applications. The scratch server then restarts on
+// the copied data, which proves that the copy is usable. The group's metadata, recovery accounts
+// and replication channels are removed from the copy before it is uploaded.
 
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -11,7 +11,11 @@ import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteName } from "../../mysql/quote.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { logCloneProgress } from "./clone-progress.ts";
-import { decideEnabledEvents, type EventVersion, readEventVersions } from "./copied-events.ts";
+import {
+  decideEnabledEvents,
+  readEventVersions,
+  type ScheduledEventVersion,
+} from "./copied-events.ts";
 import { chooseDonor, choosePrimary, type GroupMemberRow } from "./donor.ts";
 import { findMember, type Group, withMemberSession } from "../group.ts";
 import {
@@ -35,7 +39,7 @@ export type CloneResult = {
   readonly lowerCaseTableNames: number;
   readonly innodbPageSize: number;
   readonly gtidExecuted: string;
-  /** When the clone ended, in RFC 3339. The copy has no later write. */
+  /** When the clone ended, in RFC 3339. The copy contains no write made after this time. */
   readonly at: string;
   /** The copy has every write that was acknowledged up to this time. */
   readonly completeUntil: string;
@@ -103,7 +107,7 @@ export async function cloneMember(
   await removeGroupState(session);
   const copy = await readEventVersions(session);
   await enableEvents(session, decideEnabledEvents({ before, after, copy }));
-  // Check again, because tables may have been created during the clone.
+  // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
   const files = pathsInDataDirectory(await readServerFiles(session));
   if (options.checkTables) await checkTables(session, options);
@@ -141,15 +145,15 @@ async function assertCopyable(
 }
 
 /**
- * Reads the scheduled events from the primary. `earlier` is the primary from before the clone, and
- * is used if it still has that role. If there is no primary, this waits for an election, which is
- * cheaper than repeating the clone.
+ * Reads the scheduled events from the primary. Prefers `earlier`, the member that was the primary
+ * before the clone, if it is still the primary. If the group has no primary, waits for an election,
+ * because failing would mean repeating the entire clone.
  */
 async function readScheduledEventsFromPrimary(
   options: CloneOptions,
   earlier: GroupMemberRow,
   signal: AbortSignal,
-): Promise<EventVersion[]> {
+): Promise<ScheduledEventVersion[]> {
   const { clock, log } = options;
   const isEarlier = ({ host, port, role, state }: GroupMemberRow): boolean =>
     host === earlier.host && port === earlier.port && role === "PRIMARY" && state === "ONLINE";
@@ -176,8 +180,8 @@ const LAST_APPLIED_TIME_SQL = `
     FROM performance_schema.replication_applier_status_by_worker`;
 
 /**
- * Waits until the donor has applied the primary's writes. Returns the time up to which the donor's
- * data is complete, in milliseconds since 1970.
+ * Waits until the donor has applied the transactions that the primary has committed. Returns a
+ * time, in milliseconds since 1970, such that the donor has every write acknowledged before it.
  */
 async function waitForDonorCatchUp(
   options: CloneOptions,

@@ -1,11 +1,13 @@
 // Decides which scheduled events (CREATE EVENT) must be enabled in a cloned copy. A secondary shows
-// every event as REPLICA_SIDE_DISABLED, so only the primary knows which events are enabled. That
-// can change during the clone, so the primary's events are read both before and after the clone.
-// The replicated column LAST_ALTERED shows which of the two readings matches the event in the copy.
+// every event as REPLICA_SIDE_DISABLED, so only the primary knows which events are enabled.
+//
+// A user may enable or disable an event during the clone, so the primary's events are read both
+// before and after the clone. For each event in the copy, the reading with the same LAST_ALTERED
+// time is used.
 
 import type { Session } from "../../mysql/session.ts";
 
-export type EventVersion = {
+export type ScheduledEventVersion = {
   /** The event's qualified name, `SCHEMA.NAME`. */
   readonly id: string;
   readonly status: string;
@@ -13,17 +15,17 @@ export type EventVersion = {
   readonly alteredAt: number;
 };
 
-export type EventReadings = {
-  readonly before: readonly EventVersion[];
-  readonly after: readonly EventVersion[];
-  readonly copy: readonly EventVersion[];
+export type ScheduledEventSnapshots = {
+  readonly before: readonly ScheduledEventVersion[];
+  readonly after: readonly ScheduledEventVersion[];
+  readonly copy: readonly ScheduledEventVersion[];
 };
 
 const EVENT_VERSIONS_SQL = `SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, STATUS status,
   UNIX_TIMESTAMP(LAST_ALTERED) alteredAt FROM information_schema.EVENTS`;
 
 /** @throws SqlError */
-export async function readEventVersions(session: Session): Promise<EventVersion[]> {
+export async function readEventVersions(session: Session): Promise<ScheduledEventVersion[]> {
   return (await session.query(EVENT_VERSIONS_SQL)).map((row) => ({
     id: String(row.id),
     status: String(row.status),
@@ -32,14 +34,14 @@ export async function readEventVersions(session: Session): Promise<EventVersion[
 }
 
 /** Pure: returns the IDs of the copy's events that were enabled on the primary during the clone. */
-export function decideEnabledEvents({ after, before, copy }: EventReadings): string[] {
+export function decideEnabledEvents({ after, before, copy }: ScheduledEventSnapshots): string[] {
   // Ignore the status REPLICA_SIDE_DISABLED. A newly elected primary still shows that status until
   // its agent has enabled the events.
   const known = [...after, ...before].filter(({ status }) => !status.endsWith("SIDE_DISABLED"));
   const byId = Map.groupBy(known, ({ id }) => id);
-  const runs = ({ alteredAt, id }: EventVersion): boolean => {
+  const runs = ({ alteredAt, id }: ScheduledEventVersion): boolean => {
     const readings = byId.get(id) ?? [];
-    // If neither reading matches the copy's version of the event, use the latest one.
+    // If neither reading from the primary has this event's LAST_ALTERED, use the later reading.
     const reading = readings.find((one) => one.alteredAt === alteredAt) ?? readings[0];
     return reading?.status === "ENABLED";
   };

@@ -17,12 +17,16 @@ import {
 } from "../../objectstore/object-store.ts";
 import { registerBackup } from "../catalog.ts";
 import { cloneMember, type CloneOptions } from "./clone.ts";
-import { type Manifest, manifestKey, readManifest, writeManifest } from "../manifest.ts";
+import { decodeManifest, encodeManifest, type Manifest, manifestKey } from "../manifest.ts";
 import { pack } from "../pack.ts";
-import { findChunksProblem, findSizeProblem, putAndReadBack } from "./read-back.ts";
-import { assertAllStored } from "../server-files.ts";
+import {
+  describeChunkUploadProblem,
+  describeUploadSizeProblem,
+  putAndReadBack,
+} from "./read-back.ts";
+import { assertAllFilesInBackup } from "../server-files.ts";
 import type { EncryptionKey } from "../../objectstore/seal.ts";
-import { openStore, readSealKey, type StorageOptions } from "../storage.ts";
+import { openStore, readBackupEncryptionKey, type StorageOptions } from "../storage.ts";
 
 export type CreateOptions = StorageOptions & CloneOptions & {
   /** The Backup's path in the storage. Each attempt uploads to the folder `PATH-ATTEMPT`. */
@@ -35,7 +39,10 @@ export type CreateOptions = StorageOptions & CloneOptions & {
   /** The scratch server's data directory. */
   readonly dataDirectory: string;
   readonly madeBy: string;
-  /** The archive folder (epoch) that currently receives the binary logs, or "" if there is none. */
+  /**
+   * The folder of the binary log archive that the Cluster currently uploads to, or "" if there is
+   * none.
+   */
   readonly epoch: string;
 };
 
@@ -51,14 +58,14 @@ const attemptFolder = ({ attempt, path }: BackupAttempt): string => `${path}-${a
  * server is initialised.
  */
 export async function checkStorage(options: BackupAttempt, signal: AbortSignal): Promise<void> {
-  await readSealKey(options);
+  await readBackupEncryptionKey(options);
   const store = openStore(options, STORAGE_CHECK_TIMEOUT_MS);
   try {
     // List before writing. If the endpoint URL wrongly includes the bucket, the listing fails
     // before anything is written to the wrong place.
     for await (const _ of store.list(`${options.path}-`, signal)) break;
     const marker = await writeStartMarker(store, options, signal);
-    const problem = await findSizeProblem(store, marker, signal);
+    const problem = await describeUploadSizeProblem(store, marker, signal);
     if (problem !== undefined) {
       throw new StoreError(
         `the storage does not list what it has stored: ${problem}; check that the endpoint contains neither the bucket nor a folder`,
@@ -88,7 +95,7 @@ export async function createBackup(
   signal: AbortSignal,
 ): Promise<BackupResult> {
   const { path } = options;
-  const key = await readSealKey(options);
+  const key = await readBackupEncryptionKey(options);
   const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const { folder, manifest } = await findCompleteBackup(store, options, { key, signal }) ??
@@ -114,7 +121,7 @@ async function copyAndStore(
   options.log.info("storing", { folder });
   const { clock, log } = options;
   const packed = await pack(options.dataDirectory, { store, folder, key, clock, log }, signal);
-  assertAllStored(copy.files, packed.files);
+  assertAllFilesInBackup(copy.files, packed.files);
   const manifest: Manifest = {
     format: 1,
     madeBy: options.madeBy,
@@ -134,20 +141,21 @@ async function copyAndStore(
   if (await store.get(startMarkerKey(folder), signal) === undefined) {
     throw new Error("another attempt has completed this backup and deleted this attempt's objects");
   }
-  const problem = await findChunksProblem(store, { folder, manifest }, signal);
+  const problem = await describeChunkUploadProblem(store, { folder, manifest }, signal);
   if (problem !== undefined) {
     throw new StoreError(
       `the storage has lost uploaded data: ${problem}; check the bucket's expiry rules and any proxy in front of it`,
     );
   }
-  const data = await writeManifest(manifest, key);
+  const data = await encodeManifest(manifest, key);
   await putAndReadBack(store, { key: manifestKey(folder), data }, signal);
   return { folder, manifest };
 }
 
 /**
- * Deletes the objects that other attempts at this Backup have stored. Such an attempt may still be
- * running on an unreachable node. It fails when it finds that its marker object `begun` is gone.
+ * Deletes the objects that other attempts at this Backup have stored. Another attempt may still be
+ * running on an unreachable node. That attempt will fail when it notices that its marker object,
+ * named `begun`, has been deleted.
  */
 async function removeOtherAttempts(
   store: ObjectStore,
@@ -168,8 +176,8 @@ async function findCompleteBackup(
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
     const data = found.key === manifestKey(folder) ? await store.get(found.key, signal) : undefined;
     if (data === undefined) continue;
-    const backup = { folder, manifest: await readManifest(data, key) };
-    const problem = await findChunksProblem(store, backup, signal);
+    const backup = { folder, manifest: await decodeManifest(data, key) };
+    const problem = await describeChunkUploadProblem(store, backup, signal);
     if (problem === undefined) return backup;
     log.warn("the backup of an earlier attempt is incomplete and will be replaced", { problem });
   }

@@ -9,9 +9,9 @@ export type GroupMemberRow = {
 };
 
 /**
- * Chooses a donor from the members that one server lists, or returns why none is suitable. Prefers
- * a secondary, to keep load off the primary. Pass `version` for CLONE, which needs a donor of the
- * recipient's MySQL version. A dump can use any version.
+ * Chooses a donor from the group members in `rows`, or returns why none is suitable. Prefers a
+ * secondary, to keep load off the primary. If `version` is set, the donor must run that MySQL
+ * version, as CLONE requires. A dump can use a member of any version.
  */
 export function chooseDonor(
   rows: readonly GroupMemberRow[],

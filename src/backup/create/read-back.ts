@@ -1,5 +1,5 @@
-// Verifies uploads, because a storage's "200 OK" does not prove that it has the object. A Backup is
-// reported as complete only after these checks.
+// Verifies uploads, because an HTTP 200 response does not prove that the storage has kept the
+// object. A Backup is reported as complete only after these checks.
 
 import {
   bodyOf,
@@ -25,10 +25,11 @@ export async function putAndReadBack(
 }
 
 /**
- * Describes the problem if the storage does not list the object with the expected size.
+ * Checks that the storage lists the object with the expected size. Returns an error message if it
+ * does not, and undefined otherwise.
  * @throws StoreError
  */
-export function findSizeProblem(
+export function describeUploadSizeProblem(
   store: ObjectStore,
   object: StoredObject,
   signal: AbortSignal,
@@ -36,8 +37,12 @@ export function findSizeProblem(
   return findListingProblem(store, { prefix: object.key, expected: [object] }, signal);
 }
 
-/** Like `findSizeProblem`, for all chunks of a backup. @throws StoreError */
-export function findChunksProblem(
+/**
+ * Checks that the storage lists every chunk of a backup with the expected size. Returns an error
+ * message if it does not, and undefined otherwise.
+ * @throws StoreError
+ */
+export function describeChunkUploadProblem(
   store: ObjectStore,
   { folder, manifest }: { readonly folder: string; readonly manifest: Pick<Manifest, "chunks"> },
   signal: AbortSignal,

@@ -1,5 +1,6 @@
-// Opens the backup storage with credentials and encryption keys from the user's files. It contacts
-// no credential service, and no message quotes the content of a file.
+// Opens the backup storage with credentials and encryption keys from the user's local files. This
+// module never contacts a credential service. Its error messages never include the content of those
+// files.
 
 import { readFile, stat } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -68,7 +69,7 @@ async function openStorage(options: OfflineStorageOptions): Promise<ObjectStore>
 }
 
 /** Returns an absolute path. Expands `~`, which a shell leaves as is after `=` or a comma. */
-export const localPath = (path: string): string =>
+export const resolveLocalPath = (path: string): string =>
   resolve(path.replace(/^~(?=\/|$)/, () => homedir()));
 
 async function readFlagFile<T>(
@@ -77,7 +78,7 @@ async function readFlagFile<T>(
   read: (path: string) => Promise<T>,
 ): Promise<T> {
   try {
-    return await read(localPath(path));
+    return await read(resolveLocalPath(path));
   } catch (error) {
     // Do not print a --key-file path that does not exist. The user may have passed the encryption
     // key itself by mistake.
@@ -109,8 +110,9 @@ async function readCertificates(path: string): Promise<string> {
 }
 
 /**
- * Reads an encryption key file. A key with CRLF line ends is returned both as is and with LF,
- * because the Secret that encrypted the backup may have had either form.
+ * Reads an encryption key file. If the file has CRLF line endings, returns two keys: one from the
+ * unchanged text, and one from the text converted to LF. The Secret that encrypted the backup may
+ * have held either form.
  */
 async function readEncryptionKeys(path: string): Promise<EncryptionKey[]> {
   const text = await readText(path);

@@ -1,9 +1,9 @@
 // `backup extract`: turns a physical backup into a plain data directory and binary logs, or a dump
-// into SQL.
+// into an SQL file.
 //
-// Everything is written to OUTPUT/incomplete first, and moved to OUTPUT once all of it is verified.
-// The data directory moves last, so a run that fails or is killed leaves nothing that looks like a
-// result.
+// All files are written to the folder OUTPUT/incomplete first, and moved to OUTPUT once they are
+// verified. The data directory is moved last, so the output of a failed or killed run cannot be
+// mistaken for a complete extraction.
 
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
@@ -18,20 +18,20 @@ import { syncFolder } from "../../objectstore/folder.ts";
 import { PART_BYTES } from "../../objectstore/object-store.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
 import { DumpTail } from "../dump-text.ts";
-import { type FetchedLogs, fetchLogs } from "../point-in-time/download-logs.ts";
+import { type DownloadedLogs, fetchLogs } from "../point-in-time/download-logs.ts";
 import { type Manifest, manifestKey, timeOfBackup } from "../manifest.ts";
 import { unpack } from "../pack.ts";
 import { formatExactTime, parseUntil } from "../point-in-time/target.ts";
-import { localPath, type OfflineStorage } from "./access.ts";
+import { type OfflineStorage, resolveLocalPath } from "./access.ts";
 import {
   DATA_FOLDER,
   DUMP_FILE,
-  dumpCommands,
   type Extraction,
   LOGS_FOLDER,
-  renderExtraction,
+  renderDumpLoadCommands,
+  renderExtractionSummary,
   renderServerFiles,
-  serverCommands,
+  renderServerStartCommands,
 } from "./instructions.ts";
 import { DUMP_SUFFIX } from "./inventory.ts";
 import { openManifest } from "./open-manifest.ts";
@@ -68,7 +68,7 @@ export async function extractBackup(
   const { prefix } = options;
   const hasPrefix = prefix === "" || options.location.startsWith(`${prefix}/`);
   const location = hasPrefix ? options.location : `${prefix}/${options.location}`;
-  const output = localPath(options.output);
+  const output = resolveLocalPath(options.output);
   const staging = join(output, STAGING_FOLDER);
   await mkdir(output, { recursive: true, mode: 0o700 });
   const [existing] = (await readdir(output)).filter((name) => !IGNORED_ENTRIES.includes(name));
@@ -133,14 +133,14 @@ async function extractPhysical(job: StagedExtraction, signal: AbortSignal): Prom
     time: formatExactTime(plan?.time ?? Date.parse(timeOfBackup(manifest))),
     gtidExecuted: plan === undefined ? manifest.gtidExecuted : String(plan.target),
     logs,
-    commands: serverCommands(output, { hasLogs: logs > 0 }),
+    commands: renderServerStartCommands(output, { hasLogs: logs > 0 }),
   };
   // The prefix "Aa1-" makes the random password satisfy every validate_password policy.
   const password = `Aa1-${randomBytes(18).toString("hex")}`;
   const files = {
     ...renderServerFiles(manifest, { password, replaySettings }),
     ...(plan !== undefined && logs > 0 && renderReplayFiles(plan)),
-    "README.txt": `${renderExtraction(extraction)}\n`,
+    "README.txt": `${renderExtractionSummary(extraction)}\n`,
   };
   for (const [name, text] of Object.entries(files)) {
     await writeFile(join(staging, name), text, { flag: "wx", mode: 0o600, flush: true });
@@ -152,7 +152,7 @@ async function extractLogs(
   job: StagedExtraction,
   backup: Manifest,
   signal: AbortSignal,
-): Promise<FetchedLogs> {
+): Promise<DownloadedLogs> {
   const until = parseUntil(job.until);
   const folder = join(job.staging, LOGS_FOLDER);
   await mkdir(folder, { mode: 0o700 });
@@ -215,5 +215,5 @@ async function extractDump(job: StagedExtraction, signal: AbortSignal): Promise<
   if (!tail.isComplete) {
     throw new Error(`the dump at ${location} is incomplete: mysqldump's closing line is missing`);
   }
-  return { type: "dump", location, output, commands: dumpCommands(output) };
+  return { type: "dump", location, output, commands: renderDumpLoadCommands(output) };
 }

@@ -14,7 +14,9 @@ export type Extraction =
   & ({ readonly type: "dump" } | {
     readonly type: "physical";
     readonly serverVersion: string;
-    /** The time and GTID set that the server reaches after the commands. */
+    /**
+     * The point in time, and the GTID set, of the server's data after the user has run `commands`.
+     */
     readonly time: string;
     readonly gtidExecuted: string;
     readonly logs: number;
@@ -26,8 +28,8 @@ export const LOGS_FOLDER = "binlogs";
 export const DUMP_FILE = "dump.sql";
 
 /**
- * The user of an extra administrator account on the extracted server. It is needed because the
- * Cluster's passwords may have been lost together with the Kubernetes cluster.
+ * The name of an extra administrator account on the extracted server. The account is needed because
+ * the Secrets with the Cluster's passwords may have been lost with the Kubernetes cluster.
  */
 const RECOVERY_USER = "mysql_extract";
 const RECOVERY_ACCOUNT = `${RECOVERY_USER}@localhost`;
@@ -37,13 +39,16 @@ const quoteForShell = (text: string): string => `'${text.replaceAll("'", "'\\''"
 const lines = (...all: readonly (string | false)[]): string =>
   all.filter((line) => line !== false).map((line) => `${line}\n`).join("");
 
-export function dumpCommands(output: string): string[] {
+export function renderDumpLoadCommands(output: string): string[] {
   return [
     `mysql --binary-mode --user=root --password < ${quoteForShell(`${output}/${DUMP_FILE}`)}`,
   ];
 }
 
-export function serverCommands(output: string, { hasLogs }: { hasLogs: boolean }): string[] {
+export function renderServerStartCommands(
+  output: string,
+  { hasLogs }: { hasLogs: boolean },
+): string[] {
   const enter = `cd ${quoteForShell(output)}`;
   const start =
     `mysqld --defaults-file=server.cnf --datadir="$PWD/${DATA_FOLDER}" --user="$(id -un)" ` +
@@ -106,7 +111,7 @@ export function renderServerFiles(
   };
 }
 
-export function renderExtraction(extraction: Extraction): string {
+export function renderExtractionSummary(extraction: Extraction): string {
   const { commands, location, output } = extraction;
   const indented = commands.map((command) => `  ${command}`);
   if (extraction.type === "dump") {

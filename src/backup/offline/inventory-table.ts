@@ -1,17 +1,18 @@
 // Pure: the result of `backup list` as tables for a terminal.
 
 import type { Inventory, ListedBackup, ListedCluster, ListedDump } from "./inventory.ts";
-import type { BackupWindow } from "./recovery-window.ts";
+import type { BackupRecoveryWindow } from "./recovery-window.ts";
 
 const EMPTY_CELL = "-";
 const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
-const WINDOW_LIMIT_NOTES: Readonly<Record<NonNullable<BackupWindow["limit"]>, string | undefined>> =
-  {
-    noArchive: undefined,
-    gap: "the archive has a gap or lacks an object after the time shown",
-    superseded:
-      "a Restore, a recovery plan or a re-creation ended this history; later writes need a later backup",
-  };
+const WINDOW_LIMIT_NOTES: Readonly<
+  Record<NonNullable<BackupRecoveryWindow["limit"]>, string | undefined>
+> = {
+  noArchive: undefined,
+  gap: "the archive has a gap or lacks an object after the time shown",
+  superseded:
+    "log archiving for this backup ended with a Restore, a recovery plan or the re-creation of the Cluster; to restore later writes, use a later backup",
+};
 
 export function renderInventory({ clusters, dumps }: Inventory): string {
   const sections = clusters.map(renderCluster);

@@ -16,14 +16,14 @@ import { type ArchiveIndex, readArchiveIndex } from "../point-in-time/archive-in
 import { chunkName, computeChunkLayout, type Manifest, manifestKey } from "../manifest.ts";
 import {
   markIfSuperseded,
-  readSameNameEpochs,
+  readEpochsOfSameNameClusters,
   rootWithoutUid,
-  type SameNameEpoch,
+  type SameNameClusterEpoch,
 } from "../point-in-time/recreated-clusters.ts";
-import type { BackupStartPoint } from "../point-in-time/recovery-chain.ts";
+import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
 import type { OfflineStorage } from "./access.ts";
 import { openManifest } from "./open-manifest.ts";
-import { type BackupWindow, deriveRecoveryWindow } from "./recovery-window.ts";
+import { type BackupRecoveryWindow, deriveRecoveryWindow } from "./recovery-window.ts";
 
 export type ListedBackup = {
   /** The value for `backup extract --location` and for `initFrom.location.path`. */
@@ -33,7 +33,10 @@ export type ListedBackup = {
    */
   readonly state: "complete" | "locked" | "incomplete" | "unusable";
   readonly problem?: string;
-  /** When the data was copied. Without a manifest or catalog entry, when the Backup was created. */
+  /**
+   * When the data was copied. If the backup has neither a manifest nor a catalog entry, this is the
+   * creation time of the Backup resource instead.
+   */
   readonly time?: string | undefined;
   readonly storedBytes: number;
   readonly encrypted?: boolean;
@@ -41,7 +44,7 @@ export type ListedBackup = {
   readonly bytes?: number;
   readonly serverVersion?: string;
   readonly gtidExecuted?: string;
-  readonly window?: BackupWindow;
+  readonly window?: BackupRecoveryWindow;
 };
 
 export type ListedCluster = {
@@ -75,7 +78,7 @@ type InventoryOptions = OfflineStorage & {
 
 /** The size of each object of one backup, by its name in the backup's folder. */
 type ObjectSizes = Map<string, number>;
-type BaseBackup = BackupStartPoint & { readonly epoch?: string | undefined };
+type BaseBackup = RecoveryBaseBackup & { readonly epoch?: string | undefined };
 type FindRecoveryWindow = (location: string, source: BaseBackup) => Promise<Partial<ListedBackup>>;
 
 export const DUMP_SUFFIX = ".sql.gz";
@@ -119,12 +122,12 @@ export async function readInventory(
     cluster.folders.set(location, (cluster.folders.get(location) ?? new Map()).set(object, bytes));
   }
   const clusters: ListedCluster[] = [];
-  const epochsByClusterName = new Map<string, SameNameEpoch[]>();
+  const epochsByClusterName = new Map<string, SameNameClusterEpoch[]>();
   for (const { folders, ...cluster } of roots.values()) {
     log.info("reading manifests and archive records", { cluster: cluster.root });
     const name = rootWithoutUid(cluster.root);
     const sameNameEpochs = epochsByClusterName.get(name) ??
-      await readSameNameEpochs(store, cluster.root, signal);
+      await readEpochsOfSameNameClusters(store, cluster.root, signal);
     epochsByClusterName.set(name, sameNameEpochs);
     const findWindow = createWindowFinder(options, sameNameEpochs, signal);
     const backups: ListedBackup[] = [];
@@ -199,12 +202,12 @@ function findChunkProblem({ chunks }: Manifest, sizes: ObjectSizes): string | un
 }
 
 /**
- * Returns a function that finds the recovery window of each backup of one Cluster. That function
- * caches the index of each archive folder (epoch).
+ * Returns a function that computes the recovery window of a backup of this Cluster. The function
+ * caches the archive metadata that it reads, because many backups share an archive folder.
  */
 function createWindowFinder(
   { store }: OfflineStorage,
-  sameNameEpochs: readonly SameNameEpoch[],
+  sameNameEpochs: readonly SameNameClusterEpoch[],
   signal: AbortSignal,
 ): FindRecoveryWindow {
   const indexes = new Map<string, Promise<ArchiveIndex>>();

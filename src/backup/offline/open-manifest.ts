@@ -2,9 +2,9 @@
 
 import { parseJson } from "../../base/json.ts";
 import type { EncryptionKey } from "../../objectstore/seal.ts";
-import { findManifestEncryptionKey, type Manifest, readManifest } from "../manifest.ts";
+import { decodeManifest, findManifestEncryptionKey, type Manifest } from "../manifest.ts";
 
-export type OpenedManifest =
+export type ManifestReadResult =
   /** `key` is undefined if the backup is not encrypted. */
   | { readonly state: "open"; readonly manifest: Manifest; readonly key: EncryptionKey | undefined }
   | { readonly state: "locked" }
@@ -13,13 +13,13 @@ export type OpenedManifest =
 export async function openManifest(
   data: Buffer,
   keys: readonly EncryptionKey[],
-): Promise<OpenedManifest> {
+): Promise<ManifestReadResult> {
   const outer: { key?: unknown; format?: unknown } = Object(parseJson(data.toString()));
   const isEncrypted = typeof outer.key === "string";
   const key = findManifestEncryptionKey(data, keys);
   if (isEncrypted && key === undefined) return { state: "locked" };
   try {
-    return { state: "open", manifest: await readManifest(data, key), key };
+    return { state: "open", manifest: await decodeManifest(data, key), key };
   } catch {
     const problem = Number(outer.format) > 1
       ? `it has format ${outer.format}: use a newer mysql-operator`

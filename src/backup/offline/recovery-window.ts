@@ -6,18 +6,21 @@
 import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
-import type { ArchiveIndex, IndexedLog } from "../point-in-time/archive-index.ts";
-import type { BackupStartPoint } from "../point-in-time/recovery-chain.ts";
+import type { ArchivedLogWithMetadata, ArchiveIndex } from "../point-in-time/archive-index.ts";
+import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
 import { formatExactTime } from "../point-in-time/target.ts";
 
-export type BackupWindow = {
+export type BackupRecoveryWindow = {
   /** The time of the backup. */
   readonly earliest: string;
-  /** The last restorable time. Absent if the archive's metadata proves none from `earliest` on. */
+  /**
+   * The last restorable time. Absent if the archive's metadata does not prove that any time at or
+   * after `earliest` is restorable.
+   */
   readonly latest?: string;
   /**
-   * A time after `latest` that may be restorable. It depends on logs archived by operator release
-   * 696730c, which must be downloaded to confirm it.
+   * A time after `latest` that may also be restorable. The logs for it were archived by operator
+   * release 696730c, which stored too little metadata to confirm this without downloading them.
    */
   readonly unconfirmedLatest?: string;
   /** Why the window does not reach the Cluster's last archived write. */
@@ -27,7 +30,10 @@ export type BackupWindow = {
 type GtidsAtOffset = Pick<Checkpoint, "bytes" | "gtids">;
 type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
 
-export function deriveRecoveryWindow(index: ArchiveIndex, backup: BackupStartPoint): BackupWindow {
+export function deriveRecoveryWindow(
+  index: ArchiveIndex,
+  backup: RecoveryBaseBackup,
+): BackupRecoveryWindow {
   const start = Date.parse(backup.copiedAt);
   const earliest = formatExactTime(start);
   if (index.logs.length === 0) return { earliest, limit: "noArchive" };
@@ -45,14 +51,14 @@ export function deriveRecoveryWindow(index: ArchiveIndex, backup: BackupStartPoi
 
 function findReachableTime(
   { checkpoints, head, logs }: ArchiveIndex,
-  backup: BackupStartPoint,
+  backup: RecoveryBaseBackup,
   { trustsUnanchored }: { readonly trustsUnanchored: boolean },
 ): ReachedTime {
   const recovered = new GtidSet(backup.gtidExecuted);
   const holds = (gtids: string): boolean => recovered.contains(new GtidSet(gtids));
   const checkpointsOf = Map.groupBy(checkpoints, ({ log }) => log);
   const unread = new Set(logs.filter(({ end }) => !(end && holds(end.after))));
-  const next = (): IndexedLog | undefined => {
+  const next = (): ArchivedLogWithMetadata | undefined => {
     for (const log of unread) if (log.begin && holds(log.begin.previous)) return log;
     return undefined;
   };
@@ -82,18 +88,21 @@ function findReachableTime(
   return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd };
 }
 
-function contiguousBytes({ chunks }: IndexedLog): number {
+function contiguousBytes({ chunks }: ArchivedLogWithMetadata): number {
   return chunks.reduce((end, { from, to }) => from <= end ? Math.max(end, to) : end, 0);
 }
 
 /**
- * Whether the log is known to follow the `recovered` transactions without a gap. Operator release
- * 696730c wrote an empty `previous` GTID set even for a cloned server, which can hide a gap. A
- * restore uses such a log only if it already has the log's first transaction. That transaction
- * starts one of the GTID intervals in `covered`.
+ * Whether it is certain that no transaction is missing between the GTID set `recovered` and this
+ * log.
+ *
+ * Operator release 696730c recorded an empty `previous` GTID set even for a cloned server, which
+ * can hide a gap. A restore uses such a log only if the log's first transaction is already
+ * recovered. The metadata does not name that transaction, so this function checks the first GTID of
+ * every interval in `covered`.
  */
 function isKnownGapFree(
-  { begin, end }: IndexedLog,
+  { begin, end }: ArchivedLogWithMetadata,
   covered: readonly GtidsAtOffset[],
   recovered: GtidSet,
 ): boolean {

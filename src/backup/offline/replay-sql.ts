@@ -18,7 +18,7 @@ const WORK_SCHEMA = "mysql_extract_replay";
 const CHANNEL = "'restore'";
 const NAME_TYPE = "VARCHAR(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
 
-/** Encodes user text as a literal that no SQL mode and no client command can misread. */
+/** Encodes text as a hexadecimal SQL literal, which needs no escaping in any SQL mode. */
 const literal = (text: string): string => `_utf8mb4 X'${Buffer.from(text).toString("hex")}'`;
 
 /**

@@ -10,7 +10,7 @@ import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { formatGtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../mysql/session.ts";
-import type { FetchedLogs } from "./download-logs.ts";
+import type { DownloadedLogs } from "./download-logs.ts";
 
 const CHANNEL = "restore";
 const POLL_INTERVAL_MS = 250;
@@ -30,7 +30,7 @@ type ApplyOptions = { readonly dataDirectory: string; readonly clock: Clock; rea
 /** Returns when the server has executed the target GTID set. @throws with the applier's error */
 export async function applyLogs(
   session: Session,
-  { count, skipped, target }: FetchedLogs,
+  { count, skipped, target }: DownloadedLogs,
   options: ApplyOptions,
   signal: AbortSignal,
 ): Promise<void> {
@@ -53,8 +53,9 @@ export async function applyLogs(
 }
 
 /**
- * Selects whether the applier is busy, and the error of the worker that failed first. The
- * coordinator's error and error 3030 of the other workers are only consequences of that failure.
+ * Queries whether the applier is busy, and the error of the worker thread that failed first. Other
+ * errors are ignored, because the coordinator thread and the remaining workers (error 3030) fail
+ * only as a result of that first error.
  */
 const APPLIER_STATE_SQL = `
   SELECT MAX(APPLYING_TRANSACTION <> '') isBusy, MAX(NULLIF(LAST_ERROR_NUMBER, 3030)) errno,
@@ -104,8 +105,8 @@ async function waitForTarget(
 const PERMANENT_ERRORS = [1049, 1146, 1396];
 
 function applierError(errno: number, text: string): Error {
-  // Drop the statement that MySQL quotes. It may hold a password hash or user data, and this
-  // message appears in a condition.
+  // Remove the SQL statement that MySQL quotes in its error. The statement may contain a password
+  // hash or user data, and this message is published in a status condition.
   const message = `the archived logs cannot be applied: ${text.replace(/\.? Query: '[\s\S]*/, "")}`;
   const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
   if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) return new Error(message);

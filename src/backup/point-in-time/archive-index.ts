@@ -23,24 +23,25 @@ import { getText } from "../../objectstore/records.ts";
  * An archived log with the content of its files `begin.json` and `end.json`. A field is undefined
  * if its file is missing, is damaged or belongs to another log.
  */
-export type IndexedLog = ArchivedLog & {
+export type ArchivedLogWithMetadata = ArchivedLog & {
   readonly begin: LogBegin | undefined;
   readonly end: LogEnd | undefined;
 };
 
 export type ArchiveIndex = {
   /** The archived logs, in the order in which their uploads began. */
-  readonly logs: readonly IndexedLog[];
+  readonly logs: readonly ArchivedLogWithMetadata[];
   /** The newest checkpoint, and the older checkpoints stored in each log's `begin.json`. */
   readonly checkpoints: readonly Checkpoint[];
   /**
-   * The newest checkpoint, from the archive's object `alive`. Agents of operator release 696730c
-   * wrote only a time there.
+   * The newest checkpoint, read from the archive object named `alive`. If an agent of operator
+   * release 696730c wrote that object, it holds only a time and no GTID set.
    */
   readonly head: Checkpoint | { readonly until: string } | undefined;
   /**
-   * Whether a Restore or a recovery plan has started a new history of the data, which is archived
-   * in a later epoch folder. See also recreated-clusters.ts.
+   * Whether the Cluster has stopped writing to this archive folder and moved to a newer one. That
+   * happens when a Restore or a forced recovery replaces the Cluster's data, or when the Cluster is
+   * re-created (see recreated-clusters.ts).
    */
   readonly isSuperseded: boolean;
 };
@@ -85,8 +86,8 @@ export type Epoch = {
 };
 
 /**
- * Lists the epochs that have logs, oldest first. An epoch is the archive folder for one unbroken
- * history of the data.
+ * Lists the epochs that have logs, oldest first. An epoch is one folder of the binary log archive.
+ * A Cluster starts a new epoch whenever a Restore or a forced recovery replaces its data.
  * @throws StoreError
  */
 export async function listEpochs(
@@ -118,14 +119,14 @@ export async function readLogRecords(
   store: ObjectStore,
   logs: readonly ArchivedLog[],
   signal: AbortSignal,
-): Promise<IndexedLog[]> {
-  const read = async (log: ArchivedLog): Promise<IndexedLog> => {
+): Promise<ArchivedLogWithMetadata[]> {
+  const read = async (log: ArchivedLog): Promise<ArchivedLogWithMetadata> => {
     const begin = parseLogBegin(await getText(store, `${log.folder}/begin.json`, signal));
     const end = log.isClosed ? await getText(store, `${log.folder}/end.json`, signal) : undefined;
     const belongsToLog = begin?.log === undefined || begin.log === logId(log.folder);
     return { ...log, begin: belongsToLog ? begin : undefined, end: parseLogEnd(end) };
   };
-  const indexed: IndexedLog[] = [];
+  const indexed: ArchivedLogWithMetadata[] = [];
   for await (const log of prefetch(logs, read, { limit: PARALLEL_READS })) indexed.push(log);
   return indexed;
 }

@@ -10,23 +10,26 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { type EncryptionKey, isEncrypted, unsealWithAnyKey } from "../../objectstore/seal.ts";
 import { readArchiveIndex } from "./archive-index.ts";
 import type { LogContent } from "./log-content.ts";
-import { markIfSuperseded, readSameNameEpochs } from "./recreated-clusters.ts";
-import { type BackupStartPoint, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
+import { markIfSuperseded, readEpochsOfSameNameClusters } from "./recreated-clusters.ts";
+import { type RecoveryBaseBackup, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
 import type { Until } from "./target.ts";
 
-export type FetchOptions = {
+export type LogDownloadOptions = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly keys: readonly EncryptionKey[];
-  readonly backup: BackupStartPoint & { readonly epoch?: string | undefined };
+  readonly backup: RecoveryBaseBackup & { readonly epoch?: string | undefined };
   readonly until: Until;
-  /** Returns the local path for the n-th downloaded log, from 1. If unset, no file is written. */
+  /**
+   * Returns the local path for the n-th downloaded log (n starts at 1). If this function is not
+   * given, the logs are read but not saved.
+   */
   readonly fileOf?: (number: number) => string;
   readonly clock: Clock;
   readonly log: Logger;
 };
 
-export type FetchedLogs = RecoveryPlan & {
+export type DownloadedLogs = RecoveryPlan & {
   readonly count: number;
   readonly bytes: number;
 };
@@ -42,11 +45,14 @@ const MIN_PREFETCH_BYTES_PER_CHUNK = 1 << 20;
  * Downloads the logs, and truncates each file after its last needed transaction.
  * @throws StoreError, or TerminalError if the target cannot be reached
  */
-export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Promise<FetchedLogs> {
+export async function fetchLogs(
+  options: LogDownloadOptions,
+  signal: AbortSignal,
+): Promise<DownloadedLogs> {
   const { backup, clock, fileOf, log: logger, root, store, until } = options;
   const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
   const isLatest = "time" in until && until.time === Infinity;
-  const sameNameEpochs = isLatest ? await readSameNameEpochs(store, root, signal) : [];
+  const sameNameEpochs = isLatest ? await readEpochsOfSameNameClusters(store, root, signal) : [];
   const history = markIfSuperseded(index, sameNameEpochs, { ...backup, root });
   const chain = new RecoveryChain(history, backup, until);
   const report = createProgressLogger({
@@ -87,13 +93,13 @@ export async function fetchLogs(options: FetchOptions, signal: AbortSignal): Pro
 type Chunk = ArchivedLog["chunks"][number];
 
 /**
- * Yields a log's bytes without overlaps. Stops at the first unusable chunk, and describes it in
- * `content.damage`.
+ * Yields the bytes of an archived log in order, skipping any that two chunks both contain. Stops at
+ * the first missing or damaged chunk, and stores the reason in `content.damage`.
  */
 async function* readChunks(
   log: ArchivedLog,
   content: LogContent,
-  { keys, store }: Pick<FetchOptions, "keys" | "store">,
+  { keys, store }: Pick<LogDownloadOptions, "keys" | "store">,
   signal: AbortSignal,
 ): AsyncGenerator<{ data: Buffer; key: string }> {
   const load = async (chunk: Chunk): Promise<Chunk & { data?: Buffer; problem?: string }> => {

@@ -9,7 +9,10 @@ import { isPastTarget, type Until } from "./target.ts";
 export class LogContent {
   /** Every complete transaction that was read, including those after the recovery target. */
   readonly all = new GtidSet();
-  /** The transactions up to the recovery target that the recovery does not have yet. */
+  /**
+   * This log's transactions up to the recovery target, except those already in the backup or in an
+   * earlier log.
+   */
   readonly added = new GtidSet();
   /**
    * The transactions in `added` that are not applied, because they change the recovery accounts or

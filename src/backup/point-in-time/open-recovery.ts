@@ -3,12 +3,12 @@
 import { archiveRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
-import { type FetchedLogs, fetchLogs, type FetchOptions } from "./download-logs.ts";
+import { type DownloadedLogs, fetchLogs, type LogDownloadOptions } from "./download-logs.ts";
 import {
+  decodeManifest,
   findManifestEncryptionKey,
   type Manifest,
   manifestKey,
-  readManifest,
   timeOfBackup,
 } from "../manifest.ts";
 import { openStore, readKeys, type StorageOptions } from "../storage.ts";
@@ -45,9 +45,9 @@ export async function checkRecoveryTarget(
  * @throws StoreError, or TerminalError if the target cannot be reached
  */
 export async function prepareRecovery(
-  options: RecoveryTargetOptions & Pick<FetchOptions, "fileOf">,
+  options: RecoveryTargetOptions & Pick<LogDownloadOptions, "fileOf">,
   signal: AbortSignal,
-): Promise<FetchedLogs & { readonly backup: Manifest }> {
+): Promise<DownloadedLogs & { readonly backup: Manifest }> {
   const { archiveKeyDirectory, encryptionDirectory, path } = options;
   const until = options.until === "" ? undefined : parseUntil(options.until);
   const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
@@ -55,7 +55,7 @@ export async function prepareRecovery(
     const data = await store.get(manifestKey(path), signal);
     if (data === undefined) throw new Error(`there is no backup at ${path}`);
     const backupKeys = await readKeys(encryptionDirectory);
-    const backup = await readManifest(
+    const backup = await decodeManifest(
       data,
       findManifestEncryptionKey(data, backupKeys) ?? backupKeys[0],
     );

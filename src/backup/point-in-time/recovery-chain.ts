@@ -1,23 +1,24 @@
 // Pure: computes the GTID set that a point-in-time recovery must reach, or rejects the target.
 //
-// The "chain" is the set of transactions recovered so far. It starts as the backup's GTID set. An
-// archived log extends the chain only if the chain has everything that the log's server had
-// executed before that log. The log's content must also agree with the archive's metadata.
+// The set of recovered transactions starts as the backup's GTID set, and archived logs are added to
+// it one by one. A log is added only if every transaction that its server had executed before the
+// log is already recovered. The log's content must also agree with the archive's metadata.
 //
-// A target time is reached if the chain has a transaction committed at or after that time. It is
-// also reached if the chain contains the GTID set of a checkpoint taken at or after that time.
+// A target time is reached once a recovered transaction was committed at or after that time. It is
+// also reached once the recovered set contains the GTID set of a checkpoint taken at or after that
+// time.
 
 import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { EventChange } from "../../mysql/binlog/logged-statements.ts";
-import type { ArchiveIndex, IndexedLog } from "./archive-index.ts";
+import type { ArchivedLogWithMetadata, ArchiveIndex } from "./archive-index.ts";
 import { LogContent } from "./log-content.ts";
 import { type Manifest, timeOfBackup } from "../manifest.ts";
 import { formatExactTime, type Until } from "./target.ts";
 
-export type BackupStartPoint = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
+export type RecoveryBaseBackup = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
 
 export type RecoveryPlan = {
   /** The exact GTID set that the server must have afterwards. */
@@ -32,14 +33,14 @@ export type RecoveryPlan = {
 export class RecoveryChain {
   readonly #index: ArchiveIndex;
   readonly #until: Until;
-  readonly #backup: BackupStartPoint;
+  readonly #backup: RecoveryBaseBackup;
   readonly #recovered: GtidSet;
-  readonly #unread: Set<IndexedLog>;
-  readonly #damage = new Map<IndexedLog, string>();
+  readonly #unread: Set<ArchivedLogWithMetadata>;
+  readonly #damage = new Map<ArchivedLogWithMetadata, string>();
   readonly #contents: LogContent[] = [];
 
   /** @throws if the target lies before the backup */
-  constructor(index: ArchiveIndex, backup: BackupStartPoint, until: Until) {
+  constructor(index: ArchiveIndex, backup: RecoveryBaseBackup, until: Until) {
     this.#index = index;
     this.#until = until;
     this.#backup = backup;
@@ -58,12 +59,12 @@ export class RecoveryChain {
   }
 
   /** The logs that may still be needed. */
-  get unread(): readonly IndexedLog[] {
+  get unread(): readonly ArchivedLogWithMetadata[] {
     return [...this.#unread];
   }
 
   /** Returns the next log to read and a parser for its content, or undefined if no log is left. */
-  next(): { log: IndexedLog; content: LogContent } | undefined {
+  next(): { log: ArchivedLogWithMetadata; content: LogContent } | undefined {
     if (this.#isCut) return undefined;
     // Order the logs by their GTID sets, not only by the timestamps in their names. Two primaries
     // may start uploads in the same second.
@@ -76,7 +77,7 @@ export class RecoveryChain {
   }
 
   /** Adds a downloaded log's transactions. Returns how many bytes of the log must be applied. */
-  extend(log: IndexedLog, content: LogContent): number {
+  extend(log: ArchivedLogWithMetadata, content: LogContent): number {
     const records = this.#recordsOf(log);
     const contradiction = this.#findContradiction(log, content, records);
     const isShort = records.some(({ bytes }) => bytes > content.readBytes);
@@ -120,20 +121,20 @@ export class RecoveryChain {
    * Returns pairs of a byte offset in this log and the GTID set that the log's server had executed
    * at that offset. They come from the checkpoints and from the file `end.json`.
    */
-  #recordsOf({ end, folder }: IndexedLog): Pick<Checkpoint, "bytes" | "gtids">[] {
+  #recordsOf({ end, folder }: ArchivedLogWithMetadata): Pick<Checkpoint, "bytes" | "gtids">[] {
     const own = this.#index.checkpoints.filter(({ log }) => log === logId(folder));
     return end === undefined ? own : [...own, { gtids: end.after, bytes: end.bytes }];
   }
 
   /** Returns why the entire log must be rejected, or undefined. */
   #findContradiction(
-    { begin, folder }: IndexedLog,
+    { begin, folder }: ArchivedLogWithMetadata,
     { all, first, readBytes }: LogContent,
     records: readonly Pick<Checkpoint, "bytes" | "gtids">[],
   ): string | undefined {
     // Operator release 696730c did not record the transactions that a server had received by clone.
-    // Such a log is known to follow without a gap only if its first transaction is already
-    // recovered.
+    // So a gap may precede a log archived by that release, unless the log's first transaction is
+    // already recovered.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
     if (isUnanchored && first !== undefined && !this.#recovered.has(first)) {
       return `the archive may have a gap before ${folder}, which is from a cloned server`;
@@ -163,8 +164,9 @@ export class RecoveryChain {
       const gap = `the archive has a gap: it lacks the transactions ${describe(missing)}`;
       return [...this.#damage.values()].at(-1) ?? [...damage.values()].at(-1) ?? gap;
     }
-    // No recorded transaction is missing, so damage in any log but the last is harmless. The
-    // exception is logs of operator release 696730c, whose metadata cannot prove that.
+    // Every transaction that the archive's metadata lists is recovered, so only damage to the last
+    // log can hide more transactions. Damage to a log of operator release 696730c also counts,
+    // because that release recorded too little metadata to rule out a loss.
     const harmful = [...this.#damage].find(([log]) => log.begin?.log === undefined)?.[1];
     const hasHead = head !== undefined && ("gtids" in head || last.begin?.log === undefined);
     return damage.get(last) ?? harmful ??

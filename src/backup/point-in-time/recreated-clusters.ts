@@ -8,8 +8,11 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getText } from "../../objectstore/records.ts";
 import type { ArchiveIndex } from "./archive-index.ts";
 
-/** One folder of archived logs (an epoch) of any Cluster with the same namespace and name. */
-export type SameNameEpoch = {
+/**
+ * One folder of archived binary logs (an epoch). It belongs to the backed-up Cluster, or to an
+ * earlier or later Cluster that has the backed-up Cluster's namespace and name but another UID.
+ */
+export type SameNameClusterEpoch = {
   readonly root: string;
   /** When the upload of the epoch's oldest log began, as YYYYMMDDhhmmss. */
   readonly startedAt: string;
@@ -21,16 +24,17 @@ export type SameNameEpoch = {
 export const rootWithoutUid = (root: string): string => root.slice(0, root.lastIndexOf(".") + 1);
 
 /**
- * Reads the archive folders (epochs) under `root`, and those of every other Cluster with the same
- * namespace and name.
+ * Reads the binary log archive folders (epochs) of the Cluster whose storage folder is `root`. Also
+ * reads those of every Cluster that differs from that Cluster only in its UID, such as a re-created
+ * one.
  * @throws StoreError
  */
-export async function readSameNameEpochs(
+export async function readEpochsOfSameNameClusters(
   store: ObjectStore,
   root: string,
   signal: AbortSignal,
-): Promise<SameNameEpoch[]> {
-  const found: SameNameEpoch[] = [];
+): Promise<SameNameClusterEpoch[]> {
+  const found: SameNameClusterEpoch[] = [];
   for (const other of await store.folders(rootWithoutUid(root), signal)) {
     for (const epoch of await store.folders(logsFolder(other, ""), signal)) {
       const checkpoint = parseCheckpoint(await getText(store, `${epoch}/alive`, signal));
@@ -44,14 +48,15 @@ export async function readSameNameEpochs(
 }
 
 /**
- * Pure: sets `isSuperseded` if a re-created Cluster has continued the backup's history. That
- * Cluster must have some of the backup's transactions, which rules out one that was re-created
- * empty. It must also have started archiving after this archive ended, which rules out a copy that
- * runs at the same time in another Kubernetes cluster.
+ * Pure: sets `isSuperseded` if the backed-up Cluster was later re-created with its data. Another
+ * Cluster counts as such a re-creation if both of these hold:
+ *   - It has some of the backup's transactions. This rules out a Cluster that was re-created empty.
+ *   - It started archiving after the backed-up Cluster's archive ended. This rules out a copy that
+ *     runs at the same time in another Kubernetes cluster.
  */
 export function markIfSuperseded(
   index: ArchiveIndex,
-  sameNameEpochs: readonly SameNameEpoch[],
+  sameNameEpochs: readonly SameNameClusterEpoch[],
   { gtidExecuted, root }: { readonly root: string; readonly gtidExecuted: string },
 ): ArchiveIndex {
   if (index.head === undefined) return index;

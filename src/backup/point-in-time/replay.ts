@@ -23,7 +23,8 @@ import { formatExactTime } from "./target.ts";
 
 export type ReplayOptions = RecoveryTargetOptions & ScratchServer & {
   /**
-   * For an in-place restore, which downloads next to the existing data: the Restore's ID. Else "".
+   * The Restore's ID for an in-place restore, which downloads the backup next to the existing data.
+   * Otherwise "".
    */
   readonly beside?: string;
   readonly volumeDirectory: string;
@@ -54,7 +55,11 @@ export async function replayLogs(
     await applyLogs(session, plan, options, signal);
     await removeGroupState(session);
     const unknown = await restoreEventStates(session, { ...plan, before });
-    if (unknown.length > 0) log.warn("events of unknown status stay disabled", { events: unknown });
+    if (unknown.length > 0) {
+      log.warn("these scheduled events stay disabled, because their original status is unknown", {
+        events: unknown,
+      });
+    }
     const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
     const point = { time: formatExactTime(plan.time), gtidExecuted };
     log.info("replayed", { logs: plan.count, ...point });
@@ -87,6 +92,6 @@ async function readRecordedPoint(volume: string): Promise<RecoveryPoint> {
   const point = parseRecoveryPoint(await readFile(`${volume}/${RESTORED_FILE}`, "utf8"));
   if (point !== undefined) return point;
   throw new TerminalError(
-    "an earlier release restored the data on this volume and did not verify it. To start with that data, remove spec.initFrom",
+    "an earlier operator release restored the data on this volume and did not verify it. To start with that data, remove spec.initFrom",
   );
 }

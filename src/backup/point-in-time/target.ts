@@ -31,8 +31,8 @@ export function isPastTarget(until: Until, { committedAt, gtid }: GtidEvent): bo
 }
 
 /**
- * Formats a time as RFC 3339 and keeps any milliseconds. Used as a recovery target, a rounded time
- * would select different transactions.
+ * Formats a time as RFC 3339 and keeps any milliseconds. A user may copy the result as a recovery
+ * target, and a rounded time would select different transactions.
  */
 export function formatExactTime(at: number): string {
   return new Date(at).toISOString().replace(".000Z", "Z");

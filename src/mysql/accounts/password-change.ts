@@ -34,14 +34,15 @@ export async function changePassword(
 const TRANSIENT_ERRORS = [1053, 1205, 1290, 1317, 3100, 3101, 4094];
 
 /** True if the server rejected the password itself, for example because of a password policy. */
-export function isRefusedPassword(error: unknown): boolean {
+export function isNewPasswordRejected(error: unknown): boolean {
   const errno = sqlErrno(error);
   return errno !== undefined && !TRANSIENT_ERRORS.includes(errno);
 }
 
 /**
- * Discards the old password if `mayDiscard` is set and its grace period is over. Returns "none" if
- * the account has no old password.
+ * Discards the account's old (secondary) password if `mayDiscard` is true and the password's grace
+ * period is over. Returns "ended" if it was discarded, "kept" if not, and "none" if the account has
+ * no old password.
  * @throws SqlError
  */
 export async function discardOldPassword(

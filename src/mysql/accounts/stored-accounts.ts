@@ -1,10 +1,10 @@
 // Reads accounts from the grant tables, and repairs them. A successful login does not prove that
-// the tables are intact. After a dump has overwritten them, the server still uses the accounts in
-// its memory, and loads the tables only at its next start.
+// the grant tables are intact. If loading a dump overwrites them, the server keeps using its cached
+// accounts until it restarts.
 //
-// A repair uses only account statements that succeed whatever the tables contain, because every
-// member replays the repair and their tables may differ. A replicated row change could stop a
-// member's applier.
+// Repairs use only statements such as CREATE USER and GRANT, in forms that succeed whatever the
+// grant tables contain. They never change rows directly. Every member replays the repair, and a row
+// change could stop the applier of a member whose grant tables differ.
 
 import {
   type AccountDefinition,
@@ -28,7 +28,8 @@ export type StoredAccount = AccountName & {
 };
 
 /**
- * The privileges whose grant table column is not simply named after them, as Create_view_priv is.
+ * Maps irregularly named grant table columns to their privileges. Any other column is named after
+ * its privilege: for example, Create_view_priv stands for CREATE VIEW.
  */
 const PRIVILEGE_OF_COLUMN: Readonly<Record<string, string>> = {
   Repl_slave_priv: "REPLICATION SLAVE",
@@ -101,7 +102,7 @@ export async function grantPrivileges(session: Session, account: AccountDefiniti
  * still have it in memory, where CREATE USER would do nothing and ALTER USER would fail.
  * @throws SqlError
  */
-export async function restoreAccount(
+export async function repairAccount(
   session: Session,
   account: AccountDefinition,
   { hash, isMissing }: { hash: string; isMissing: boolean },
@@ -114,15 +115,15 @@ export async function restoreAccount(
 }
 
 /**
- * Like `restoreAccount`, but for root. It needs a session of root and a session of the agent.
+ * Sets root's password and privileges, using one session logged in as root and one as the agent.
  *
- * The agent's session recreates a missing root account. Root cannot do that once it is the definer
- * of a view, because DROP USER takes the required dynamic privilege away from root's session.
- * Root's session then grants the privileges again. It still holds its static privileges, which the
- * agent's account lacks.
+ * If the root account is missing, the agent's session drops and recreates it. Root's session cannot
+ * do that if root is the definer of a view: CREATE USER then needs a dynamic privilege, which the
+ * session loses with DROP USER. Root's session runs the GRANT statements afterwards, because it
+ * keeps its static privileges, and the agent's account does not have them all.
  * @throws SqlError
  */
-export async function restoreRoot(
+export async function repairRootAccount(
   sessions: { root: Session; agent: Session },
   state: { hash: string; isMissing: boolean; hasLocalhost: boolean; version: string },
 ): Promise<void> {

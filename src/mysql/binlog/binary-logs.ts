@@ -40,7 +40,7 @@ export async function readLogPosition(session: Session): Promise<LogPosition> {
  * lacks transactions that came from a clone or a restore, so gtid_purged is added.
  * @throws SqlError
  */
-export async function previousGtids(session: Session, number: number): Promise<string> {
+export async function readPreviousGtids(session: Session, number: number): Promise<string> {
   const events = await session.query(`SHOW BINLOG EVENTS IN '${fileOf(number)}' LIMIT 2`);
   const event = events.find(({ Event_type: type }) => type === "Previous_gtids");
   if (event === undefined) throw new Error(`${fileOf(number)} has no Previous_gtids event`);
@@ -60,9 +60,9 @@ const WAIT_FOR_BACKLOG_SQL = `
     FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = 'group_replication_applier'`;
 
 /**
- * Reads gtid_executed once it includes everything that the server has received from its group.
- * Returns undefined while the server has a backlog, because other members may already have
- * acknowledged those transactions.
+ * Returns gtid_executed if the server has applied every transaction that it has received from its
+ * group. Otherwise returns undefined, because gtid_executed may then lack transactions that another
+ * member has already acknowledged to a client.
  * @throws SqlError
  */
 export async function readCaughtUpGtids(session: Session): Promise<string | undefined> {
@@ -87,7 +87,7 @@ export async function findOldestNeededLog(
   let rest = numbers;
   for (let middle = rest.length >> 1; rest.length > 0; middle = rest.length >> 1) {
     const number = rest[middle] ?? 0;
-    const isContained = executed.contains(new GtidSet(await previousGtids(session, number)));
+    const isContained = executed.contains(new GtidSet(await readPreviousGtids(session, number)));
     if (isContained) found = number;
     rest = isContained ? rest.slice(middle + 1) : rest.slice(0, middle);
   }
@@ -133,6 +133,8 @@ export async function waitForBinaryLogMutex(session: Session): Promise<void> {
 export async function acquireTaskLock(session: Session, task: string): Promise<void> {
   const [row] = await session.query("SELECT GET_LOCK(?, 1) locked", [`mysql-agent-${task}`]);
   if (Number(row?.locked) !== 1) {
-    throw new Error("an earlier statement is still waiting for the disk");
+    throw new Error(
+      "a statement from this task's previous run is still blocked; the disk may be full",
+    );
   }
 }

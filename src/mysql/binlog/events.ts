@@ -2,7 +2,7 @@
 
 import type { Gtid } from "../replication/gtid-set.ts";
 
-export const HEADER_BYTES = 19;
+export const EVENT_HEADER_BYTES = 19;
 
 export const EVENT_TYPES = { query: 2, formatDescription: 15, gtid: 33, taggedGtid: 42 } as const;
 
@@ -13,7 +13,7 @@ export type EventHeader = {
   readonly end: number;
 };
 
-export function readHeader(bytes: Buffer): EventHeader {
+export function readEventHeader(bytes: Buffer): EventHeader {
   return { type: bytes.readUInt8(4), length: bytes.readUInt32LE(9), end: bytes.readUInt32LE(13) };
 }
 
@@ -27,8 +27,10 @@ export type GtidEvent = {
 
 /** @throws RangeError if the event is too short */
 export function readGtidEvent(event: Buffer): GtidEvent {
-  const body = event.subarray(HEADER_BYTES);
-  return readHeader(event).type === EVENT_TYPES.gtid ? readPlainGtid(body) : readTaggedGtid(body);
+  const body = event.subarray(EVENT_HEADER_BYTES);
+  return readEventHeader(event).type === EVENT_TYPES.gtid
+    ? readPlainGtid(body)
+    : readTaggedGtid(body);
 }
 
 /**
@@ -120,8 +122,8 @@ export type Statement = {
 
 /** `event` must not include its checksum. @throws RangeError if it is too short */
 export function readStatement(event: Buffer): Statement {
-  const schemaAt = HEADER_BYTES + 13 + event.readUInt16LE(HEADER_BYTES + 11);
-  const schemaEnd = schemaAt + event.readUInt8(HEADER_BYTES + 8);
+  const schemaAt = EVENT_HEADER_BYTES + 13 + event.readUInt16LE(EVENT_HEADER_BYTES + 11);
+  const schemaEnd = schemaAt + event.readUInt8(EVENT_HEADER_BYTES + 8);
   return {
     schema: event.toString("utf8", schemaAt, schemaEnd),
     text: event.toString("utf8", schemaEnd + 1),

@@ -2,13 +2,13 @@
 // structure only; the server that applies the log verifies the checksums.
 
 import {
+  EVENT_HEADER_BYTES,
   EVENT_TYPES,
   type EventHeader,
   type GtidEvent,
-  HEADER_BYTES,
   readChecksumLength,
+  readEventHeader,
   readGtidEvent,
-  readHeader,
   readStatement,
   type Statement,
 } from "./events.ts";
@@ -48,7 +48,7 @@ export class BinlogScanner {
   /** Consumes the next bytes of the log. @throws if they are not valid binary log data */
   push(bytes: Buffer): void {
     for (let offset = 0; offset < bytes.length;) {
-      const needed = this.#at === 0 ? MAGIC.length : this.#header?.length ?? HEADER_BYTES;
+      const needed = this.#at === 0 ? MAGIC.length : this.#header?.length ?? EVENT_HEADER_BYTES;
       const piece = bytes.subarray(offset, offset + needed - this.#receivedBytes);
       offset += piece.length;
       this.#receivedBytes += piece.length;
@@ -56,7 +56,7 @@ export class BinlogScanner {
       if (this.#receivedBytes < needed) return;
       if (this.#at === 0) this.#readMagic();
       else {
-        this.#header ??= this.#readHeader();
+        this.#header ??= this.#readEventHeader();
         if (this.#receivedBytes === this.#header.length) this.#readEvent(this.#header);
       }
     }
@@ -80,9 +80,9 @@ export class BinlogScanner {
     this.#advance(MAGIC.length);
   }
 
-  #readHeader(): EventHeader {
-    const header = readHeader(this.#buffered);
-    if (header.length < HEADER_BYTES || header.end !== (this.#at + header.length) % 2 ** 32) {
+  #readEventHeader(): EventHeader {
+    const header = readEventHeader(this.#buffered);
+    if (header.length < EVENT_HEADER_BYTES || header.end !== (this.#at + header.length) % 2 ** 32) {
       throw new Error(`the event at byte ${this.#at} has an invalid length or position`);
     }
     return header;

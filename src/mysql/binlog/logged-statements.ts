@@ -1,10 +1,12 @@
-// Pure: recognises the logged statements that need special handling in a point-in-time recovery.
+// Pure: recognises the binary log statements that need special handling in a point-in-time
+// recovery:
 //
-// - The applier disables every scheduled event that it creates or alters, so the status that the
-//   event had on the source is read from the statements.
-// - A backup has no recovery accounts of the old group, so statements about them would fail.
-// - A backup also lacks MySQL Shell's metadata schema. The replication filter covers its tables,
-//   but not its views and routines.
+//   - Statements about scheduled events. The applier disables every event that it creates or
+//     alters, so the event's original status must be read from the statement.
+//   - Statements about the old group's recovery accounts. They would fail, because a backup does
+//     not contain those accounts.
+//   - Statements about views and routines in MySQL Shell's metadata schema, which a backup does not
+//     contain either. The replay's replication filter skips only that schema's tables.
 
 import type { Statement } from "./events.ts";
 
@@ -30,8 +32,8 @@ type Token = {
 };
 
 /**
- * Matches one SQL token. The content of a versioned comment is treated as code. That is safe,
- * because in the binary log the server blanks the version of each comment that it did not execute.
+ * Matches one SQL token. The content of a versioned comment is always treated as SQL. That is safe,
+ * because if the server did not execute such a comment, it logs it as an ordinary comment.
  */
 const SQL_TOKEN =
   /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
@@ -149,8 +151,9 @@ function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
 }
 
 /**
- * Returns whether each scheduled event is enabled after the changes, keyed by `keyOf`. Each key
- * must start with the key of its schema, `keyOf({ schema, name: "" })`.
+ * Applies `changes` to the map `before`, which says whether each scheduled event is enabled, and
+ * returns the new map. `keyOf` builds the map keys. An event's key must start with `keyOf({ schema,
+ * name: "" })`, so that DROP DATABASE can find the schema's events by prefix.
  */
 export function applyEventChanges(
   before: ReadonlyMap<string, boolean>,

@@ -12,7 +12,7 @@ export type LogFile = { readonly number: number; readonly bytes: number };
 /** A consumer of binary logs (the archiver or another member), and the oldest log that it needs. */
 export type LogConsumer = { readonly name: string; readonly needsFrom: number };
 
-export type RetentionFacts = {
+export type LogRetentionInput = {
   /** The server's binary logs, oldest first. The last one is the active log. */
   readonly logs: readonly LogFile[];
   /** The volume's size in bytes: the file system's size or the PVC's size, whichever is smaller. */
@@ -27,13 +27,16 @@ export type RetentionFacts = {
 export type Retention = {
   /** Logs with a lower number are purged. Undefined if nothing is purged. */
   readonly keepFrom: number | undefined;
-  /** The names of the consumers that lose a log that they still need. */
+  /** The names of the consumers (archiver or members) that still need a log that is purged. */
   readonly givenUp: readonly string[];
-  /** The names of the consumers for which logs are kept beyond the logs' share of the volume. */
+  /**
+   * The names of the consumers that keep logs from being purged although the logs exceed their size
+   * limit.
+   */
   readonly retainedFor: readonly string[];
 };
 
-export type LogBudget = {
+export type BinaryLogSpaceLimits = {
   /** How many bytes of the volume the binary logs may use. */
   readonly share: number;
   /** The size of one binary log file in bytes, used as max_binlog_size. */
@@ -42,7 +45,7 @@ export type LogBudget = {
   readonly reserve: number;
 };
 
-export function logBudget(capacity: number): LogBudget {
+export function computeLogSpaceLimits(capacity: number): BinaryLogSpaceLimits {
   return {
     share: capacity / 4,
     file: clampSize(capacity / 64, MIB, GIB),
@@ -50,18 +53,19 @@ export function logBudget(capacity: number): LogBudget {
   };
 }
 
-export function decideRetention(facts: RetentionFacts): Retention {
+export function decideRetention(facts: LogRetentionInput): Retention {
   const { capacity, isInGroup, logs, readers } = facts;
-  const { file, reserve, share } = logBudget(capacity);
+  const { file, reserve, share } = computeLogSpaceLimits(capacity);
   const before = logs.reduce((sum, { bytes }) => sum + bytes, 0);
   const givenUp = new Set<string>();
   let total = before;
   let keepFrom: number | undefined;
   for (const { bytes, number } of logs.slice(0, -1)) {
-    // Purging the last few logs would free almost nothing, and could force a clone or leave a gap
-    // in the archive.
+    // Stop once the logs take up no more than two full files. Purging those would free almost
+    // nothing, and could force a lagging member to clone or leave a gap in the archive.
     if (total <= 2 * file) break;
-    // Also count the space left within the PVC's size, which a hostPath volume does not enforce.
+    // Limit the free space to what is left of the PVC's size. On a hostPath volume, the file system
+    // reports the free space of the node's entire disk.
     const free = Math.min(facts.free + before - total, capacity - total);
     const isOverShare = total > share;
     const isAtRisk = free < reserve;
@@ -69,8 +73,8 @@ export function decideRetention(facts: RetentionFacts): Retention {
     const waitingReaders = readers.filter(({ needsFrom }) => needsFrom <= number).map(({ name }) =>
       name
     );
-    // A server outside the group purges only when its volume is almost full. Its logs may hold the
-    // only copy of a transaction, which a recovery plan would need.
+    // A server outside the group purges logs only when its volume is almost full. Its logs may hold
+    // the only copy of a transaction, which may be needed to recover from an outage.
     const mayPurge = waitingReaders.length === 0
       ? isAlmostFull || isInGroup && (isOverShare || isAtRisk)
       : isInGroup && (isAlmostFull || isOverShare && isAtRisk);

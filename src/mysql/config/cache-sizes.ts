@@ -1,5 +1,5 @@
-// Pure: sizes mysqld's large caches to fit the container's memory. mysqld's defaults add up to more
-// than 2 GiB on any machine. deploy/docs/configure.md has the same rules for users.
+// Pure: sizes mysqld's large caches to fit the container's memory. Their default sizes add up to
+// more than 2 GiB, however little memory there is. deploy/docs/configure.md documents these rules.
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
@@ -17,13 +17,15 @@ export type CacheSizes = {
 };
 
 /**
- * Sizes the caches from the container's memory limit. Without a limit, only the Group Replication
- * message cache is reduced, based on the memory request. Ordinary writes always fill that cache,
- * and a Pod far above its request is the first to be evicted.
+ * Computes the cache sizes from the container's memory limit.
+ *
+ * Without a limit, only the Group Replication message cache is reduced, based on the memory
+ * request. Any write workload eventually fills that cache. At its default size it would push the
+ * Pod far above its request, and the kubelet evicts such Pods first.
  */
 export function decideCacheSizes({ limit, request }: Memory, bufferPoolBytes: number): CacheSizes {
   const spare = (memory = Infinity): number => memory - bufferPoolBytes - BASE_MEMORY_BYTES;
-  // From 8.4 on, mysqld's default is 3% of the memory.
+  // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
   const temptableDefault = clampSize(0.03 * (limit ?? 0), GIB, 4 * GIB);
   return {
     // mysqld accepts no less than 128 MiB.

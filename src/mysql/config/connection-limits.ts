@@ -16,18 +16,23 @@ export type ConnectionLimits = {
   readonly perAccount: number;
 };
 
-export type ConnectionUse = ConnectionLimits & {
+export type ConnectionUsage = ConnectionLimits & {
   readonly connected: number;
   /** How many connections the server has refused since its start because of max_connections. */
   readonly refused: number;
 };
 
-/** The extra connections that one account may open: enough for nine agents and one MySQL Shell. */
+/**
+ * How many extra connections each account may open while the limits are raised. It is enough for
+ * the agents of nine members and one MySQL Shell process, which all share an account.
+ */
 export const RESERVE_PER_ACCOUNT = 25;
 const RESERVE_CONNECTIONS = 8 * RESERVE_PER_ACCOUNT;
 const MAX_CONNECTIONS_UPPER_BOUND = 100_000;
 
-/** Returns the limits raised by the reserve of extra connections for the agents and MySQL Shell. */
+/**
+ * Returns the connection limits, raised to leave extra connections for the agents and MySQL Shell.
+ */
 export function withConnectionReserve({ perAccount, total }: ConnectionLimits): ConnectionLimits {
   return {
     total: Math.min(total + RESERVE_CONNECTIONS, MAX_CONNECTIONS_UPPER_BOUND),
@@ -43,7 +48,7 @@ const CONNECTION_USE_SQL = `
    WHERE VARIABLE_NAME IN ('Threads_connected', 'Connection_errors_max_connections')`;
 
 /** @throws SqlError */
-export async function readConnectionUse(session: Session): Promise<ConnectionUse> {
+export async function readConnectionUsage(session: Session): Promise<ConnectionUsage> {
   const [row = {}] = await session.query(CONNECTION_USE_SQL);
   return {
     total: Number(row.total),

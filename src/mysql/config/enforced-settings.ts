@@ -41,8 +41,8 @@ const tls = (file: string) => (instance: InstanceConfig): string | undefined =>
   instance.tlsDirectory === undefined ? undefined : `${instance.tlsDirectory}/${file}`;
 
 /**
- * One row per variable, sorted by name and spelled as in SHOW VARIABLES. The reason of a row that
- * has a value is written into the option file as a comment.
+ * One entry per variable, sorted by name and spelled as in SHOW VARIABLES. If an entry enforces a
+ * value, its `reason` is written into the option file as a comment.
  */
 export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("auto_increment_increment", null, "the AdminAPI sets it for the topology"),

@@ -1,9 +1,10 @@
-// Pure: renders the option file of one instance. It has three layers, and mysqld uses the last
-// value of each setting: the operator's defaults, the user's settings (the my.cnf of `spec.config`,
-// then `spec.mysqld`), and the enforced settings. Equal input gives an equal file.
+// Pure: renders the option file of one instance. The file lists, in this order: the operator's
+// defaults, the user's my.cnf from `spec.config`, `spec.mysqld`, and the enforced settings. If a
+// setting appears twice, mysqld uses the last value. The same input always gives the same file.
 //
-// A user's setting that conflicts with an enforced one is left out and returned for reporting. An
-// existing Cluster must not fail to start because a new operator enforces one more variable.
+// A user's setting that conflicts with an enforced one is left out and reported, instead of causing
+// an error. Otherwise an existing Cluster could fail to start when a new operator release enforces
+// one more variable.
 
 import { withFenceMarker } from "../client-fencing.ts";
 import {

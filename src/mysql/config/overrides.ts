@@ -1,15 +1,15 @@
 // Pure: finds the variables that SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has overridden, and
-// builds the statements that restore the option file's values. A value that still comes from the
-// option file is never compared, because the server may have adjusted it in undocumented ways.
+// builds the statements that restore the option file's values. Variables that no such statement has
+// touched are not checked, because mysqld may adjust an option file's value in undocumented ways.
 
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../client-fencing.ts";
 import { readUserSettings, type UserSettings } from "./my-cnf.ts";
 import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
-import { isSameValue, parseSize, type ValueType } from "./variable-value.ts";
+import { isSameValue, parseSize, type VariableTypeInfo } from "./variable-value.ts";
 import type { Variable } from "./variable-origins.ts";
 
-export type OverrideInput = {
+export type VariableOverrideInput = {
   readonly variables: readonly Variable[];
   /**
    * `written` is the text of the option file that the running server started with. `wanted` is the
@@ -24,8 +24,9 @@ export type OverrideInput = {
 type ExpectedValue = {
   readonly value: string;
   /**
-   * The value in the option file that the server started with. Undefined if that file lacks the
-   * variable; the running value is then not compared, because a restart is due anyway.
+   * The variable's value in the option file that the server started with, or undefined if that file
+   * did not set it. In that case the running value is not checked, because the Pod is due to
+   * restart with the new option file.
    */
   readonly started: string | undefined;
   readonly by: "the spec says" | "the operator requires";
@@ -39,9 +40,9 @@ const STATE_VARIABLES = new Set([
   "clone_valid_donor_list",
 ]);
 /**
- * Variables that the agent adjusts at run time, which does not count as an override. Other
- * variables are not exempted by their SET_USER column, because that column also changes when an
- * account only sets the session value.
+ * Variables that the agent itself changes at run time. The agent's changes to them are not reported
+ * as overrides. An explicit list is needed, because variables_info.SET_USER alone is unreliable: it
+ * also names an account that has only set the variable's session value.
  */
 const AGENT_TUNED_VARIABLES = new Set([
   "event_scheduler",
@@ -64,7 +65,7 @@ const SENSITIVE_VARIABLE_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|cre
 const PRINTABLE_VALUE = /^[\w ,.=+:*/-]{0,300}$/;
 
 /** Returns a message for each overridden variable, sorted by variable name. */
-export function describeOverrides(input: OverrideInput): string[] {
+export function describeOverrides(input: VariableOverrideInput): string[] {
   const { agentUser, variables } = input;
   const expected = expectedValues(input);
   const sentences = new Map<string, string>();
@@ -72,7 +73,7 @@ export function describeOverrides(input: OverrideInput): string[] {
     const key = modernVariableName(variable.name);
     const wanted = expected.get(key);
     if (wanted === undefined) continue;
-    const type: ValueType = { ...variable, step: roundingStepOf(variable, variables) };
+    const type: VariableTypeInfo = { ...variable, step: roundingStepOf(variable, variables) };
     const differs = (value: string, from: string) =>
       !isSameValue(type, withoutFenceMarker(from), withoutFenceMarker(value));
     const { persisted, setBy, source, value } = variable;
@@ -91,7 +92,7 @@ export function describeOverrides(input: OverrideInput): string[] {
 }
 
 function expectedValues(
-  { user, variables, wanted, written }: OverrideInput,
+  { user, variables, wanted, written }: VariableOverrideInput,
 ): Map<string, ExpectedValue> {
   const known = new Set(variables.map(({ name }) => modernVariableName(name)));
   const version = variables.find(({ name }) => name === "version")?.value ?? "";

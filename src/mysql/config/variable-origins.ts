@@ -5,7 +5,10 @@ import type { Session } from "../session.ts";
 export type Variable = {
   readonly name: string;
   readonly value: string;
-  /** PERSISTED or DYNAMIC if a statement set the value, globally or for any session. */
+  /**
+   * The column VARIABLE_SOURCE. It is PERSISTED or DYNAMIC if a SET statement has changed the
+   * variable, even if only for one session.
+   */
   readonly source: string;
   /** The user who last set the variable (the column SET_USER). */
   readonly setBy: string;
@@ -31,7 +34,8 @@ const PERSISTED_SQL = `
 export async function readVariables(session: Session): Promise<Variable[]> {
   const byName = async (sql: string) =>
     new Map((await session.query(sql)).map((row) => [String(row.name), row]));
-  // Read the values first, so that a concurrent SET is not attributed to an earlier SET's account.
+  // Read the values before their origins. In the opposite order, a SET between the two queries
+  // would pair its new value with the account of the previous SET.
   const values = await byName(VALUES_SQL);
   const origins = await byName(ORIGINS_SQL);
   const persisted = await byName(PERSISTED_SQL);

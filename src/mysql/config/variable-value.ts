@@ -1,11 +1,11 @@
 // Pure: decides whether two spellings of a server variable's value are equivalent. Option files,
-// mysqld-auto.cnf and performance_schema each spell values differently. Values whose meaning is
-// unknown are treated as equal.
+// mysqld-auto.cnf and performance_schema each spell values differently. If this module cannot
+// interpret a value, it reports the two values as equal.
 
 import type { Variable } from "./variable-origins.ts";
 
 /** The properties of a variable that the comparison needs. */
-export type ValueType = Pick<Variable, "name" | "min" | "max"> & {
+export type VariableTypeInfo = Pick<Variable, "name" | "min" | "max"> & {
   /** The server rounds the value up to a multiple of this. */
   readonly step?: bigint | undefined;
 };
@@ -29,7 +29,7 @@ const COMBINATION_SQL_MODES: Readonly<Record<string, string>> = {
 };
 
 /** Whether a server that is given `wanted` would have the value `actual`. */
-export function isSameValue(type: ValueType, wanted: string, actual: string): boolean {
+export function isSameValue(type: VariableTypeInfo, wanted: string, actual: string): boolean {
   if (wanted === actual) return true;
   if (FREE_TEXT_VARIABLE.test(type.name)) return false;
   const a = normalizeValue(wanted);
@@ -59,7 +59,7 @@ function normalizeValue(value: string): string {
   return BOOLEANS[upper] ?? (upper === "NULL" ? "" : upper);
 }
 
-function isSameInteger(type: ValueType, wanted: bigint, actual: bigint): boolean {
+function isSameInteger(type: VariableTypeInfo, wanted: bigint, actual: bigint): boolean {
   const value = clamp(type, wanted);
   const shown = clamp(type, actual);
   if (value === shown) return true;
@@ -70,7 +70,7 @@ function isSameInteger(type: ValueType, wanted: bigint, actual: bigint): boolean
   return shown >= 1024n && blocks.some((block) => value - value % block === shown);
 }
 
-function clamp({ max, min }: ValueType, value: bigint): bigint {
+function clamp({ max, min }: VariableTypeInfo, value: bigint): bigint {
   const lowest = parseSize(min) ?? 0n;
   const highest = parseSize(max) ?? 0n;
   // Do not clamp if the range is invalid. The server shows a negative minimum as a large unsigned
@@ -88,8 +88,8 @@ function normalizeUtcOffset(zone: string): string {
 }
 
 /**
- * Compares lists of `flag=state`, as in optimizer_switch. A flag that `wanted` omits, or sets to
- * DEFAULT, may have any state in `actual`.
+ * Compares two lists of `flag=state` pairs, such as values of optimizer_switch. Flags that `wanted`
+ * omits or sets to DEFAULT are ignored.
  */
 function hasWantedFlags(wanted: string, actual: string): boolean {
   const flagsOf = (text: string) =>

@@ -11,7 +11,7 @@ const CONFLICT_ERRORS = [
   [1032, 1062, 1451, 1452, 3819], // missing or duplicate row; foreign key or check violation
   [1007, 1008, 1049], // database exists, or does not exist
   [1050, 1051, 1054, 1060, 1061, 1091, 1146, 1347, 1826], // tables, views, columns, keys
-  [1677, 13146], // column type mismatch (up to 8.0, and later)
+  [1677, 13146], // column type mismatch: 1677 in MySQL 8.0, 13146 in later versions
   [1304, 1305, 1359, 1360, 1537, 1539], // routines, triggers, events
   [1147, 1396, 1410], // accounts and privileges
 ].flat();
@@ -33,7 +33,7 @@ export const DATA_CONFLICT_ERROR_SQL = `
 export type Backlog = { readonly gtids: string; readonly isApplying: boolean };
 
 /** @throws SqlError */
-export async function readBacklog(session: Session): Promise<Backlog> {
+export async function readApplierBacklog(session: Session): Promise<Backlog> {
   const [row] = await session.query(
     `SELECT GTID_SUBTRACT(c.RECEIVED_TRANSACTION_SET, @@global.gtid_executed) backlog, a.SERVICE_STATE state
        FROM performance_schema.replication_connection_status c
@@ -44,7 +44,7 @@ export async function readBacklog(session: Session): Promise<Backlog> {
 }
 
 /** Returns when the server has executed `gtids`, or after `seconds`. @throws SqlError */
-export async function waitForExecuted(
+export async function waitForExecutedGtids(
   session: Session,
   gtids: string,
   seconds: number,
@@ -86,7 +86,7 @@ export async function readJoinProgress(session: Session): Promise<string | undef
   if (seconds !== undefined) return `recovery: ${formatRoughDuration(seconds)} behind`;
   // Also check that the applier runs, because a failed worker still shows its last transaction.
   const isApplying = await readLagSeconds(session) !== undefined &&
-    (await readBacklog(session)).isApplying;
+    (await readApplierBacklog(session)).isApplying;
   return isApplying ? "relay log: applying received transactions" : undefined;
 }
 
@@ -106,7 +106,8 @@ export async function readApplierError(session: Session): Promise<string | undef
 }
 
 /**
- * The part of `gtids` that the server has neither committed nor received, and is not committing.
+ * Returns the GTIDs in `gtids` that this server does not know. A GTID is known if the server has
+ * committed it, is committing it, or has received it from the group.
  * @throws SqlError
  */
 export async function readUnknownGtids(session: Session, gtids: string): Promise<string> {

@@ -53,7 +53,7 @@ export class GtidSet {
     return other.minus(this).size === 0;
   }
 
-  /** The transactions of this set that the other lacks. */
+  /** Returns the GTIDs that are in this set but not in `other`. */
   minus(other: GtidSet): GtidSet {
     const result = new GtidSet();
     for (const [source, ranges] of this.#ranges) {

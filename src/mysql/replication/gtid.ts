@@ -1,7 +1,6 @@
 // Pure: parses and merges GTID sets as text, including tags (`uuid:1-5:tag:1-3`, from MySQL 8.3).
-// This module does not compare sets. The agent's decisions have a server compare them, with
-// GTID_SUBTRACT and GTID_SUBSET. Code that reads the binary log archive has no server, and compares
-// them with gtid-set.ts.
+// This module does not compare sets. The agent lets MySQL compare them, with GTID_SUBTRACT and
+// GTID_SUBSET. Code that reads the binary log archive has no MySQL server, and uses gtid-set.ts.
 
 export type GtidInterval = {
   readonly source: string;
@@ -51,14 +50,14 @@ export function countTransactions(text: string): number {
   return Number(intervals.reduce((sum, { first, last }) => sum + last - first + 1n, 0n));
 }
 
-/** Removes the line breaks and spaces that the server puts between sources. */
+/** Removes the line breaks and spaces that MySQL puts after the commas in a GTID set. */
 export function normaliseGtidSet(text: string): string {
   return text.replace(/\s+/g, "");
 }
 
 /**
- * Returns the union in the server's canonical form, so equal sets give equal text. If an argument
- * is not a GTID set, the arguments are only joined.
+ * Returns the union of GTID sets in MySQL's canonical form, so equal sets give equal text. If an
+ * argument is not a valid GTID set, returns the arguments joined with commas instead.
  */
 export function unionGtidSets(...sets: readonly string[]): string {
   const distinct = new Set(sets.map(normaliseGtidSet)); // members usually have equal sets

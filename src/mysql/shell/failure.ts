@@ -17,7 +17,7 @@ export type ShellFailureKind =
   | "denied"
   | "unreachable" // a server is down or at its connection limit: nothing was changed
   | "usage" // a bug in the agent, or an unsupported MySQL Shell version
-  | "other"; // observe the servers again, then retry
+  | "other"; // any other failure: the agent rereads the servers' state and may retry
 
 export type ShellFailure = {
   readonly kind: ShellFailureKind;
@@ -68,8 +68,8 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
   const output = parseShellOutput(result.stdout);
   const { code, message } = lastError(output, result);
   const known = code === undefined ? {} : { code };
-  // MySQL Shell reports a label conflict when a member is added twice. If the label belongs to
-  // another instance, a retry cannot help.
+  // MySQL Shell reports that the instance label is in use if the instance is already a member. If a
+  // different instance has that label, the conflict is real and a retry cannot help.
   const owner = LABEL_IN_USE.exec(message)?.[1];
   const kind = owner === undefined
     ? classifyFailure(result, code, message)
@@ -94,8 +94,8 @@ function classifyFailure(
   return kinds.find((kind) => ERROR_CODES_BY_KIND[kind].includes(code)) ?? "other";
 }
 
-// Matches messages that explain a failure. MySQL Shell prints them before its final error, which
-// omits the cause. A list of tables may follow as a separate message.
+// Matches the MySQL Shell messages that give the cause of a failure. They are printed before the
+// final error message, which omits the cause. A list of tables may follow as a separate message.
 const FAILURE_CAUSE_PATTERN =
   /do not have a Primary Key or equivalent column:|^Found unexpected replication channel/;
 

@@ -7,10 +7,10 @@ import type { ShellOutput } from "./output.ts";
 
 const memberSchema = z.object({
   address: z.string(),
-  memberRole: z.string().optional(), // PRIMARY, SECONDARY, NONE; meaningless when (MISSING)
+  memberRole: z.string().optional(), // PRIMARY, SECONDARY or NONE; ignore it if `status` is "(MISSING)"
   mode: z.string().optional(), // R/W, R/O, n/a
-  status: z.string(), // as the group sees it: ONLINE, RECOVERING, UNREACHABLE, (MISSING), …
-  memberState: z.string().optional(), // as the member sees itself, when that differs
+  status: z.string(), // the member's state as the group sees it, such as ONLINE or "(MISSING)"
+  memberState: z.string().optional(), // the state that the member itself reports, if it differs
   version: z.string().optional(),
   instanceErrors: z.array(z.string()).default([]),
 });
@@ -21,7 +21,7 @@ const statusSchema = z.object({
     status: z.string(),
     statusText: z.string(),
     topologyMode: z.string(),
-    primary: z.string().optional(), // "?" when it is not in the metadata
+    primary: z.string().optional(), // "?" if the primary is not in the AdminAPI's metadata
     topology: z.record(z.string(), memberSchema),
   }),
   groupInformationSourceMember: z.string(),

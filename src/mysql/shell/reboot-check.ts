@@ -26,7 +26,7 @@ const UNMANAGED_CHANNELS_SQL = `
  * Returns a message, with a remedy, for each problem that would block a reboot of the group.
  * @throws SqlError
  */
-export async function readRestartObstacles(session: Session): Promise<string[]> {
+export async function readGroupRebootBlockers(session: Session): Promise<string[]> {
   const tables = await readNames(session, TABLES_WITHOUT_KEY_SQL);
   const channels = await readNames(session, UNMANAGED_CHANNELS_SQL);
   const [table = ""] = tables;

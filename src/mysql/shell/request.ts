@@ -1,5 +1,6 @@
-// Pure: the MySQL Shell calls that the agent can make, and their command lines. The calls are a
-// closed union, so that nothing else can be run and no user input becomes the name of an option.
+// Pure: the MySQL Shell calls that the agent can make, and their command lines. The type
+// `ShellCall` lists every possible call, so no other command can run and user input never becomes
+// an option name.
 //
 // The password is passed only in the option file, which must be the first argument. Prompts are
 // off. Options with free text carry the type suffix `:str`, because MySQL Shell would otherwise
@@ -30,7 +31,7 @@ export type ShellCall =
     readonly label: string;
     readonly method: RecoveryMethod;
     /**
-     * How often the new member tries to rejoin after an expulsion
+     * How many times the new member tries to rejoin after an expulsion
      * (group_replication_autorejoin_tries). If unset, MySQL Shell's default applies.
      */
     readonly autoRejoinTries?: number | undefined;
@@ -198,8 +199,8 @@ function createClusterArguments(options: CreateOptions): string[] {
     // Declares that the binary logs hold every transaction, so an empty member can join without a
     // clone.
     "--gtidSetIsComplete=true",
-    // The agent starts Group Replication itself, because a start at boot blocks for 60 s if it
-    // finds no group.
+    // The agent starts Group Replication itself. If mysqld started it at boot and found no running
+    // group, the attempt would block for 60 s.
     "--manualStartOnBoot=true",
     EXIT_STATE_ACTION,
     `--expelTimeout=${options.expelTimeoutSeconds}`,
@@ -245,7 +246,7 @@ function validateClusterName(name: string): string {
 function validateLabel(label: string): string {
   if (/^[a-z][-a-z0-9.]*-\d+$/.test(label)) return label;
   throw new Error(
-    `Cannot name a member ${
+    `Cannot give a member the AdminAPI label ${
       JSON.stringify(label)
     }: the label must be the name of a StatefulSet's Pod`,
   );

@@ -41,7 +41,7 @@ t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
     await asAdmin(pod, "ALTER USER root IDENTIFIED BY 'of the source'", `DROP USER ${ours}`);
     await until("AccountsDamaged", isDamaged);
   };
-  const restoreRoot = `ALTER USER root IDENTIFIED BY ${JSON.stringify(PASSWORDS.root)}`;
+  const repairRootAccount = `ALTER USER root IDENTIFIED BY ${JSON.stringify(PASSWORDS.root)}`;
   const accounts = async () => {
     const sql = "SELECT COUNT(*) n FROM mysql.user WHERE User REGEXP '^mysql(agent|_innodb_)'";
     return await Promise.all(instances.map(async (one) => (await one.sql(sql))[0]?.n));
@@ -62,7 +62,7 @@ t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
   ]);
 
   await lockOut(primary);
-  await asAdmin(primary, restoreRoot);
+  await asAdmin(primary, repairRootAccount);
   primary = await untilRepaired();
   t.same(await accounts(), [3, 3], "with root's password the agents repair the rest");
 
@@ -77,7 +77,7 @@ t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
     instance.startServer();
   }
   await until("a group that only lacks root", (text) => text.includes("RootPasswordDiffers"));
-  await asAdmin(await untilHealthy(world, namespace, REPAIR_MS), restoreRoot);
+  await asAdmin(await untilHealthy(world, namespace, REPAIR_MS), repairRootAccount);
   await untilRepaired();
   t.same(await accounts(), [3, 3], "and so do new Pods");
 });

@@ -31,7 +31,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
   const server = { blocked: false, lags: false, kills: 0, isWatched: false };
   const blockers = {
     findBlockingReason: () => Promise.resolve(server.blocked ? "connection 7" : undefined),
-    catchesUp: () => Promise.resolve(!server.lags),
+    waitForSecondaryCatchUp: () => Promise.resolve(!server.lags),
     end: () => Promise.resolve(server.blocked ? [server.kills++] : []),
     keepKilling: () => server.isWatched = true,
     close: () => server.isWatched = false,

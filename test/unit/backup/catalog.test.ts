@@ -2,7 +2,7 @@
 
 import t, { type Test } from "tap";
 import { BackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
-import { type Manifest, writeManifest } from "../../../src/backup/manifest.ts";
+import { encodeManifest, type Manifest } from "../../../src/backup/manifest.ts";
 import { registerBackup } from "../../../src/backup/catalog.ts";
 import { pruneLogs } from "../../../src/backup/prune.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
@@ -39,7 +39,7 @@ function storage(t: Test) {
         ...{ chunkBytes: 1, folders: [], files: [], chunks: [] },
       };
       const folder = `c/backups/${at}`;
-      const body = bodyOf(await writeManifest(manifest, how.key));
+      const body = bodyOf(await encodeManifest(manifest, how.key));
       await store.put(`${folder}/manifest.json`, body, signal);
       if (how.isOld) await put(`c/logs/${epoch}/backup`, { until: timeOf(at) });
       else await registerBackup({ store, key: how.key }, { folder, manifest }, signal);

@@ -3,10 +3,10 @@
 import t from "tap";
 import {
   decideEnabledEvents,
-  type EventVersion,
+  type ScheduledEventVersion,
 } from "../../../src/backup/create/copied-events.ts";
 
-const state = (status: string) => (alteredAt: number): EventVersion[] => [
+const state = (status: string) => (alteredAt: number): ScheduledEventVersion[] => [
   { id: "shop.e", status, alteredAt },
 ];
 const on = state("ENABLED");
@@ -16,9 +16,9 @@ const replicated = state("REPLICA_SIDE_DISABLED");
 t.test("an event runs in the copy if it ran at the copy's point in time", async (t) => {
   type Row = [
     name: string,
-    before: EventVersion[],
+    before: ScheduledEventVersion[],
     copiedAt: number,
-    after: EventVersion[],
+    after: ScheduledEventVersion[],
     boolean,
   ];
   const rows: Row[] = [

@@ -4,9 +4,9 @@ import process from "node:process";
 import t from "tap";
 import {
   computeChunkLayout,
+  decodeManifest,
+  encodeManifest,
   type Manifest,
-  readManifest,
-  writeManifest,
 } from "../../../src/backup/manifest.ts";
 import { deriveEncryptionKey, seal, unseal } from "../../../src/objectstore/seal.ts";
 import { Chance } from "../../model/chance.ts";
@@ -56,28 +56,28 @@ t.test("computeChunkLayout() gives each byte of each file to one place in one ch
 });
 
 t.test("a manifest comes back as it was, and sealed nobody can read it", async (t) => {
-  t.strictSame(await readManifest(await writeManifest(manifest)), manifest);
-  const sealed = await writeManifest(manifest, key);
+  t.strictSame(await decodeManifest(await encodeManifest(manifest)), manifest);
+  const sealed = await encodeManifest(manifest, key);
   t.notMatch(sealed.toString(), /customers|db\/main/);
-  t.strictSame(await readManifest(sealed, key), manifest);
-  await t.rejects(readManifest(sealed), { message: /name the Secret/ });
-  await t.rejects(readManifest(sealed, other), { message: /encryptionKeySecret lacks/ });
+  t.strictSame(await decodeManifest(sealed, key), manifest);
+  await t.rejects(decodeManifest(sealed), { message: /name the Secret/ });
+  await t.rejects(decodeManifest(sealed, other), { message: /encryptionKeySecret lacks/ });
 });
 
 t.test("a manifest that is newer or leads out of its folder is refused", async (t) => {
   const text = (changes: object) => Buffer.from(JSON.stringify({ ...manifest, ...changes }));
-  await t.rejects(readManifest(text({ format: 2 })), {
+  await t.rejects(decodeManifest(text({ format: 2 })), {
     message: /newer version.*is 2, this operator/,
   });
   for (const path of ["../a", "/a", "a/../../b", "a/..", ".", ""]) {
-    await t.rejects(readManifest(text({ files: [{ path, bytes: 1 }] })), path);
-    await t.rejects(readManifest(text({ folders: [path] })), path);
+    await t.rejects(decodeManifest(text({ files: [{ path, bytes: 1 }] })), path);
+    await t.rejects(decodeManifest(text({ folders: [path] })), path);
   }
   const odd = [{ path: "we@0020ird/..a.ibd", bytes: 1 }, {
     path: "#innodb_redo/#ib_redo1",
     bytes: 1,
   }];
-  t.strictSame((await readManifest(text({ files: odd }))).files, odd);
+  t.strictSame((await decodeManifest(text({ files: odd }))).files, odd);
 });
 
 t.test("what is sealed opens under its own name and key only, whole only", async (t) => {

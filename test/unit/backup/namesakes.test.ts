@@ -4,7 +4,7 @@ import t from "tap";
 import type { ArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
 import {
   markIfSuperseded,
-  readSameNameEpochs,
+  readEpochsOfSameNameClusters,
 } from "../../../src/backup/point-in-time/recreated-clusters.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { putRecord } from "../../../src/objectstore/records.ts";
@@ -35,7 +35,7 @@ for (const [name, { gtids, root, start }, expected] of rows) {
     await put(`${log}/begin.json`, { format: 1, previous: "" });
     await put("e-0/20260103000000-0a1b2c3d.000002/begin.json", { format: 1, previous: "" });
     await put("e-0/alive", { until: "2026-01-03T00:00:00Z", gtids, log, bytes: 0 });
-    const namesakes = await readSameNameEpochs(store, ROOT, signal);
+    const namesakes = await readEpochsOfSameNameClusters(store, ROOT, signal);
     const backup = { root: ROOT, gtidExecuted: `${UUID}:1-10` };
     t.equal(markIfSuperseded(index, namesakes, backup).isSuperseded, expected);
   });

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { catalogKey } from "../../../src/api/backup/log-archive.ts";
-import { manifestKey, writeManifest } from "../../../src/backup/manifest.ts";
+import { encodeManifest, manifestKey } from "../../../src/backup/manifest.ts";
 import { parseCredentials } from "../../../src/backup/offline/access.ts";
 import { pack } from "../../../src/backup/pack.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
@@ -60,7 +60,7 @@ async function stage(t: Test) {
       completedAt: copiedAt,
       ...await pack(`${home}/source`, { store, folder, key }, signal),
     };
-    await put(manifestKey(folder), await writeManifest(manifest, key));
+    await put(manifestKey(folder), await encodeManifest(manifest, key));
     await put(catalogKey(folder), { epoch: "e-0", until: copiedAt, gtids });
   };
   await backUp(PLAIN, "2026-01-01T03:00:09Z");

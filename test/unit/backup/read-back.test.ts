@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { checkStorage } from "../../../src/backup/create/create.ts";
-import { findChunksProblem } from "../../../src/backup/create/read-back.ts";
+import { describeChunkUploadProblem } from "../../../src/backup/create/read-back.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { error, listing, type Scripted, serveScript } from "../objectstore/scripted-s3.ts";
@@ -18,7 +18,7 @@ t.test("every chunk must be listed with its size", async (t) => {
   ];
   for (const [sizes, problem] of rows) {
     const manifest = { chunks: sizes.map((bytes) => ({ bytes, sha256: "" })) };
-    t.equal(await findChunksProblem(store, { folder: "b", manifest }, signal), problem);
+    t.equal(await describeChunkUploadProblem(store, { folder: "b", manifest }, signal), problem);
   }
 });
 

@@ -3,7 +3,10 @@
 
 import t from "tap";
 import type { Checkpoint } from "../../../src/api/backup/log-archive.ts";
-import type { ArchiveIndex, IndexedLog } from "../../../src/backup/point-in-time/archive-index.ts";
+import type {
+  ArchivedLogWithMetadata,
+  ArchiveIndex,
+} from "../../../src/backup/point-in-time/archive-index.ts";
 import { deriveRecoveryWindow } from "../../../src/backup/offline/recovery-window.ts";
 import { RecoveryChain } from "../../../src/backup/point-in-time/recovery-chain.ts";
 import { buildLog, UUID } from "./binlog-builder.ts";
@@ -29,7 +32,7 @@ function build({ alive, isSuperseded = false, logs }: Archive) {
   const checkpoints: Checkpoint[] = [];
   const contents: Buffer[] = [];
   const indexed = logs.map(
-    ({ closed = false, from, lacksBegin, lost, old, to }, number): IndexedLog => {
+    ({ closed = false, from, lacksBegin, lost, old, to }, number): ArchivedLogWithMetadata => {
       const numbers = Array.from({ length: to - from + 1 }, (_, index) => from + index);
       const { bytes, ends } = buildLog(numbers.map((one) => ({ number: one, time: one * 1000 })));
       const id = `e/${number}`;

@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import fs from "node:fs/promises";
 import t, { type Test } from "tap";
-import { type Manifest, manifestKey, writeManifest } from "../../../src/backup/manifest.ts";
+import { encodeManifest, type Manifest, manifestKey } from "../../../src/backup/manifest.ts";
 import { pack } from "../../../src/backup/pack.ts";
 import { describeIncompatibility } from "../../../src/backup/preflight.ts";
 import { restoreBackup, type RestoreOptions } from "../../../src/backup/restore.ts";
@@ -42,7 +42,7 @@ async function stage(t: Test) {
     completedAt: TIME,
     ...await pack(`${root}/source`, { store, folder: PATH }, signal),
   };
-  await store.put(manifestKey(PATH), bodyOf(await writeManifest(manifest)), signal);
+  await store.put(manifestKey(PATH), bodyOf(await encodeManifest(manifest)), signal);
   const reports: boolean[] = [];
   let free = (): number => Infinity;
   const limitFreeSpace = (limit: () => number) => free = limit;
@@ -188,7 +188,7 @@ t.test("a backup is read with a former key of its Secret", async (t) => {
     ...plain,
     ...await pack(`${root}/source`, { store, folder: PATH, key }, signal),
   };
-  await store.put(manifestKey(PATH), bodyOf(await writeManifest(manifest, key)), signal);
+  await store.put(manifestKey(PATH), bodyOf(await encodeManifest(manifest, key)), signal);
   const encryptionDirectory = `${root}/secret`;
   mkdirSync(encryptionDirectory);
   writeFileSync(`${encryptionDirectory}/key`, current);

@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import process from "node:process";
 import t from "tap";
 import { systemClock } from "../../../src/base/clock.ts";
-import { parsePing, pingRequest } from "../../../src/mysql/admin.ts";
+import { buildPingCommand, parsePing } from "../../../src/mysql/admin.ts";
 import { createExec, type ExecRequest, withLogSizeLimit } from "../../../src/mysql/exec.ts";
 
 const exec = createExec(systemClock);
@@ -75,9 +75,9 @@ for (const [name, code, stderr, state] of PINGS) {
   });
 }
 
-t.test("pingRequest() has no password", (t) => {
+t.test("buildPingCommand() has no password", (t) => {
   const places = { file: "mysqladmin", optionFile: "/run/client.cnf", path: "/usr/bin" };
-  const { args, env } = pingRequest({ host: "127.0.0.1", port: 3306 }, places);
+  const { args, env } = buildPingCommand({ host: "127.0.0.1", port: 3306 }, places);
   t.equal(args[0], "--defaults-file=/run/client.cnf");
   t.notMatch(JSON.stringify([args, env]), /password|PWD/i);
   t.end();

@@ -3,17 +3,17 @@
 import t from "tap";
 import { decideCacheSizes, type Memory } from "../../../src/mysql/config/cache-sizes.ts";
 import {
+  computeLogSpaceLimits,
   decideRetention,
-  logBudget,
+  type LogRetentionInput,
   type Retention,
-  type RetentionFacts,
 } from "../../../src/mysql/binlog/retention.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 
 /** A volume of 2 GiB with this many logs of 32 MiB, numbered from 1. Its share is 16 logs, and so is its reserve. */
-function volume(logs: number, more: Partial<RetentionFacts> & { data?: number } = {}) {
+function volume(logs: number, more: Partial<LogRetentionInput> & { data?: number } = {}) {
   const { data = 256, ...changes } = more;
   return {
     logs: Array.from({ length: logs }, (_, index) => ({ number: index + 1, bytes: 32 * MIB })),
@@ -30,7 +30,7 @@ const archive = (needsFrom: number) => ({ name: "the archive", needsFrom });
 const sized = (...sizes: number[]) =>
   sizes.map((size, index) => ({ number: index + 7, bytes: size * MIB }));
 
-const ROWS: readonly [name: string, facts: RetentionFacts, expected: Partial<Retention>][] = [
+const ROWS: readonly [name: string, facts: LogRetentionInput, expected: Partial<Retention>][] = [
   ["no logs", volume(0), {}],
   ["exactly the share", volume(16), {}],
   ["above the share, the oldest go", volume(19), { keepFrom: 4 }],
@@ -98,9 +98,21 @@ for (const [name, facts, expected] of ROWS) {
 }
 
 t.test("share, file size and reserve of a volume", (t) => {
-  t.strictSame(logBudget(2 * GIB), { share: 512 * MIB, file: 32 * MIB, reserve: 512 * MIB });
-  t.strictSame(logBudget(10 * GIB), { share: 2560 * MIB, file: 160 * MIB, reserve: GIB });
-  t.strictSame(logBudget(1000 * GIB), { share: 250 * GIB, file: GIB, reserve: 50 * GIB });
+  t.strictSame(computeLogSpaceLimits(2 * GIB), {
+    share: 512 * MIB,
+    file: 32 * MIB,
+    reserve: 512 * MIB,
+  });
+  t.strictSame(computeLogSpaceLimits(10 * GIB), {
+    share: 2560 * MIB,
+    file: 160 * MIB,
+    reserve: GIB,
+  });
+  t.strictSame(computeLogSpaceLimits(1000 * GIB), {
+    share: 250 * GIB,
+    file: GIB,
+    reserve: 50 * GIB,
+  });
   t.end();
 });
 

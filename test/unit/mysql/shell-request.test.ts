@@ -150,7 +150,11 @@ t.test("shellRequest() passes nothing that could be taken for something else", (
   }
   for (const label of ["123", "true", "null", "-1", "main", "a=b-1", "{}"]) {
     const rename: ShellCall = { type: "set-label", target: TARGET, label };
-    t.throws(() => shellRequest(rename, SESSION, PLACES), /Cannot name a member/, label);
+    t.throws(
+      () => shellRequest(rename, SESSION, PLACES),
+      /Cannot give a member the AdminAPI label/,
+      label,
+    );
   }
   const label = `a"b,c=d\\e'f`;
   const add: ShellCall = { type: "add-instance", target: TARGET, label, method: "incremental" };

@@ -16,8 +16,8 @@ import type { Endpoint } from "../../../mysql/shell/request.ts";
 import {
   grantPrivileges,
   isLoggedInAs,
-  restoreAccount,
-  restoreRoot,
+  repairAccount,
+  repairRootAccount,
 } from "../../../mysql/accounts/stored-accounts.ts";
 import type { Uses } from "../../context.ts";
 import { isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
@@ -48,24 +48,34 @@ export type AccountKeeperOptions =
 const CHECK_INTERVAL_MS = 20_000;
 const RECHECK_DELAY_MS = 5_000;
 /**
- * The delay before the same repair is repeated. A lagging secondary sees a repair's effect late.
+ * The minimum delay before the same account repair runs again. The delay gives a lagging secondary
+ * time to apply the previous repair.
  */
 const REPAIR_RETRY_DELAY_MS = 60_000;
-/** The delay before a refused root password is retried, as failed logins can lock an account. */
+/**
+ * The delay before a refused root password is tried again. It is long because repeated failed
+ * logins can lock the account.
+ */
 const ROOT_RETRY_DELAY_MS = 10 * 60_000;
-/** The delay between root logins while the agent's own account is refused or needs repair. */
+/**
+ * The shorter delay between root login attempts that applies while the agent's own account cannot
+ * log in or needs repair.
+ */
 const URGENT_RETRY_DELAY_MS = 30_000;
 const TIMEOUTS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
 /** MySQL error numbers for access denied, password expired, offline mode and account locked. */
 const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
-/** MySQL's "unknown column" and "unknown table": the grant tables are from another version. */
+/**
+ * MySQL error numbers for "unknown column" and "unknown table". Here they mean that the grant
+ * tables come from another MySQL version.
+ */
 const GRANT_TABLE_ERRORS = [1054, 1146];
 
 export const isAccessError = (error: unknown): boolean =>
   ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
 
-/** The input and the open sessions of one account check, which closes the sessions at its end. */
+/** The state of one account check: the task's input, and the sessions to close afterwards. */
 type CheckRun = { readonly view: TaskInput; readonly sessions: Session[] };
 
 type Observation = {
@@ -146,7 +156,10 @@ export class AccountKeeper implements Task {
     return damaged.length > 0 ? RECHECK_DELAY_MS : CHECK_INTERVAL_MS;
   }
 
-  /** Reads the accounts, logged in as the agent or else as root. Undefined if both are refused. */
+  /**
+   * Reads the MySQL accounts. Logs in with the agent's account, and falls back to root. Returns
+   * undefined if the server refuses both accounts.
+   */
   async #observe(round: CheckRun): Promise<Observation | undefined> {
     const { identity, login } = this.#options;
     const { cluster, isSteady } = round.view;
@@ -169,8 +182,9 @@ export class AccountKeeper implements Task {
   }
 
   /**
-   * Separates the damage to repair from an administrator's deliberate change to root. Ignores
-   * differences that are only due to a secondary's replication lag.
+   * Sorts the account problems into those that the agent repairs (`damaged`) and an administrator's
+   * deliberate change to the root account (`root`). Ignores problems that are caused only by
+   * replication lag.
    */
   async #classify(
     round: CheckRun,
@@ -185,16 +199,18 @@ export class AccountKeeper implements Task {
     const root = problemOf("root");
     const recovery = problemOf("recovery");
     if (recovery !== undefined && !isCoordinatingPrimary(seen.member)) {
-      // A recovery account's password changes on the primary first, so confirm the problem on the
-      // primary. If the primary refuses this agent's login, the primary's own agent reports that.
+      // Check the recovery account on the primary too, because this secondary may not have applied
+      // a recent password change yet. If the login to the primary is refused, ignore the problem.
+      // The primary's agent reports refused logins.
       const primary = await this.#openPrimary(round, seen.member);
       const isReal = primary && (await this.#observer.problemsOf(primary, [recovery])).length > 0;
       if (!isReal) return { damaged: without(recovery) };
     }
     if (root === undefined) return { damaged: [...seen.problems] };
     if (root.damage === "privileges") return { damaged: without(root), root: root.damage };
-    // If root can still log in, mysql.user was overwritten directly, for example by a dump. DROP
-    // USER and ALTER USER would also have changed the server's in-memory accounts.
+    // Test whether root can still log in. If it can, the server's in-memory accounts are intact, so
+    // mysql.user was overwritten directly, for example by loading a dump. An administrator's DROP
+    // USER or ALTER USER would have changed the in-memory accounts too.
     const session = await this.#openRoot(round, JSON.stringify([root.damage, root.stored?.hashes]));
     if (session !== undefined) {
       const isOverwritten = await isLoggedInAs(session, ROOT_ACCOUNT);
@@ -224,7 +240,10 @@ export class AccountKeeper implements Task {
     }
   }
 
-  /** Repairs the accounts on the primary. The agent's account is first: repairing root needs it. */
+  /**
+   * Repairs the accounts when the local server is the primary. The agent's account is repaired
+   * first, because it is needed to repair root.
+   */
   async #repairLocally(round: CheckRun, seen: Observation): Promise<readonly AccountProblem[]> {
     const { identity, login, readAccounts } = this.#options;
     // Log in as root before running any repair. A failed statement makes the server reload the
@@ -237,13 +256,15 @@ export class AccountKeeper implements Task {
       : undefined;
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
-        // The agent cannot grant itself a static privilege, and must not drop its own account.
+        // Prefer the root session, because the agent cannot grant itself a static privilege.
+        // Without root, skip the repair of a missing agent account, which would drop the account in
+        // use.
         if (problem.role === "agent" && problem.damage === "missing" && !root) return [];
         await this.#repair(root ?? seen.session, problem);
       } else if (root !== undefined) {
         const agent = await this.#open(round, identity.local, await login());
         const all = await readAccounts(agent, [ROOT_ACCOUNT.user]);
-        await restoreRoot({ root, agent }, {
+        await repairRootAccount({ root, agent }, {
           hash: this.#hashOf(problem),
           isMissing: problem.damage === "missing",
           hasLocalhost: findAccount(all, { ...ROOT_ACCOUNT, host: "localhost" }) !== undefined,
@@ -255,9 +276,10 @@ export class AccountKeeper implements Task {
   }
 
   /**
-   * Runs a secondary's repairs on the primary. It repairs the secondary's recovery account, and
-   * grants agent privileges that the primary may have received at startup without replicating them.
-   * It does nothing while the agent's account is also damaged on the primary.
+   * Repairs this secondary's accounts by running the statements on the primary, from which they
+   * replicate. It repairs the recovery account and grants missing privileges to the agents'
+   * account. Only the secondary may lack those privileges, because grants made at server startup
+   * are not replicated. Does nothing while the agents' account is also damaged on the primary.
    */
   async #repairThroughPrimary(
     round: CheckRun,
@@ -289,7 +311,7 @@ export class AccountKeeper implements Task {
       (role === "recovery" || !needsAuthPluginChange(stored));
     if (keepsLogin) return await grantPrivileges(session, account);
     const isMissing = damage === "missing";
-    await restoreAccount(session, account, { hash: this.#hashOf(problem), isMissing });
+    await repairAccount(session, account, { hash: this.#hashOf(problem), isMissing });
   }
 
   #hashOf({ account, passwords: [password] }: AccountProblem): string {
@@ -297,7 +319,10 @@ export class AccountKeeper implements Task {
     return hashPassword(password.reveal(), seed);
   }
 
-  /** Opens a session on the primary. Undefined if the Cluster has none, or it refuses the agent. */
+  /**
+   * Opens a session on the primary. Returns undefined if there is no primary or if the login is
+   * refused.
+   */
   async #openPrimary(round: CheckRun, member: MemberFacts): Promise<Session | undefined> {
     const { identity, login } = this.#options;
     const [primary] = primariesOf(member);

@@ -12,17 +12,15 @@ import { Secret } from "../../../base/secret.ts";
 import {
   changePassword,
   discardOldPassword,
-  isRefusedPassword,
+  isNewPasswordRejected,
 } from "../../../mysql/accounts/password-change.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 
 /**
  * The passwords that a Secret has held, oldest first. The list is stored on the data volume.
  *
- * If the current password appears twice in the list, the primary must set it again even though a
- * login with it succeeds. That password may be only the account's secondary password, which will be
- * discarded. Or it may have been set without binary logging, so that a joining member would not
- * receive it.
+ * Listing the current password twice is a marker. It makes the primary's agent set that password
+ * again, even if a login with it succeeds. This is needed in two cases:
  */
 export type PasswordHistory = {
   readonly read: () => Promise<readonly string[]>;
@@ -53,7 +51,10 @@ type SecretLoginOptions = Account & {
 };
 
 const MAX_HISTORY_LENGTH = 5;
-/** The delay before a refused password is retried, as failed logins can lock an account. */
+/**
+ * The delay before a refused password is tried again. It is long because repeated failed logins can
+ * lock the account.
+ */
 const RETRY_AFTER_REFUSAL_MS = 10 * 60_000;
 
 export class SecretLogin {
@@ -75,9 +76,10 @@ export class SecretLogin {
   }
 
   /**
-   * Opens a session on the primary, after changing the account's password to the Secret's if
-   * needed. `hasOld` is true while the previous password is still valid. `mayDiscardOld` allows
-   * discarding that password once its grace period is over.
+   * Opens a session on the local server, which must be the primary. If the account's password
+   * differs from the password in the Secret, this method first changes it. In the result, `hasOld`
+   * is true while the previous password is still valid. If `mayDiscardOld` is true, the previous
+   * password is discarded once its grace period is over.
    * @throws SqlError, with ACCESS_DENIED if neither the current nor a previous password works
    */
   async open(mayDiscardOld = true): Promise<{ session: Session; login: Login; hasOld: boolean }> {
@@ -140,7 +142,8 @@ export class SecretLogin {
   }
 
   /**
-   * Logs in with `login` and sets `password`. False if the login or the new password is refused.
+   * Logs in with the previous credentials in `login`, and changes the account's password to
+   * `password`. Returns false if the server refuses the login or the new password.
    */
   async #logInAndSetPassword(login: Login, password: Secret): Promise<boolean> {
     const session = await this.#options.open(login).catch((error: unknown) => {
@@ -154,7 +157,8 @@ export class SecretLogin {
   }
 
   /**
-   * Sets the password. False if the server rejects it. @throws SqlError if the error is transient
+   * Sets the account's password. Returns false if the server rejects the new password.
+   * @throws SqlError if the error is transient
    */
   async #setPassword(session: Session, login: Login, retain: boolean): Promise<boolean> {
     const { log } = this.#options;
@@ -164,7 +168,7 @@ export class SecretLogin {
       log.info("password rotated; the previous password stays valid for ten minutes", user);
       return true;
     } catch (error) {
-      if (!isRefusedPassword(error)) throw error;
+      if (!isNewPasswordRejected(error)) throw error;
       const err = describeError(error);
       log.error("the server rejected the new password in the Secret", { ...user, err });
       return false;

@@ -1,7 +1,9 @@
-// Uploads one server's binary logs to the archive folder of one epoch (one unbroken transaction
-// history). It also stores checkpoints, which record up to which time and GTID set the archive is
-// complete. It reads the log files from the data volume, and queries the server only for log
-// positions and GTID sets.
+// Uploads one server's binary logs to the archive. The archive has one folder per epoch, which is
+// an unbroken transaction history. The writer also stores checkpoints. A checkpoint records the
+// time and GTID set up to which the archive is complete.
+//
+// The writer reads the log files from the data volume. It queries the server only for log positions
+// and GTID sets.
 
 import { open, stat } from "node:fs/promises";
 import {
@@ -20,7 +22,7 @@ import {
   parseMarker,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
-import { fileOf, previousGtids, readLogPosition } from "../../../mysql/binlog/binary-logs.ts";
+import { fileOf, readLogPosition, readPreviousGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { MAGIC } from "../../../mysql/binlog/file.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../../mysql/session.ts";
@@ -45,8 +47,8 @@ export type PositionSample = {
   /** The executed GTID set; undefined if the server still had transactions to apply. */
   readonly gtids: string | undefined;
   /**
-   * The sequence number of the current binary log. `position` is its size. Both are read after
-   * `gtids`.
+   * The sequence number of the current binary log file. `position` is that file's size in bytes.
+   * The number and the size are read from the server after the GTID set.
    */
   readonly number: number;
   readonly position: number;
@@ -82,18 +84,14 @@ export class ArchiveWriter {
   }
 
   /**
-   * The Previous_gtids set of the binary log that is being uploaded. All older logs are archived.
+   * The GTIDs of all transactions before the binary log that is being uploaded (its Previous_gtids
+   * event). The older binary logs are no longer needed for archiving.
    */
   get gtidsBeforeCurrentLog(): string | undefined {
     return this.#gtidsBeforeCurrentLog;
   }
 
-  /**
-   * Chooses the binary log at which uploading starts. If this server wrote the archive's last log,
-   * that upload resumes. A new primary starts with its newest log whose preceding transactions are
-   * all archived, so that its logs overlap the previous primary's. If the server has no such log,
-   * this method records a gap in the archive.
-   */
+  /** Chooses the binary log at which uploading starts. There are three cases: */
   async start(session: Session): Promise<void> {
     const { clock, log, location: { store }, signal } = this.#options;
     this.#checkpoint = parseCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
@@ -104,9 +102,9 @@ export class ArchiveWriter {
     const begin = last && parseLogBegin(await this.#read(`${last.folder}/begin.json`));
     const isOwn = last?.isClosed === false && server.startsWith(last.server) &&
       numbers.includes(last.number);
-    // Also compare GTID sets to recognise the log. After a clone, the server has the same UUID but
-    // numbers its binary logs from 1 again.
-    if (isOwn && begin?.previous === await previousGtids(session, last.number)) {
+    // Compare Previous_gtids to confirm that the archived log and the local log are the same file.
+    // The server UUID and log number are not enough, because a clone restarts the numbering at 1.
+    if (isOwn && begin?.previous === await readPreviousGtids(session, last.number)) {
       this.#log = { folder: last.folder, number: last.number, stored: storedBytes(last) };
       this.#gtidsBeforeCurrentLog = begin.previous;
       return;
@@ -117,32 +115,33 @@ export class ArchiveWriter {
       .filter((set) => set !== undefined);
     const covered = new GtidSet(known.join(","));
     for (const number of known.length === 0 ? [] : numbers.toReversed()) {
-      const previous = new GtidSet(await previousGtids(session, number));
+      const previous = new GtidSet(await readPreviousGtids(session, number));
       if (covered.contains(previous)) return await this.#openLog(session, number);
     }
     log.info("the archive has a gap before this server's binary logs, so a new backup is needed");
-    // Round up to a whole second, so that older agents, which compare only times, do not accept a
-    // backup from before the gap.
+    // Round the gap's time up to a whole second. Older agents compare only times, and could
+    // otherwise treat a backup from just before the gap as usable.
     const until = formatTime(clock.now() + 999);
-    const gtids = await previousGtids(session, current);
+    const gtids = await readPreviousGtids(session, current);
     await this.#write(`${this.#epochFolder}/gap`, { until, gtids });
     await this.#openLog(session, current);
   }
 
-  /** Uploads the rest of every log before number `current`, and marks each one as complete. */
+  /** Finishes uploading every binary log numbered below `current`, and marks each as complete. */
   async finishLogsBefore(session: Session, current: number): Promise<void> {
     while (this.#log.number < current) {
       const { folder, number } = this.#log;
       const bytes = await this.#sendRest();
-      const after = await previousGtids(session, number + 1);
+      const after = await readPreviousGtids(session, number + 1);
       await this.#write(`${folder}/end.json`, { after, bytes });
       await this.#openLog(session, number + 1);
     }
   }
 
   /**
-   * Uploads the rest of the binary log after mysqld has exited. Then stores `sample`, the last
-   * position read from the server, as a checkpoint, unless a new primary has stored a later one.
+   * Uploads the rest of the binary log after mysqld has exited. `sample` is the last log position
+   * that was read from the server. It is stored as the archive's checkpoint, unless a new primary
+   * has already stored a later checkpoint.
    */
   async finish(sample: PositionSample | undefined): Promise<void> {
     await this.#sendRest();
@@ -180,7 +179,7 @@ export class ArchiveWriter {
     const { server } = await readLogPosition(session);
     const name = logName({ time: formatTime(clock.now()), server, number });
     const folder = `${this.#epochFolder}/${name}`;
-    const previous = await previousGtids(session, number);
+    const previous = await readPreviousGtids(session, number);
     const begin = buildLogBegin({ previous, log: logId(folder), checkpoint: this.#checkpoint });
     await this.#write(`${folder}/begin.json`, begin);
     log.info("archiving a binary log", { folder });

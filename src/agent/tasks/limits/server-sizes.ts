@@ -1,12 +1,13 @@
-// Sets mysqld's cache sizes to fit its container's memory, and the binary log file size to fit its
-// volume. The values are set on the running server after each start. A Pod therefore needs no
-// restart after a resize or an operator upgrade. A variable that the user has set is left alone.
+// Sets mysqld's cache sizes according to its container's memory, and max_binlog_size according to
+// the size of the data volume. The agent sets these system variables at runtime, so a Pod needs no
+// restart after a resize or an operator upgrade. A variable that the user has set is left
+// unchanged.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
 import { acquireTaskLock, waitForBinaryLogMutex } from "../../../mysql/binlog/binary-logs.ts";
 import { decideCacheSizes } from "../../../mysql/config/cache-sizes.ts";
-import { logBudget } from "../../../mysql/binlog/retention.ts";
+import { computeLogSpaceLimits } from "../../../mysql/binlog/retention.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { readVariables, setUntilRestart, type Variable } from "../../../mysql/config/variables.ts";
 import type { Uses } from "../../context.ts";
@@ -69,7 +70,8 @@ export class ServerSizes implements Task {
     }
     const facts = { ...granted, messageCacheSize: this.#messageCacheSize };
     const current = { session, facts: JSON.stringify(facts) };
-    // Check at once if the inputs have changed, or if a new session suggests that mysqld restarted.
+    // Check the variables at once if the memory, volume size or messageCacheSize has changed. Do
+    // the same if the agent has reconnected to mysqld, because mysqld may have restarted.
     if (this.#last?.session !== session || this.#last.facts !== current.facts) rounds.hurry();
     this.#last = current;
     const isMember = local.server === "up" && isOnline(local.member);
@@ -93,8 +95,9 @@ export class ServerSizes implements Task {
   }
 
   /**
-   * Sets the size variables that differ from their wanted values. Returns true if none differed.
-   * After false, the caller soon checks the variables again.
+   * Sets mysqld's cache sizes and max_binlog_size where they differ from the wanted values. Returns
+   * true if all of them were already correct. If it returns false, the caller checks them again
+   * after a short delay.
    */
   async #apply(shared: Session, facts: SizingInputs): Promise<boolean> {
     const { local, log, volume } = this.#options;
@@ -120,14 +123,14 @@ export class ServerSizes implements Task {
   }
 }
 
-/** Returns the variables that need to be set, with their values. Pure. */
+/** Returns the new value of each system variable that must be changed. Does no I/O. */
 export function planSizes(
   variables: ReadonlyMap<string, Variable>,
   { memory, messageCacheSize, volumeBytes }: SizingInputs,
 ): Map<string, number> {
   const sizes = {
     ...decideCacheSizes(memory, Number(variables.get(BUFFER_POOL_VARIABLE)?.value ?? 0)),
-    [BINLOG_SIZE_VARIABLE]: logBudget(volumeBytes).file,
+    [BINLOG_SIZE_VARIABLE]: computeLogSpaceLimits(volumeBytes).file,
   };
   const changes = new Map<string, number>();
   for (const [name, size] of Object.entries(sizes)) {
