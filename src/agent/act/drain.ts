@@ -65,10 +65,7 @@ const MAX_SHELL_ATTEMPTS = 3;
 const PRIMARY_POLL_INTERVAL_MS = 50;
 /** How long to wait for the new primary after MySQL Shell has exited. */
 const NEW_PRIMARY_TIMEOUT_MS = 5_000;
-/**
- * How long the server refuses clients after a drain. The limit lets the server accept clients again
- * if mysqld does not stop after all.
- */
+/** How long clients are refused after a drain, if mysqld does not stop as expected. */
 const FENCE_DURATION_MS = 60_000;
 
 export class Drainer {
@@ -169,8 +166,7 @@ export class Drainer {
     if (pod === "unknown") return undefined;
     if (podUid !== "" && pod?.metadata.uid !== podUid) return "gone";
     const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod?.metadata ?? {};
-    // The container is stopping, but the Pod is not being deleted. No EndpointSlice changes, so
-    // there is no need to wait for kube-proxy.
+    // The Pod is not being deleted, so no EndpointSlice changes and kube-proxy needs no delay.
     if (deletionTimestamp === undefined) return undefined;
     return deletionGracePeriodSeconds >= MIN_LONG_GRACE_SECONDS ? "longGrace" : "shortGrace";
   }
