@@ -21,8 +21,8 @@ import type { KubeObject } from "../../kube/object.ts";
 import { ignoredSettings } from "./model/server-settings.ts";
 import { generatedSecretNames, idOf } from "./model/owned-objects.ts";
 import { isOwnedBy } from "./model/ownership.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "./model/snapshot.ts";
-import { alreadyExists, type ClusterVerdict } from "./model/verdict.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "./model/snapshot.ts";
+import { type ClusterVerdict, describeNameConflict } from "./model/verdict.ts";
 
 export function classifyCluster(snapshot: ClusterSnapshot): ClusterVerdict {
   const { cluster, parsed } = snapshot;
@@ -48,7 +48,7 @@ function checkNameConflicts({ cluster, live }: ClusterSnapshot): ClusterVerdict 
     describeObject,
   );
   if (foreign.length > 0) {
-    const message = `${foreign.map(alreadyExists).join("; ")}. The operator makes no ` +
+    const message = `${foreign.map(describeNameConflict).join("; ")}. The operator makes no ` +
       "changes until these objects are renamed or deleted, or the Cluster gets another name";
     return { state: "blocked", reason: "ResourceExists", message, foreign };
   }
@@ -75,7 +75,7 @@ function checkPrerequisites(snapshot: ClusterSnapshot): ClusterVerdict | undefin
     return { state: "waiting", reason: "ReferenceMissing", message: problems.join(". ") };
   }
   // An invalid my.cnf line blocks only a new Cluster. An existing Cluster ignores that line.
-  const refused = ownStatefulSet(snapshot) === undefined ? ignoredSettings(snapshot, true) : [];
+  const refused = ownedStatefulSet(snapshot) === undefined ? ignoredSettings(snapshot, true) : [];
   if (refused.length === 0) return undefined;
   return { state: "waiting", reason: "InvalidConfig", message: refused.join(". ") };
 }

@@ -1,9 +1,10 @@
 // The Cluster controller: defines the watches, maps each watched object to its Cluster, and calls
-// the reconciler. Also counts Clusters, under the metric names of oracle/mysql-operator.
+// the reconciler. It also exports Cluster counts, using the same metric names as
+// oracle/mysql-operator.
 //
 // Every object that the operator creates has the Cluster label, so the watches select by that
-// label. An object is mapped to a Cluster both by label and by owner reference, so that the loss of
-// either is noticed. Secrets are not watched.
+// label. An object is mapped to a Cluster both by its label and by its owner reference, so the
+// Cluster is still reconciled if one of the two is removed. Secrets are not watched.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
@@ -23,7 +24,7 @@ import { SecretKeysCache } from "../seen-secrets.ts";
 import { WATCHED_KINDS } from "./model/owned-objects.ts";
 import { clusterKeyFromLabel, PODS_BY_CLUSTER_INDEX } from "./observe/observe.ts";
 import type { PlanOptions } from "./plan.ts";
-import { type ClusterReconciler, reconcileCluster } from "./reconcile.ts";
+import { type ClusterReconcileContext, reconcileCluster } from "./reconcile.ts";
 
 /**
  * The minimum time between two reconciles of one Cluster. A starting Cluster causes dozens of watch
@@ -43,7 +44,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     pods: options.stores.of(pods),
     of: (type: ResourceType<KubeObject>) => options.stores.of(type),
   };
-  const reconciler: ClusterReconciler = {
+  const reconciler: ClusterReconcileContext = {
     client,
     recorder,
     clock,

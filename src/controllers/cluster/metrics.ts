@@ -10,7 +10,7 @@ export function registerConditionMetrics(
 ): void {
   const gauge = metrics.gauge(
     "mysql_operator_cluster_condition",
-    "1 where the condition of a Cluster is True, otherwise 0.",
+    "1 if the Cluster's condition is True, otherwise 0.",
     ["namespace", "cluster", "type", "reason"],
   );
   metrics.beforeRender(() => {

@@ -7,8 +7,8 @@
 import type { Action } from "../write/apply.ts";
 import { deriveInstances, type Instance } from "./model/instances.ts";
 import { hasUnstartedPods } from "./model/pod-warnings.ts";
-import { type ClusterSnapshot, ownStatefulSet, type PendingOperation } from "./model/snapshot.ts";
-import { absentFromRecoveryPlans } from "./model/stop-proof.ts";
+import { type ClusterSnapshot, ownedStatefulSet, type PendingOperation } from "./model/snapshot.ts";
+import { membersMarkedAbsentInRecoveryPlans } from "./model/stop-proof.ts";
 import { applyIfDifferent, applyServiceMonitor } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import type { EffectiveSpec } from "./operations/effective-spec.ts";
@@ -27,7 +27,7 @@ import { pendingResizes, resizeNextPod } from "./operations/resize-resources.ts"
 import { endRestore } from "./operations/restore/in-place.ts";
 import {
   backfillPodSpecHashes,
-  findRollout,
+  planRollingRestart,
   restartNextMember,
   type Rollout,
 } from "./operations/rolling-restart.ts";
@@ -120,7 +120,8 @@ const OPERATIONS: readonly Operation[] = [
     isDisruptive: true,
     plan: ({ rollout, hashBackfill }) => ({
       actions: restartNextMember(rollout),
-      // Until every Pod has a Pod spec hash annotation, it is unknown which Pods need a restart.
+      // The rolling restart also counts as in progress while a Pod lacks the Pod spec hash
+      // annotation. Without that hash, the operator cannot tell whether the Pod needs a restart.
       isInProgress: rollout !== undefined || hashBackfill.length > 0,
     }),
   },
@@ -128,7 +129,7 @@ const OPERATIONS: readonly Operation[] = [
     name: "resize CPU and memory in place",
     isDisruptive: true,
     plan: ({ snapshot, instances }) => {
-      const template = ownStatefulSet(snapshot)?.spec.template;
+      const template = ownedStatefulSet(snapshot)?.spec.template;
       const actions = template === undefined ? [] : resizeNextPod(instances, template, snapshot);
       return { actions, isInProgress: actions.length > 0 };
     },
@@ -141,7 +142,7 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "expand volumes",
     plan: ({ snapshot, effective }) => {
-      const statefulSet = ownStatefulSet(snapshot);
+      const statefulSet = ownedStatefulSet(snapshot);
       if (statefulSet === undefined) return { actions: [] };
       const actions = expandClaims(
         snapshot,
@@ -161,8 +162,9 @@ const OPERATIONS: readonly Operation[] = [
 ];
 
 /**
- * Builds the step for writes that apply objects. Such a step counts as in progress, which postpones
- * member restarts, because a recreated Pod needs the updated objects.
+ * Builds an OperationStep from server-side apply writes. While there are such writes, the step
+ * counts as in progress, which postpones member restarts. A recreated Pod must see the updated
+ * objects.
  */
 function stepForAppliedObjects(actions: readonly Action[]): OperationStep {
   // Poll after updating an existing object. If admission control reverts the update, the object
@@ -193,7 +195,7 @@ export function planOperations(
   const instances = deriveInstances(cluster.metadata.name, members, snapshot);
   const needed = effective.stopping === undefined
     ? blockOnUnreadySidecars(
-      findRollout(snapshot, instances, effective.isMidUpgrade),
+      planRollingRestart(snapshot, instances, effective.isMidUpgrade),
       instances,
     )
     : undefined;
@@ -223,18 +225,21 @@ export function planOperations(
   };
 }
 
-/** True while the status depends on the user's ConfigMap, on Nodes or on Events. */
+/**
+ * True while the Cluster's status depends on objects that are not watched: the user's ConfigMap,
+ * Nodes or Events.
+ */
 function dependsOnUnwatchedObjects(snapshot: ClusterSnapshot): boolean {
   return snapshot.configChanges.length > 0 ||
-    absentFromRecoveryPlans([...snapshot.reports.values()]).size > 0 ||
-    hasUnstartedPods(snapshot.pods, ownStatefulSet(snapshot));
+    membersMarkedAbsentInRecoveryPlans([...snapshot.reports.values()]).size > 0 ||
+    hasUnstartedPods(snapshot.pods, ownedStatefulSet(snapshot));
 }
 
 function findPendingOperations(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
 ): PendingOperation[] {
-  const template = ownStatefulSet(snapshot)?.spec.template;
+  const template = ownedStatefulSet(snapshot)?.spec.template;
   if (template === undefined) return [];
   return [
     ...pendingResizes(instances, template),

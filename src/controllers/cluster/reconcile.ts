@@ -15,14 +15,14 @@ import { perform, type WriteResults } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
 import { eventsOf } from "./status/events.ts";
 import { findPendingChanges } from "./status/pending-changes.ts";
-import { observeCluster, type Observer } from "./observe/observe.ts";
+import { observeCluster, type ObserveContext } from "./observe/observe.ts";
 import { observeAdmittedAgentImage } from "./observe/admission.ts";
 import { generatePassword } from "./passwords.ts";
 import { planCluster, type PlanOptions } from "./plan.ts";
-import { ownStatefulSet } from "./model/snapshot.ts";
+import { ownedStatefulSet } from "./model/snapshot.ts";
 import { deriveClusterStatus, type OperatorStatus, statusDiffers } from "./status/status.ts";
 
-export type ClusterReconciler = Observer & {
+export type ClusterReconcileContext = ObserveContext & {
   readonly clock: Clock;
   readonly recorder: Pick<EventRecorder, "emit">;
   readonly options: Omit<PlanOptions, "passwords">;
@@ -41,7 +41,7 @@ type ReconcileRequest = {
 };
 
 export async function reconcileCluster(
-  reconciler: ClusterReconciler,
+  reconciler: ClusterReconcileContext,
   { stored, log, retryWithin }: ReconcileRequest,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
@@ -55,7 +55,7 @@ export async function reconcileCluster(
       exporter: generatePassword(),
     };
     const plan = planCluster(snapshot, { ...options, passwords });
-    const statefulSet = ownStatefulSet(snapshot);
+    const statefulSet = ownedStatefulSet(snapshot);
     const replacesAgent = plan.actions.some(({ event }) => event === "AgentReplaced");
     const isFresh = !snapshot.usedSecretCache;
     if (!replacesAgent || !isFresh || statefulSet === undefined) return { snapshot, plan };
@@ -64,9 +64,9 @@ export async function reconcileCluster(
     return { snapshot: admitted, plan: planCluster(admitted, { ...options, passwords }) };
   };
   const first = await observeAndPlan(true);
-  // A plan based on cached Secret lookups is used only if the Cluster needs no change. Otherwise,
-  // read the Secrets from the API server and plan again, because a restarted member cannot start if
-  // a Secret has been deleted.
+  // A plan that is based on cached Secrets is used only if the Cluster needs no change. Otherwise,
+  // read the Secrets from the API server and plan again. The plan may restart a member, and that
+  // member could not start if one of its Secrets has been deleted.
   const isSteady = first.plan.verdict.state === "free" && first.plan.actions.length === 0;
   const { plan, snapshot } = first.snapshot.usedSecretCache && !isSteady
     ? await observeAndPlan(false)
@@ -92,15 +92,18 @@ export async function reconcileCluster(
   });
   for (const event of events) reconciler.recorder.emit(cluster, event);
   if (performed.failure !== undefined) {
-    // Retry no later than the next planned poll, so that a write that keeps failing does not slow
-    // down polling, for example of the preflight Pod.
+    // Retry the failed write no later than the next planned reconcile. Otherwise, the growing retry
+    // backoff would also delay the polling of unwatched objects, such as the preflight Pod.
     retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, MAX_RETRY_DELAY_MS));
     throw performed.failure.error;
   }
   return plan.recheckAfterMs === undefined ? {} : { requeueAfterMs: plan.recheckAfterMs };
 }
 
-/** The failure message for the status. Undefined for a conflict, which a retry resolves. */
+/**
+ * Returns the message of a failed write, for the Cluster's status. Returns undefined for an update
+ * conflict, because a retry resolves the conflict.
+ */
 function describeFailure({ failure }: WriteResults): string | undefined {
   if (failure === undefined || isConflict(failure.error) || isAlreadyExists(failure.error)) {
     return undefined;

@@ -4,20 +4,20 @@ import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../api/kinds.ts";
 
 /**
- * Returns an error message if the claim's access modes do not let every member mount it. `running`
- * is the Cluster's existing StatefulSet.
+ * Returns an error message if the claim's access modes do not let every member mount the claim.
+ * `statefulSet` is the Cluster's existing StatefulSet.
  */
-export function describeUnsharedClaim(
+export function describeArchiveAccessModeProblem(
   { metadata: { name, namespace }, spec: { accessModes = [] } }: PersistentVolumeClaim,
   spec: ClusterSpec,
-  running: StatefulSet | undefined,
+  statefulSet: StatefulSet | undefined,
 ): string | undefined {
   if (spec.members === 1 || accessModes.includes("ReadWriteMany")) return undefined;
   const isOneNode = spec.nodeSelector?.["kubernetes.io/hostname"] !== undefined;
   if (isOneNode && accessModes.includes("ReadWriteOnce")) return undefined;
   // Accept the claim if the existing StatefulSet already mounts it with several members. A
   // StatefulSet with 0 replicas (a stopped Cluster) is accepted too.
-  const { replicas = 0, template } = running?.spec ?? {};
+  const { replicas = 0, template } = statefulSet?.spec ?? {};
   const isMounted = template?.spec.volumes
     ?.some(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === name);
   if (isMounted && replicas !== 1) return undefined;

@@ -14,8 +14,8 @@ import { isOlderView } from "../../../mysql/replication/view-id.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
 import { containerOf, containersWereReady, podProblem, readyCondition } from "../../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
-import { absentFromRecoveryPlans, findStopEvidence } from "./stop-proof.ts";
-import { warningFor } from "./pod-warnings.ts";
+import { findStopEvidence, membersMarkedAbsentInRecoveryPlans } from "./stop-proof.ts";
+import { findPodStartWarning } from "./pod-warnings.ts";
 
 /** One MySQL instance: its derived state, Pod and agent report. Input for the conditions. */
 export type Instance = {
@@ -28,18 +28,18 @@ export type Instance = {
   /** The reason that Kubernetes gives for the Pod not running. */
   readonly problem?: string;
   /**
-   * Describes the evidence that mysqld has exited. Set only for a member that an agent's outage
-   * recovery plan lists as "Absent".
+   * Describes the evidence that this member's mysqld has exited. It is set only if an agent's plan
+   * for recovering from an outage lists the member as "Absent" (not reachable).
    */
   readonly stopped?: string;
 };
 
 /**
- * The sort key for restarts, lowest first: secondaries by descending ordinal, then the primary.
- * Members with an unready sidecar come first, because the PodDisruptionBudget allows no other
- * eviction until they are replaced.
+ * Returns a member's sort key for restarts, lowest first. Secondaries come by descending ordinal,
+ * and the primary comes last. A member with an unready sidecar comes before all others, because the
+ * PodDisruptionBudget allows no other eviction until that member's Pod is replaced.
  */
-export function restartOrder({ ordinal, pod, report }: Instance): number {
+export function restartSortKey({ ordinal, pod, report }: Instance): number {
   const order = (report?.role === "primary" ? 20 : 0) - ordinal;
   return pod !== undefined && unreadySidecars(pod).length > 0 ? order - 50 : order;
 }
@@ -68,10 +68,12 @@ export function deriveInstances(
   const unverified = ordinals.map((ordinal) => {
     const name = podName(clusterName, ordinal);
     const pod = byOrdinal.get(ordinal);
-    const warning = warningFor({ name, pod }, clusterName, warnings);
+    const warning = findPodStartWarning({ name, pod }, clusterName, warnings);
     return deriveFromPod({ name, ordinal }, { now, pod, warning, report: reports.get(name) });
   });
-  const absent = absentFromRecoveryPlans(unverified.flatMap(({ report }) => report ?? []));
+  const absent = membersMarkedAbsentInRecoveryPlans(
+    unverified.flatMap(({ report }) => report ?? []),
+  );
   return unverified
     .map((instance) => checkAgainstPeers(instance, unverified))
     .map((instance) => absent.has(instance.name) ? withStopEvidence(instance, nodes) : instance)
@@ -147,7 +149,8 @@ function stateFromReport(
     return { state: "Unknown", message: problem ?? "its agent is not running" };
   }
   if (report.state !== "Online") {
-    // Add the Pod's problem to the agent's message: the kubelet may know why mysqld is down.
+    // Add the error from the Pod's status to the agent's message, because the kubelet may know why
+    // mysqld is down.
     const known = [describeReport(report), problem].filter((part) => part !== undefined);
     return withMessage(report.state, known.length === 0 ? undefined : known.join("; "));
   }

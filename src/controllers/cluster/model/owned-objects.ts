@@ -54,7 +54,7 @@ export const WATCHED_KINDS: readonly ResourceType<KubeObject>[] = [
   statefulSets,
 ];
 
-/** The resource type of an object that a Cluster owns. */
+/** Returns the API resource type for the kind of an object that a Cluster owns. */
 export function typeOf(object: Pick<KubeObject, "kind">): ResourceType<KubeObject> {
   const type = [...WATCHED_KINDS, secrets, serviceMonitors]
     .find(({ kind }) => kind === object.kind);
@@ -83,8 +83,9 @@ export function generatedSecretNames(clusterName: string, spec: ClusterSpec): st
 }
 
 /**
- * The name of the metrics exporter's Secret, or an empty list without `spec.metrics`. This Secret
- * can be regenerated at any time.
+ * Returns a list with the name of the metrics exporter's Secret, or an empty list if `spec.metrics`
+ * is not set. Unlike the root and agent password Secrets, this Secret can be regenerated at any
+ * time.
  */
 export function exporterSecretNames(clusterName: string, { metrics }: ClusterSpec): string[] {
   return metrics === undefined ? [] : [exporterSecretName(clusterName)];

@@ -20,8 +20,9 @@ function isOrphan({ kind, metadata }: KubeObject, cluster: Cluster): boolean {
   if (ownerReferences.some((reference) => reference.controller)) return false;
   if (labels[CLUSTER_LABEL] !== cluster.metadata.name) return false;
   const isManagedByOperator = labels[APP_MANAGED_BY_LABEL] === MANAGED_BY;
-  // Once the group exists, also accept a Secret without the managed-by label, because a user may
-  // have recreated it by hand. This is safe, because the operator never updates Secrets.
+  // After the group has been bootstrapped, also adopt a Secret that lacks the managed-by label,
+  // because a user may have recreated the Secret by hand. Adopting it is safe, because the operator
+  // never updates Secrets.
   if (kind === "Secret") return isManagedByOperator || cluster.status?.bootstrap !== undefined;
   return isManagedByOperator && annotations?.[APPLIED_ANNOTATION] !== undefined;
 }

@@ -19,7 +19,7 @@ export function hasUnstartedPods(
 }
 
 /** The warning that explains why a Pod does not exist or has not started. */
-export function warningFor(
+export function findPodStartWarning(
   { name, pod }: { readonly name: string; readonly pod: Pod | undefined },
   clusterName: string,
   warnings: PodWarnings,

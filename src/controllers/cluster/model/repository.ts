@@ -4,7 +4,7 @@ import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
 import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../api/cluster/repositories.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "./snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
 
 /**
  * Returns the server image repository: `spec.repository`, else the operator's
@@ -22,8 +22,9 @@ export function chooseRepository(
 }
 
 /**
- * The server image as the operator rendered it, before admission control could rewrite it. It is
- * read from a Pod template annotation, or from the container if an older operator wrote none.
+ * Returns the server image name that the operator wrote into the StatefulSet, before admission
+ * control could rewrite the name. The name is read from a Pod template annotation. Older operators
+ * wrote no such annotation, and then the container's image is used.
  */
 export function renderedImageOf(statefulSet: StatefulSet | undefined): string | undefined {
   const template = statefulSet?.spec.template;
@@ -36,12 +37,12 @@ function serverImageOf(pod: Pod["spec"] | undefined): string | undefined {
 }
 
 /**
- * The server images that the Cluster uses now. They come from the StatefulSet or, if that was
- * deleted, from `status.image`. The Pods' images are the last resort, because they lag behind
- * during a rolling restart.
+ * Returns the server images that the Cluster uses now. They are read from the StatefulSet or, if
+ * the StatefulSet was deleted, from `status.image`. The Pods' images are the last resort, because
+ * Pods still have the old image during a rolling restart.
  */
 function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
-  const image = renderedImageOf(ownStatefulSet(snapshot)) ??
+  const image = renderedImageOf(ownedStatefulSet(snapshot)) ??
     snapshot.cluster.status?.image;
   return image === undefined ? snapshot.pods.map(({ spec }) => serverImageOf(spec)) : [image];
 }

@@ -52,7 +52,8 @@ export type ChangeKind =
   | "rootPassword";
 
 /**
- * Classifies a change that an agent lists under `pending` in its report, usually a variable name.
+ * Returns how a pending configuration change can take effect. `change` is an entry of the `pending`
+ * list in an agent's report, usually a server variable name.
  */
 export function kindOfChange(change: string): ChangeKind {
   if (FIXED_AT_INITIALIZATION.has(change)) return "fixedAtInitialization";
@@ -64,7 +65,7 @@ export function isAppliedByRestart(change: string): boolean {
   return kindOfChange(change) === "needsRestart";
 }
 
-/** True if a member that restarts with this change would not come back. */
+/** True if a member that restarts with this change would fail to start or to rejoin the group. */
 export function preventsRejoin(change: string): boolean {
   const kind = kindOfChange(change);
   return kind === "fixedAtInitialization" || kind === "fixedForGroup";

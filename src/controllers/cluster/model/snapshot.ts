@@ -16,14 +16,14 @@ import { isOwnedBy } from "./ownership.ts";
 import type { PodWarnings } from "./pod-warnings.ts";
 
 /** When a ConfigMap was created and last changed, as RFC 3339 times in whole seconds. */
-export type ConfigChange = {
+export type ConfigMapTimestamps = {
   readonly name: string;
   readonly created: string;
   readonly changed: string;
 };
 
 /** The objects that are fetched only while the backup in `spec.initFrom` is being restored. */
-export type RestoreFacts = {
+export type InitFromObjects = {
   /** The Backup named in spec.initFrom. */
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
@@ -52,8 +52,9 @@ export type ClusterSnapshot = {
    */
   readonly live: ReadonlyMap<string, KubeObject>;
   /**
-   * For each object whose last write was altered by admission control, the hash of that write. The
-   * operator does not send the same write again. Keys have the form "Service main".
+   * The hash of the last write to each object, if admission control altered that write. The
+   * operator does not send a write with the same hash again. Keys are a kind and a name, such as
+   * "Service main".
    */
   readonly overruled?: ReadonlyMap<string, string>;
   /**
@@ -63,7 +64,10 @@ export type ClusterSnapshot = {
   readonly admittedAgentImage?: string | undefined;
   /** One message for each referenced Secret or ConfigMap that is missing or lacks a key. */
   readonly missingReferences: readonly string[];
-  /** True if cached Secret lookups were allowed, so a Secret may have been deleted since. */
+  /**
+   * True if the Secrets in this snapshot may come from the cache instead of the API server. Such a
+   * Secret may have been deleted after it was cached.
+   */
   readonly usedSecretCache?: boolean;
   /** Warning Events about Pods that do not start. */
   readonly warnings: PodWarnings;
@@ -71,7 +75,10 @@ export type ClusterSnapshot = {
   readonly userText?: string | undefined;
   /** The members' volume claims. Fetched only for Cluster deletion and volume expansion. */
   readonly claims: readonly PersistentVolumeClaim[];
-  /** Finished Job Pods that keep a deleted claim from being removed. */
+  /**
+   * Pods of finished Jobs that still refer to a terminating volume claim, and so block its
+   * deletion.
+   */
   readonly podsBlockingClaimDeletion?: readonly Pod[];
   /**
    * The Pod that validates a changed configuration before a rolling restart. Fetched only while a
@@ -79,24 +86,31 @@ export type ClusterSnapshot = {
    */
   readonly preflightPod?: Pod | undefined;
   /** Set only while a Cluster with spec.initFrom has no members yet. */
-  readonly restore?: RestoreFacts | undefined;
-  /** The in-place Restore for which the members are stopped; undefined if it was deleted. */
+  readonly restore?: InitFromObjects | undefined;
+  /**
+   * The Restore object that has stopped the members in order to replace their data in place.
+   * Undefined if that Restore was deleted.
+   */
   readonly restoring?: Restore | undefined;
-  /** When the ConfigMaps that the Pods mount were changed. Empty unless a Pod fails to start. */
-  readonly configChanges: readonly ConfigChange[];
+  /**
+   * The creation and modification times of the ConfigMaps that the Pods mount. They are read only
+   * while a Pod fails to start; otherwise the list is empty.
+   */
+  readonly configChanges: readonly ConfigMapTimestamps[];
   /** The Pods with the Cluster's label, unordered. */
   readonly pods: readonly Pod[];
   /** The latest report of each agent, by Pod name. */
   readonly reports: ReadonlyMap<string, InstanceReport>;
   /**
-   * The Nodes of the members that need a restart, or that an outage recovery plan lists as
-   * "Absent". Keyed by Node name. Empty if the operator may not read Nodes.
+   * The Nodes of two kinds of members: those that need a restart, and those that an agent's outage
+   * recovery plan lists as "Absent" (not reachable). Keyed by Node name. Empty if the operator has
+   * no permission to read Nodes.
    */
   readonly nodes: ReadonlyMap<string, Node>;
 };
 
 /** The Cluster's existing StatefulSet; undefined if it is missing or has another owner. */
-export function ownStatefulSet({ cluster, live }: ClusterSnapshot): StatefulSet | undefined {
+export function ownedStatefulSet({ cluster, live }: ClusterSnapshot): StatefulSet | undefined {
   const found = live.get(idOf("StatefulSet", statefulSetName(cluster.metadata.name)));
   return found && isOwnedBy(found, cluster) ? found as StatefulSet : undefined;
 }

@@ -28,8 +28,13 @@ export function findStopEvidence(pod: Pod | undefined, node: Node | undefined): 
   return `the kubelet of ${name} reported that mysqld exited`;
 }
 
-/** The names of the members that any agent's outage recovery plan lists as "Absent". */
-export function absentFromRecoveryPlans(reports: readonly InstanceReport[]): Set<string> {
+/**
+ * Returns the names of the members that are listed as "Absent" (not reachable) in any agent's plan
+ * for recovering the group from an outage.
+ */
+export function membersMarkedAbsentInRecoveryPlans(
+  reports: readonly InstanceReport[],
+): Set<string> {
   return new Set(
     reports.flatMap((report) => report.plan?.members ?? [])
       .filter(({ fate }) => fate === "Absent").map(({ name }) => name),

@@ -13,6 +13,6 @@ export type ClusterVerdict =
   };
 
 /** The Event message for a name conflict, worded exactly as in oracle/mysql-operator. */
-export function alreadyExists(object: string): string {
+export function describeNameConflict(object: string): string {
   return `${object} already exists and is not managed by Cluster`;
 }

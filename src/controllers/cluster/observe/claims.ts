@@ -10,8 +10,8 @@ import {
 import { CLIENT_LABEL, CLUSTER_LABEL, formatSelector } from "../../../api/labels.ts";
 import { dataClaimName, MAX_MEMBERS, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
-import { FINALIZER } from "../operations/delete-volumes.ts";
-import { isFinishedJobUsingClaim } from "../operations/restore/release-claim.ts";
+import { DELETE_VOLUMES_FINALIZER } from "../operations/delete-volumes.ts";
+import { isFinishedJobPodUsingClaim } from "../operations/restore/release-claim.ts";
 import type { ReadContext } from "./references.ts";
 
 /** The claims that may be deleted with the Cluster, including those of removed members. */
@@ -20,7 +20,7 @@ export async function observeClaimsToDelete(
   { metadata: { name, namespace, finalizers } }: Cluster,
   { spec, signal }: ReadContext,
 ): Promise<PersistentVolumeClaim[]> {
-  if (!finalizers?.includes(FINALIZER)) return [];
+  if (!finalizers?.includes(DELETE_VOLUMES_FINALIZER)) return [];
   const templates = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
   const names = templates.flatMap((template) =>
     template === undefined ? [] : Array.from(
@@ -49,7 +49,7 @@ type BlockingPodQuery = {
   readonly members: readonly Pod[];
 };
 
-/** The finished Job Pods that block the deletion of the first member's claim. */
+/** Returns the Pods of finished Jobs that block the deletion of member 0's volume claim. */
 export async function observePodsBlockingClaimDeletion(
   client: KubeClient,
   { cluster: { metadata: { name, namespace }, status }, members, spec }: BlockingPodQuery,
@@ -64,5 +64,5 @@ export async function observePodsBlockingClaimDeletion(
   if (claim?.metadata.deletionTimestamp === undefined) return [];
   const labelSelector = formatSelector({ [CLIENT_LABEL]: name });
   const { items } = await client.of(pods).list({ namespace, labelSelector }, signal);
-  return items.filter((pod) => isFinishedJobUsingClaim(pod, claimName));
+  return items.filter((pod) => isFinishedJobPodUsingClaim(pod, claimName));
 }

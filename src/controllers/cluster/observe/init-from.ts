@@ -11,15 +11,15 @@ import type { KubeClient } from "../../../kube/client.ts";
 import { findBackup } from "../../backup/availability.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../../references.ts";
 import { podsOf } from "../../jobs/storage-job.ts";
-import { restoreJobNumber, sourceOf } from "../operations/restore/init-from-backup.ts";
-import type { RestoreFacts } from "../model/snapshot.ts";
+import { findBackupLocation, restoreJobNumber } from "../operations/restore/init-from-backup.ts";
+import type { InitFromObjects } from "../model/snapshot.ts";
 
-export async function observeRestore(
+export async function observeInitFromObjects(
   client: KubeClient,
   { metadata: { name, namespace } }: Cluster,
   spec: ClusterSpec,
   signal: AbortSignal,
-): Promise<RestoreFacts> {
+): Promise<InitFromObjects> {
   const { initFrom, members, volumeClaimTemplate } = spec;
   const of = (name: string) => ({ name, namespace });
   const labelSelector = formatSelector(selectorLabels(name));
@@ -35,7 +35,7 @@ export async function observeRestore(
   const { areBackupsDisabled, backup } = named ?? {};
   const live = items.filter((job) => restoreJobNumber(name, job) > 0)
     .toSorted((a, b) => restoreJobNumber(name, a) - restoreJobNumber(name, b)).at(-1);
-  const source = sourceOf(spec, backup);
+  const source = findBackupLocation(spec, backup);
   const references = source === undefined ? [] : [
     ...storageReferences(
       source,

@@ -38,11 +38,11 @@ import type { KubeObject } from "../../../kube/object.ts";
 import type { AdmissionOverrides } from "../../write/overruled.ts";
 import type { RecentWrites } from "../../write/recent-writes.ts";
 import type { SecretKeysCache } from "../../seen-secrets.ts";
-import { EXPORTER } from "../render/exporter.ts";
+import { EXPORTER_NAME } from "../render/exporter.ts";
 import { SETTINGS_KEY } from "../render/objects.ts";
 import { expandedClaimSizes } from "../operations/expand-volumes.ts";
 import { observeReferences, type ReadContext, type SecretReadContext } from "./references.ts";
-import { observeRestore } from "./init-from.ts";
+import { observeInitFromObjects } from "./init-from.ts";
 import {
   idOf,
   neededObjects,
@@ -51,24 +51,24 @@ import {
   obsoleteObjects,
 } from "../model/owned-objects.ts";
 import { podProblem } from "../../pod-problem.ts";
-import type { ClusterSnapshot, ConfigChange } from "../model/snapshot.ts";
+import type { ClusterSnapshot, ConfigMapTimestamps } from "../model/snapshot.ts";
 import { getClaims, observeClaimsToDelete, observePodsBlockingClaimDeletion } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
-import { absentFromRecoveryPlans } from "../model/stop-proof.ts";
+import { membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
 import { observeWarnings } from "./pod-warnings.ts";
 
 /** Read access to the watch caches. */
-export type ClusterStores = {
+export type ClusterWatchCaches = {
   readonly clusters: Store<Cluster>;
   readonly pods: Store<Pod>;
   readonly of: (type: ResourceType<KubeObject>) => Store<KubeObject>;
 };
 
-export type Observer = {
+export type ObserveContext = {
   readonly clock: Pick<Clock, "now">;
   readonly client: KubeClient;
-  readonly stores: ClusterStores;
+  readonly stores: ClusterWatchCaches;
   readonly recent: RecentWrites;
   readonly overruled: AdmissionOverrides;
   readonly secrets: SecretKeysCache;
@@ -77,7 +77,7 @@ export type Observer = {
 /** The name of the Pod cache index that finds Pods by their Cluster's `namespace/name`. */
 export const PODS_BY_CLUSTER_INDEX = "cluster";
 
-/** `namespace/name` of the Cluster whose label an object carries. */
+/** Returns the `namespace/name` of the Cluster that is named in the object's Cluster label. */
 export function clusterKeyFromLabel({ metadata }: KubeObject): string[] {
   const name = metadata.labels?.[CLUSTER_LABEL];
   return name === undefined ? [] : [`${metadata.namespace}/${name}`];
@@ -87,7 +87,7 @@ export function clusterKeyFromLabel({ metadata }: KubeObject): string[] {
  * Builds the snapshot. If `mayUseSecretCache` is true, recently seen Secrets are not read again.
  */
 export async function observeCluster(
-  observer: Observer,
+  observer: ObserveContext,
   { cluster, mayUseSecretCache }: {
     readonly cluster: Cluster;
     readonly mayUseSecretCache: boolean;
@@ -96,7 +96,13 @@ export async function observeCluster(
 ): Promise<ClusterSnapshot> {
   const parsed = parseClusterSpec(cluster.spec);
   const pods = observePods(observer, cluster);
-  const seen = { now: observer.clock.now(), cluster, parsed, pods, reports: reportsOf(pods) };
+  const seen = {
+    now: observer.clock.now(),
+    cluster,
+    parsed,
+    pods,
+    reports: agentReportsByPod(pods),
+  };
   const isDeleting = cluster.metadata.deletionTimestamp !== undefined;
   const { namespace, name } = cluster.metadata;
   const stored = storedStatefulSet(observer, cluster);
@@ -144,7 +150,7 @@ export async function observeCluster(
   const needsInitialRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
     cluster.status?.bootstrap === undefined;
   const backup = needsInitialRestore
-    ? await observeRestore(observer.client, cluster, parsed.spec, signal)
+    ? await observeInitFromObjects(observer.client, cluster, parsed.spec, signal)
     : undefined;
   const restoreName = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   const restoring = restoreName === undefined
@@ -183,9 +189,10 @@ export async function observeCluster(
 }
 
 /**
- * Removes the pending settings from each report that its agent computed from an outdated ConfigMap,
- * because the user may have reverted those settings since. A pending root password change is kept,
- * because it does not depend on the ConfigMap.
+ * An agent's report lists the settings that the running mysqld has not applied yet. This function
+ * drops those settings if the agent read an outdated version of the ConfigMap, because the user may
+ * have reverted them since. A pending root password change is kept, because it does not depend on
+ * the ConfigMap.
  */
 export function dropStalePendingChanges(
   reports: ReadonlyMap<string, InstanceReport>,
@@ -224,7 +231,7 @@ async function observeRestartInputs(
 }
 
 /** The latest report of each Pod's agent, by Pod name. */
-export function reportsOf(pods: readonly Pod[]): Map<string, InstanceReport> {
+export function agentReportsByPod(pods: readonly Pod[]): Map<string, InstanceReport> {
   return new Map(pods.flatMap(({ metadata: { name, annotations } }) => {
     const report = parseInstanceReport(annotations?.[INSTANCE_ANNOTATION]);
     return report === undefined ? [] : [[name, report] as const];
@@ -236,7 +243,7 @@ async function observeNodes(
   { pods, reports }: Pick<ClusterSnapshot, "pods" | "reports">,
   signal: AbortSignal,
 ): Promise<Map<string, Node>> {
-  const absent = absentFromRecoveryPlans([...reports.values()]);
+  const absent = membersMarkedAbsentInRecoveryPlans([...reports.values()]);
   const names = pods.filter(({ metadata }) => absent.has(metadata.name))
     .flatMap(({ spec }) => spec.nodeName ?? []);
   return await getNodes(client, names, signal);
@@ -262,7 +269,7 @@ async function observeConfigChanges(
   client: KubeClient,
   { cluster: { metadata: { name, namespace } }, pods }: Pick<ClusterSnapshot, "cluster" | "pods">,
   { spec, signal }: ReadContext,
-): Promise<ConfigChange[]> {
+): Promise<ConfigMapTimestamps[]> {
   if (!pods.some((pod) => podProblem(pod) !== undefined)) return [];
   const names = [configMapName(name), ...spec.config === undefined ? [] : [spec.config.name]];
   const found = await Promise.all(names.map(async (name) => {
@@ -281,7 +288,7 @@ async function observeConfigChanges(
 }
 
 function storedStatefulSet(
-  { stores }: Observer,
+  { stores }: ObserveContext,
   { metadata: { name, namespace } }: Cluster,
 ): StatefulSet | undefined {
   const found = stores.of(statefulSets).get(`${namespace}/${statefulSetName(name)}`);
@@ -289,7 +296,7 @@ function storedStatefulSet(
 }
 
 /** The Pods with the Cluster's label, except those of a deleted Cluster with the same name. */
-function observePods(observer: Observer, cluster: Cluster): Pod[] {
+function observePods(observer: ObserveContext, cluster: Cluster): Pod[] {
   const { recent, stores } = observer;
   const { name, namespace } = cluster.metadata;
   const statefulSet = storedStatefulSet(observer, cluster);
@@ -300,13 +307,14 @@ function observePods(observer: Observer, cluster: Cluster): Pod[] {
 }
 
 async function observeExistingObjects(
-  observer: Observer,
+  observer: ObserveContext,
   cluster: Cluster,
   { spec, getSecret, signal }: SecretReadContext,
 ): Promise<Map<string, KubeObject>> {
   const { client, stores, recent } = observer;
   const { name, namespace } = cluster.metadata;
-  // ServiceMonitors are not watched, because the watch would fail forever without their CRD.
+  // ServiceMonitors are not watched, because the watch would fail forever if the ServiceMonitor CRD
+  // is not installed.
   const getMonitor = (name: string) =>
     client.of(serviceMonitors).get({ name, namespace }, signal).catch((error: unknown) => {
       if (isUnknownKind(error) || isForbidden(error)) return undefined;
@@ -322,9 +330,10 @@ async function observeExistingObjects(
       : recent.latest(stored);
   };
   // Look for an obsolete ServiceMonitor only while the StatefulSet still has an exporter container.
-  // Obsolete objects are deleted before the StatefulSet is updated, so none can remain afterwards.
+  // The operator deletes the ServiceMonitor before it removes that container, so a StatefulSet
+  // without the container means that the ServiceMonitor is already gone.
   const hadMonitor = storedStatefulSet(observer, cluster)?.spec.template.spec.containers
-    .some((container) => container.name === EXPORTER);
+    .some((container) => container.name === EXPORTER_NAME);
   const found = await Promise.all(neededObjects(name, spec).map(read));
   const former = await Promise.all(
     obsoleteObjects(name, spec).map(async ({ type, name }) => {

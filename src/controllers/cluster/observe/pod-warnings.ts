@@ -41,7 +41,8 @@ export async function observeWarnings(
 export function latestWarnings(items: readonly Event[]): PodWarnings {
   const sorted = items.toSorted((a, b) => lastOccurrenceTime(a) < lastOccurrenceTime(b) ? -1 : 1);
   return new Map(sorted.flatMap(({ involvedObject: { kind = "", name = "" }, reason, message }) => {
-    // Skip probe failures, which are only symptoms, and warnings that the Pod's status repeats.
+    // Skip Events about failed probes, which do not name the cause. Also skip Events whose
+    // information is already in the Pod's status.
     if (kind === "Pod" && /^(BackOff|Unhealthy|FailedScheduling)$/.test(reason ?? "")) return [];
     return [[idOf(kind, name), `${reason}: ${message}`] as const];
   }));

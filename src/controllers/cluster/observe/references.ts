@@ -14,7 +14,7 @@ import { PASSWORD_KEY } from "../../../api/names.ts";
 import { decodeText } from "../../../base/text.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { missingReferences, type Reference, storageReferences } from "../../references.ts";
-import { describeUnsharedClaim } from "../model/archive-claim.ts";
+import { describeArchiveAccessModeProblem } from "../model/archive-claim.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
 export type ReadContext = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
@@ -34,7 +34,11 @@ export async function observeReferences(
   let unsharedClaimMessage: string | undefined;
   const seen = ({ field, type }: Reference, object: Partial<ConfigMap>) => {
     if (type === persistentVolumeClaims) {
-      unsharedClaimMessage = describeUnsharedClaim(object as PersistentVolumeClaim, spec, running);
+      unsharedClaimMessage = describeArchiveAccessModeProblem(
+        object as PersistentVolumeClaim,
+        spec,
+        running,
+      );
     }
     if (field === "spec.config") userText = textOf(object, "my.cnf");
   };

@@ -77,8 +77,9 @@ export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject)
     ? firstDifference(desired, live) ?? describeRemovedField(object, live)
     : "its owner reference is missing";
   const intent = fingerprintOf(object);
-  // Skip the apply if nothing differs. Also skip it if admission control altered an identical apply
-  // before, because repeating it would change nothing.
+  // Skip the server-side apply if the existing object already matches. Also skip it if the operator
+  // has sent the same object before and admission control altered it, because the result would be
+  // the same again.
   if (reason === undefined || snapshot.overruled?.get(objectId(desired)) === intent) return [];
   const resource = typeOf(object);
   if (live === undefined) return [{ type: "apply", resource, object, reason }];
@@ -89,9 +90,9 @@ export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject)
 }
 
 /**
- * Detects that a field was removed from the desired object since the last apply. The caller has
- * checked that the existing object has every desired field, so only a removal can explain a
- * different fingerprint (the hash of the applied object).
+ * Detects that a field was removed from the desired object since the last apply, by comparing the
+ * hashes of the desired and the last applied object. The caller has checked that the existing
+ * object has every desired field, so only a removed field can make the hashes differ.
  */
 function describeRemovedField(object: KubeObject, live: KubeObject): string | undefined {
   return fingerprintOf(object) === fingerprintOf(live)

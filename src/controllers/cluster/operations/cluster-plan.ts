@@ -12,7 +12,10 @@ import type { Rollout } from "./rolling-restart.ts";
 export type ClusterPlan = {
   readonly verdict: ClusterVerdict;
   readonly actions: readonly Action[];
-  /** The spec without the changes that are refused or postponed. Absent if the spec is invalid. */
+  /**
+   * The part of the spec that can be applied now, leaving out refused and postponed changes.
+   * Undefined if the spec is invalid.
+   */
   readonly effective?: EffectiveSpec;
   /** Pods that fail to start and were created before the last configuration change. */
   readonly outdated?: readonly OutdatedPod[];

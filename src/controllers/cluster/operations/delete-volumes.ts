@@ -9,13 +9,13 @@ import { clusters } from "../../../api/group.ts";
 import { persistentVolumeClaims, statefulSets } from "../../../api/kinds.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import type { Action } from "../../write/apply.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 /**
  * The finalizer of a Cluster with `deletionPolicy: Delete`. Users see its name when they check why
  * a deletion is pending.
  */
-export const FINALIZER = "mysql.oracle.com/delete-volumes";
+export const DELETE_VOLUMES_FINALIZER = "mysql.oracle.com/delete-volumes";
 /** The finalizer that `kubectl delete --cascade=orphan` adds. All objects are then kept. */
 const ORPHAN_FINALIZER = "orphan";
 
@@ -26,14 +26,14 @@ const ORPHAN_FINALIZER = "orphan";
 export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
   const { cluster, parsed, claims } = snapshot;
   const { finalizers = [], deletionTimestamp } = cluster.metadata;
-  const hasFinalizer = finalizers.includes(FINALIZER);
-  const others = finalizers.filter((one) => one !== FINALIZER);
+  const hasFinalizer = finalizers.includes(DELETE_VOLUMES_FINALIZER);
+  const others = finalizers.filter((one) => one !== DELETE_VOLUMES_FINALIZER);
   // With an invalid spec, the volumes are kept.
   const deletes = parsed.ok && parsed.spec.deletionPolicy === "Delete";
   if (deletionTimestamp === undefined) {
     const retentionPatches = retainClaimsOfStatefulSet(snapshot);
     if (deletes === hasFinalizer) return retentionPatches;
-    const next = deletes ? [...others, FINALIZER] : others;
+    const next = deletes ? [...others, DELETE_VOLUMES_FINALIZER] : others;
     return [
       ...retentionPatches,
       setFinalizers(cluster, next, `deletionPolicy is ${deletes ? "Delete" : "Retain"}`),
@@ -61,7 +61,7 @@ export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
  * set it to "Delete", which made the StatefulSet own the claims.
  */
 function retainClaimsOfStatefulSet(snapshot: ClusterSnapshot): Action[] {
-  const statefulSet = ownStatefulSet(snapshot);
+  const statefulSet = ownedStatefulSet(snapshot);
   const { whenDeleted } = statefulSet?.spec.persistentVolumeClaimRetentionPolicy ?? {};
   if (statefulSet === undefined || whenDeleted !== "Delete") return [];
   const body = { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain" } } };

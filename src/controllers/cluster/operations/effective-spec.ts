@@ -9,16 +9,20 @@ import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
 import { firstDifference } from "../../write/difference.ts";
-import { withLiveSizeAndLabels } from "./expand-volumes.ts";
+import { withExistingSizeAndLabels } from "./expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
 import { chooseRepository, renderedImageOf } from "../model/repository.ts";
 import { startsFirstMemberAlone } from "./restore/in-place.ts";
-import { planShutdown, type Stop } from "./stop.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
-import { upgradeObstacles, versionsOf, whyVersionChangeRefused } from "./upgrade-mysql.ts";
+import { planShutdown, type ShutdownStep } from "./stop.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import {
+  reportedServerVersions,
+  upgradeObstacles,
+  whyVersionChangeRefused,
+} from "./upgrade-mysql.ts";
 
 const ARCHIVE_WITHOUT_BACKUPS_WARNING =
   "Without Backups, spec.archive allows no point-in-time recovery " +
@@ -35,11 +39,17 @@ export type EffectiveSpec = {
   readonly statefulSet: StatefulSet;
   /** One message, with its remedy, for each refused change. */
   readonly refusals: readonly string[];
-  /** Describes the scale-down, while removed members are still in the group. */
+  /**
+   * A status message about the scale-down. Set while members that are to be removed are still in
+   * the group.
+   */
   readonly scaleDown?: string;
   /** Set while all members are stopping or stopped; describes the progress. */
-  readonly stopping?: Pick<Stop, "reason" | "message">;
-  /** True if the version change is refused while the members run different versions. */
+  readonly stopping?: Pick<ShutdownStep, "reason" | "message">;
+  /**
+   * True if a change of `spec.version` is refused during an unfinished upgrade, that is, while the
+   * members run different versions.
+   */
   readonly isMidUpgrade?: boolean;
   /** A warning, set if spec.archive is configured while Backups are disabled. */
   readonly backupsDisabled?: string;
@@ -51,7 +61,7 @@ export function computeEffectiveSpec(
   settings: EffectiveSpecSettings,
 ): EffectiveSpec {
   const { cluster } = snapshot;
-  const running = ownStatefulSet(snapshot);
+  const running = ownedStatefulSet(snapshot);
   const refusals: string[] = [];
   const replicas = running?.spec.replicas ?? 0;
   const shutdown = planShutdown(snapshot, spec, replicas);
@@ -107,7 +117,7 @@ function checkVersionChange(
   const image = renderedImageOf(running);
   const isSame = image === undefined || versionOf(image) === versionOf(wantedImage);
   if (isSame || cluster.status?.bootstrap === undefined) return undefined;
-  const runningVersions = versionsOf(reports.values());
+  const runningVersions = reportedServerVersions(reports.values());
   const from = runningVersions.length > 0 ? runningVersions : [versionOf(image)];
   const why = whyVersionChangeRefused(version, from, upgradeObstacles(reports.values()));
   if (why === undefined) return undefined;
@@ -127,9 +137,10 @@ function keepExistingClaimTemplates(
   if (running === undefined) return effective;
   const { volumeClaimTemplates: wanted = [], ...spec } = effective.statefulSet.spec;
   const { volumeClaimTemplates: live = [] } = running.spec;
-  const same = withLiveSizeAndLabels(wanted, live);
+  const same = withExistingSizeAndLabels(wanted, live);
   const change = firstDifference({ template: same }, { template: live });
-  // Compare the labels in the opposite direction too, to find a label that the user removed.
+  // The comparison above finds only added and changed fields. To find a label that the user
+  // removed, also check that the desired templates have every existing label.
   const difference = change ??
     firstDifference({ labels: labelsOf(live) }, { labels: labelsOf(wanted) });
   const refusal = difference &&

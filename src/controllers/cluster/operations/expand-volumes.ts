@@ -71,21 +71,22 @@ export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): P
       ? `${error.type}: ${error.message ?? "no message"}. Fix the cause; Kubernetes will retry`
       : activeConditions.some(({ type }) => type === "FileSystemResizePending")
       ? "the node has yet to expand its file system (FileSystemResizePending). If this persists, " +
-        "the driver needs the Pods restarted: " +
+        "restart the Pods, which some storage drivers require: " +
         `kubectl -n ${namespace} rollout restart statefulset ${name}`
       : "the storage driver has not expanded it yet. If this persists, see the claim's Events";
-    const message = `Volume claim ${claim.metadata.name} has ${has} of ${sizeOf(claim)}: ${cause}`;
+    const sizes = `${has} of the requested ${sizeOf(claim)}`;
+    const message = `Volume claim ${claim.metadata.name} has ${sizes}: ${cause}`;
     return [{ reason: "VolumeExpansionPending", message }];
   });
 }
 
 /**
  * Returns the desired claim templates, adjusted so that a volume expansion does not count as a
- * template change. Each takes the size of the existing (`live`) template, unless the desired size
- * is smaller. It also takes the existing labels that it lacks. Defaults added by the API server are
- * left out, so that every apply sends the same object.
+ * change to the StatefulSet's immutable templates. If a desired template has a larger size than the
+ * existing (`live`) template, it gets the existing size. The existing template's labels are copied
+ * too. Defaults added by the API server are not copied, so that every apply sends the same object.
  */
-export function withLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
+export function withExistingSizeAndLabels(wanted: Templates, live: Templates): Templates {
   return wanted.map((template) => {
     const liveTemplate = live.find(({ metadata }) => metadata?.name === template.metadata?.name);
     if (liveTemplate === undefined) return template;

@@ -16,7 +16,7 @@ import { idOf } from "../model/owned-objects.ts";
 import { basePodSpec, sharedMetadata } from "../../placement.ts";
 import { containerOf, podProblem } from "../../pod-problem.ts";
 import { type RestartBlocker, type Rollout, waiting } from "./rolling-restart.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 export type PreflightPlan = {
   readonly trial?: PreflightStatus;
@@ -26,8 +26,8 @@ export type PreflightPlan = {
 };
 
 /**
- * Plans the next step of the preflight check. The check does not advance while something else
- * blocks the rolling restart.
+ * Plans the next step of the preflight check, which validates the new image and configuration in a
+ * separate Pod. The check does not advance while the rolling restart is blocked for another reason.
  */
 export function planPreflight(
   snapshot: ClusterSnapshot,
@@ -35,7 +35,7 @@ export function planPreflight(
 ): PreflightPlan {
   const { cluster: { metadata, status }, preflightPod } = snapshot;
   const known = status?.trial;
-  const statefulSet = ownStatefulSet(snapshot);
+  const statefulSet = ownedStatefulSet(snapshot);
   if (rollout === undefined || statefulSet === undefined) {
     return { actions: evictPreflightPod(preflightPod) };
   }
@@ -73,7 +73,8 @@ export function planPreflight(
     return { trial: { of, state: "Passed" }, actions: evictPreflightPod(preflightPod), blocker };
   }
   if (exitCode !== undefined || preflightPod.status?.phase === "Failed") {
-    // A Pod that was killed or lost its node says nothing about the change, so run the check again.
+    // If the preflight Pod was killed or lost its node, its failure does not show that the change
+    // is invalid. Run the check again.
     if (!hasFailedByItself(preflightPod)) {
       return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
     }
@@ -104,8 +105,9 @@ function hasFailedByItself({ status }: Pod): boolean {
 }
 
 /**
- * Identifies the change that a preflight check validates, by hashing the Pod template and the
- * configuration. `kubectl rollout restart` changes the template, and so the hash too.
+ * Returns a hash of the Pod template and the configuration, which identifies the change that a
+ * preflight check validates. `kubectl rollout restart` changes the template, so it also changes
+ * this hash.
  */
 function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
   const name = configMapName(snapshot.cluster.metadata.name);

@@ -12,7 +12,7 @@ import { AGENT_IMAGE_ANNOTATION, SERVER_IMAGE_ANNOTATION } from "../../../api/la
 import type { Action } from "../../write/apply.ts";
 import { firstDifference } from "../../write/difference.ts";
 import { containerOf, podProblem, sidecarsOf } from "../../pod-problem.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 export type OutdatedPod = {
   readonly pod: Pod;
@@ -66,9 +66,10 @@ export function replaceStuckPod(outdated: readonly OutdatedPod[]): Action[] {
 function describeChangeSinceCreation(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   if (hasOldTemplate(pod, snapshot)) return "the StatefulSet's template was changed";
   const podCreatedAt = pod.metadata.creationTimestamp ?? "";
-  // Timestamps have a resolution of one second. If a ConfigMap was updated in the second in which
-  // the Pod was created, assume that the update came later. If the ConfigMap was only created in
-  // that second, the Pod has its current content, because a Pod waits for its ConfigMaps.
+  // Timestamps have a resolution of one second, so the Pod and a ConfigMap can have equal times. If
+  // the ConfigMap was updated in that second, assume that the Pod has the old content. If the
+  // ConfigMap was created in that second, the Pod has the current content, because a Pod cannot
+  // start before its ConfigMaps exist.
   const change = snapshot.configChanges.find(({ created, changed }) =>
     changed > podCreatedAt || changed === podCreatedAt && changed > created
   );
@@ -77,7 +78,7 @@ function describeChangeSinceCreation(pod: Pod, snapshot: ClusterSnapshot): strin
 
 /** True if the Pod was created from an older revision of the StatefulSet's template. */
 export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): boolean {
-  const statefulSet = ownStatefulSet(snapshot);
+  const statefulSet = ownedStatefulSet(snapshot);
   const { observedGeneration, updateRevision } = statefulSet?.status ?? {};
   const isKnown = updateRevision !== undefined &&
     observedGeneration === statefulSet?.metadata.generation;
@@ -91,7 +92,7 @@ export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): bo
  * annotations are compared. That is enough to detect the user's changes.
  */
 export function differsFromTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
-  const template = ownStatefulSet(snapshot)?.spec.template;
+  const template = ownedStatefulSet(snapshot)?.spec.template;
   if (template === undefined || !hasOldTemplate(pod, snapshot)) return false;
   const { metadata: { annotations: all = {}, labels } = {}, spec } = template;
   const { [AGENT_IMAGE_ANNOTATION]: _agent, ...annotations } = all;
@@ -136,8 +137,8 @@ function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSn
 }
 
 /**
- * True if the Pod has a problem and its mysql container has not started. A problem alone is not
- * enough, because another container may fail while mysqld runs.
+ * True if the Pod's status shows an error and its mysql container has not started. An error alone
+ * is not enough, because another container may fail while mysqld runs.
  */
 function doesNotStart(pod: Pod): boolean {
   return podProblem(pod) !== undefined && !containerOf(pod, "mysql")?.started;

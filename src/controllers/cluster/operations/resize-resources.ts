@@ -18,7 +18,7 @@ import {
 import { quantityValue } from "../../../api/quantity.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { Action } from "../../write/apply.ts";
-import { type Instance, restartOrder } from "../model/instances.ts";
+import { type Instance, restartSortKey } from "../model/instances.ts";
 import { objectId } from "../model/owned-objects.ts";
 import { sidecarsOf } from "../../pod-problem.ts";
 import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
@@ -37,14 +37,15 @@ type ContainerResources = {
  */
 const DEFERRED_RESIZE_TIMEOUT_MINUTES = 5;
 /**
- * A deferred resize falls back to a restart only with at least this many members. The recreated Pod
- * may be unschedulable, and a smaller group cannot tolerate a missing member.
+ * If the kubelet defers a resize, the operator restarts the Pod instead, but only in a group with
+ * at least this many members. The recreated Pod may be unschedulable, and a smaller group cannot
+ * tolerate a missing member.
  */
 const MIN_MEMBERS_FOR_RESTART = 3;
 
 /**
- * A Pod patch that removes the annotation that allows an in-place resize. The rolling restart then
- * applies the change instead.
+ * A patch that makes a Pod ineligible for an in-place resize, by removing the hash annotation that
+ * `canBeResized` checks. The rolling restart then applies the new resources instead.
  */
 const FALL_BACK_TO_RESTART_PATCH = {
   metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } },
@@ -77,7 +78,7 @@ export function resizeNextPod(
     // The kubelet has not finished an earlier resize, and the desired resources have changed since.
     const hasUnfinishedResize = resizeCondition(pod) !== undefined && needsResizeRequest(pod);
     return hasOutdatedHash(pod, template) || hasUnfinishedResize
-      ? [{ pod, order: restartOrder(instance) }]
+      ? [{ pod, order: restartSortKey(instance) }]
       : [];
   }).toSorted((a, b) => a.order - b.order);
   if (next === undefined) return [];
@@ -142,8 +143,9 @@ export function resizeCondition({ status }: Pod) {
 }
 
 /**
- * True once the kubelet has seen the current Pod spec; only then does a missing resize condition
- * mean success. Older kubelets report no observedGeneration, and are assumed to have seen it.
+ * True once the kubelet has seen the current Pod spec. Until then, a Pod without a resize condition
+ * may not have been resized yet. Older kubelets report no `observedGeneration`, and are assumed to
+ * have seen the current spec.
  */
 function hasKubeletSeenCurrentSpec({ metadata: { generation = 0 }, status = {} }: Pod): boolean {
   const { observedGeneration = generation } = status as { observedGeneration?: number };
@@ -177,10 +179,10 @@ function resizePatch(pod: Pod, template: Template): { spec: object } {
 }
 
 /**
- * Pairs the current and desired resources of each long-running container. A finished init container
- * is included if it requests more than desired, because a Pod reserves at least its largest init
- * container's request. Kubernetes before 1.36 refuses to resize init containers, so the Pod is then
- * restarted.
+ * Returns the current and the desired resources of each long-running container. A finished init
+ * container is included only if its requests must be lowered, because a Pod keeps reserving at
+ * least the request of its largest init container. Kubernetes before 1.36 refuses to resize init
+ * containers, so on those versions the Pod is restarted instead.
  */
 function compareResources(pod: Pod, { spec }: Template): ContainerResources[] {
   const all = ({ containers, initContainers = [] }: PodSpec) => [...containers, ...initContainers];
@@ -194,8 +196,8 @@ function compareResources(pod: Pod, { spec }: Template): ContainerResources[] {
 }
 
 /**
- * Sets each missing request to its limit. Kubernetes does this in Pods but not in templates, so
- * both sides need it before they are compared.
+ * Sets each missing resource request to the corresponding limit. Kubernetes adds this default to
+ * Pods but not to Pod templates, so it must be added before a Pod is compared with a template.
  */
 function withDefaults(resources: Resources): Resources {
   const { limits, requests } = resources;

@@ -17,11 +17,11 @@ import {
 import { quantityValue } from "../../../api/quantity.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import type { Action } from "../../write/apply.ts";
-import { type Instance, restartOrder } from "../model/instances.ts";
+import { type Instance, restartSortKey } from "../model/instances.ts";
 import { podProblem, sidecarsOf } from "../../pod-problem.ts";
 import { canBeResized } from "./resize-resources.ts";
 import { ignoredSettings, isAppliedByRestart, preventsRejoin } from "../model/server-settings.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 /** `kubectl rollout restart` sets this annotation on the Pod template. */
 const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
@@ -42,8 +42,8 @@ export type Rollout = {
   readonly members: readonly { readonly pod: Pod; readonly why: string }[];
   readonly blocker?: RestartBlocker;
   /**
-   * The primary's Pod name. Set only if the primary restarts next, so that its agent must first
-   * check that a switchover is possible.
+   * The name of the primary's Pod, if the primary is the next member to restart. Before that
+   * restart, the primary's agent must check that a switchover is possible.
    */
   readonly checking?: string;
 };
@@ -73,7 +73,7 @@ export function restartNextMember(rollout: Rollout | undefined): Action[] {
  */
 export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: StatefulSet): Action[] {
   const restartedAt =
-    annotationsOf(ownStatefulSet(snapshot)?.spec.template)[RESTARTED_AT_ANNOTATION];
+    annotationsOf(ownedStatefulSet(snapshot)?.spec.template)[RESTARTED_AT_ANNOTATION];
   const desired = annotationsOf(wanted.spec.template);
   const hashWithoutResources = {
     [HASH_WITHOUT_RESOURCES_ANNOTATION]: desired[HASH_WITHOUT_RESOURCES_ANNOTATION],
@@ -86,8 +86,9 @@ export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: Statefu
   return snapshot.pods.flatMap((object) => {
     const own = annotationsOf(object);
     const hasHash = own[POD_SPEC_HASH_ANNOTATION] !== undefined;
-    // A Pod may have the full hash but lack the hash that excludes `spec.resources`. That second
-    // hash can be added only if the Pod is up to date, because an older spec is no longer known.
+    // Pods carry two hashes of the Cluster's spec, one with and one without `spec.resources`. A Pod
+    // from an older operator may lack the hash without resources. Add that hash only if the Pod
+    // matches the current spec, because the spec of an outdated Pod is no longer known.
     const isOutdated = own[POD_SPEC_HASH_ANNOTATION] !== desired[POD_SPEC_HASH_ANNOTATION];
     if (hasHash && (isOutdated || own[HASH_WITHOUT_RESOURCES_ANNOTATION] !== undefined)) return [];
     const body = { metadata: { annotations: hasHash ? hashWithoutResources : all } };
@@ -96,12 +97,12 @@ export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: Statefu
   });
 }
 
-export function findRollout(
+export function planRollingRestart(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
   isMidUpgrade = false,
 ): Rollout | undefined {
-  const statefulSet = ownStatefulSet(snapshot);
+  const statefulSet = ownedStatefulSet(snapshot);
   if (statefulSet === undefined) return undefined;
   const outdated = instances.flatMap((instance) => {
     const why = reasonToRestart(instance.pod, instance.report, statefulSet);
@@ -160,9 +161,7 @@ function describeRestartRisk(
     : undefined;
 }
 
-/**
- * The reason why the Pod needs a restart; undefined if the user has changed nothing that needs one.
- */
+/** Returns the reason why the Pod needs a restart, or undefined if it needs no restart. */
 export function reasonToRestart(
   pod: Pod | undefined,
   report: InstanceReport | undefined,
@@ -186,7 +185,7 @@ export function reasonToRestart(
 
 /** The sort key for the restart order, lowest first. Members that are not ONLINE come first. */
 function restartPriority(instance: Instance): number {
-  return instance.state === "Online" ? restartOrder(instance) : -100;
+  return instance.state === "Online" ? restartSortKey(instance) : -100;
 }
 
 /** Returns a message if the user must correct something before any member can restart. */
@@ -237,9 +236,10 @@ function findReasonToWait(
 }
 
 /**
- * True if the member `other` precedes `first` in the restart order, but has not seen the changed
- * ConfigMap yet. A ConfigMap update reaches the Pods in any order, and an agent cannot report that
- * its member needs a restart until the update has arrived.
+ * True if the member `other` precedes the member `first` in the restart order, but has not received
+ * the changed ConfigMap yet. `other` may then have to restart before `first`. A ConfigMap update
+ * reaches the Pods in any order, and an agent can report that a restart is needed only after the
+ * update has arrived.
  */
 function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
   const seen = other.report?.pendingBy;
@@ -254,7 +254,7 @@ function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
  */
 function checkNodeCapacity(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   const node = snapshot.nodes.get(pod.spec.nodeName ?? "");
-  const spec = ownStatefulSet(snapshot)?.spec.template.spec ?? { containers: [] };
+  const spec = ownedStatefulSet(snapshot)?.spec.template.spec ?? { containers: [] };
   const running = [...spec.containers, ...sidecarsOf(spec)];
   for (const [what, has] of Object.entries(node?.status?.allocatable ?? {})) {
     const wanted = running.reduce(

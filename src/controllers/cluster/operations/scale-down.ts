@@ -10,8 +10,8 @@ import type { ClusterSnapshot } from "../model/snapshot.ts";
 export type ScaleDown = {
   readonly members: number;
   /**
-   * A status message that names the members still to be removed and what their removal waits for.
-   * Undefined if no member remains to be removed.
+   * A status message that names the members still to be removed, and the condition for removing
+   * them. Undefined once all of them have been removed.
    */
   readonly message?: string;
 };
@@ -22,8 +22,9 @@ export function planScaleDown(
   running: number,
 ): ScaleDown {
   const { name } = cluster.metadata;
-  // Only a primary reports the members in the InnoDB Cluster metadata (`registered`). Use the
-  // newest such report, because a dead former primary's report may still be present.
+  // The `registered` field of a report lists the members in the InnoDB Cluster metadata, and only a
+  // primary's agent sets it. Use the newest report with that field, because the report of a dead
+  // former primary may still be present.
   const [primaryReport] = [...reports.values()].filter((report) =>
     report.quorum && report.registered
   )

@@ -7,17 +7,20 @@
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import type { Reason } from "../../../api/conditions.ts";
 import { podName } from "../../../api/names.ts";
-import { activeRestore } from "./restore/in-place.ts";
+import { activeRestoreName } from "./restore/in-place.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
-export type Stop = {
+export type ShutdownStep = {
   /** The number of Pods that keep running at this step. */
   readonly replicas: number;
   readonly reason: Extract<Reason, "Stopped" | "Restoring">;
   readonly message: string;
 };
-/** Either the next step of stopping the members, or a refusal if stopping would lose the data. */
-export type Shutdown = { readonly refusal: string } | Stop;
+/**
+ * Either the next step of stopping the members, or a message that refuses to stop them because
+ * their data would be lost.
+ */
+export type Shutdown = { readonly refusal: string } | ShutdownStep;
 
 /** Plans the next step of stopping; undefined if the Cluster should be running. */
 export function planShutdown(
@@ -26,14 +29,15 @@ export function planShutdown(
   running: number,
 ): Shutdown | undefined {
   const { cluster: { metadata, status }, pods, reports } = snapshot;
-  const restore = activeRestore(snapshot);
+  const restore = activeRestoreName(snapshot);
   if (!spec.stopped && restore === undefined) return undefined;
   if (spec.volumeClaimTemplate === undefined && status?.bootstrap !== undefined) {
     const why = "without spec.volumeClaimTemplate the data would be lost with the Pods";
-    return { refusal: `spec.stopped: the members keep running, because ${why}; unset it` };
+    const remedy = "Remove spec.stopped";
+    return { refusal: `spec.stopped: the members keep running, because ${why}. ${remedy}` };
   }
   const keptObjects = "volumes, Services and Secrets are kept";
-  const stop = (replicas: number, what: string): Stop => {
+  const stop = (replicas: number, what: string): ShutdownStep => {
     if (restore === undefined) {
       return { replicas, reason: "Stopped", message: `spec.stopped is set: ${what}` };
     }
@@ -45,11 +49,12 @@ export function planShutdown(
   const isAlone = pods.every(({ metadata: { name } }) => name === lastToStop);
   const hasGroup = status?.bootstrap?.at !== undefined;
   if (!hasGroup || isAlone) return stop(0, `stopping ${lastToStop}; ${keptObjects}`);
-  // Wait for member 0 to be ONLINE, but only while the StatefulSet still has several replicas. Once
-  // the other members have begun to stop, that cannot be undone.
+  // Member 0 stops last, so wait until it is ONLINE before stopping the other members. Do not wait
+  // if the StatefulSet is already scaled down to one replica, because the other members are then
+  // already stopping.
   if (running > 1 && reports.get(lastToStop)?.state !== "Online") {
-    // For a Restore, stop all members at once, because a restore must work even without a healthy
-    // member. Each member keeps its data.
+    // A Restore does not wait for member 0 to be ONLINE, because restoring must work even if no
+    // member is healthy. Stop all members at once. Each member keeps its data.
     if (restore !== undefined) return stop(0, `stopping all members; ${keptObjects}`);
     return stop(running, `waiting for ${lastToStop} to be ONLINE, because it must stop last`);
   }

@@ -39,10 +39,13 @@ export function clearSwitchoverRequest(
   const wasForced = ended.includes(SET_PRIMARY_ANNOTATION) &&
     annotations[FORCE_SWITCHOVER_ANNOTATION] !== undefined;
   if (wasForced) ended.push(FORCE_SWITCHOVER_ANNOTATION);
-  return [withoutAnnotations(cluster, ended, reason)];
+  return [annotationRemovalPatch(cluster, ended, reason)];
 }
 
-/** Sets or removes the annotation that asks the primary's agent to check for a safe switchover. */
+/**
+ * Sets or removes the annotation that asks the primary's agent to check whether a switchover is
+ * possible.
+ */
 export function requestSwitchoverCheck(
   { cluster }: SwitchoverInput,
   rollout: Rollout | undefined,
@@ -51,7 +54,11 @@ export function requestSwitchoverCheck(
   if (primary === cluster.metadata.annotations?.[RESTART_NEXT_ANNOTATION]) return [];
   if (primary === undefined) {
     return [
-      withoutAnnotations(cluster, [RESTART_NEXT_ANNOTATION], "the primary is not next to restart"),
+      annotationRemovalPatch(
+        cluster,
+        [RESTART_NEXT_ANNOTATION],
+        "the primary is not next to restart",
+      ),
     ];
   }
   const body = { metadata: { annotations: { [RESTART_NEXT_ANNOTATION]: primary } } };
@@ -60,7 +67,7 @@ export function requestSwitchoverCheck(
 }
 
 /** A patch that removes the named annotations from the Cluster. */
-export function withoutAnnotations(
+export function annotationRemovalPatch(
   cluster: SwitchoverInput["cluster"],
   names: readonly string[],
   reason: string,

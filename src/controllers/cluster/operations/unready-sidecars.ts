@@ -19,8 +19,8 @@ const hasUnreadySidecar = (pod: Pod): boolean =>
   pod.metadata.deletionTimestamp === undefined && unreadySidecars(pod).length > 0;
 
 /**
- * Pauses the rolling restart if an updated member has an unready sidecar, which the change may have
- * caused.
+ * Pauses the rolling restart if a member that was already restarted has an unready sidecar. The
+ * change that is being rolled out may have broken that sidecar.
  */
 export function blockOnUnreadySidecars(
   rollout: Rollout | undefined,
@@ -35,9 +35,10 @@ export function blockOnUnreadySidecars(
 }
 
 /**
- * Removes the readiness override (`publishNotReadyAddresses`) from the primary Service when it is
- * no longer justified. The override keeps a primary reachable while a sidecar makes its Pod
- * unready. The agents remove it too, but a single member has no peer to notice that its agent died.
+ * Turns off `publishNotReadyAddresses` (the readiness override) on the primary Service when it is
+ * no longer needed. That setting keeps a healthy primary reachable while a sidecar makes its Pod
+ * unready. Normally an agent turns it off. The operator does so too, because in a one-member
+ * Cluster no other agent remains if the primary's agent dies.
  */
 export function endReadinessOverride(
   { cluster, live, now, pods }: ClusterSnapshot,

@@ -15,9 +15,9 @@ import {
   UPGRADED_FROM_ANNOTATION,
 } from "../../../api/labels.ts";
 import type { Action } from "../../write/apply.ts";
-import { type Instance, restartOrder } from "../model/instances.ts";
+import { type Instance, restartSortKey } from "../model/instances.ts";
 import { containerOf, sidecarsOf } from "../../pod-problem.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 const AGENT_CONTAINER_NAME = "agent";
 
@@ -38,7 +38,7 @@ export function upgradeAgents(
   instances: readonly Instance[],
 ): Action[] {
   const { parsed } = snapshot;
-  const template = ownStatefulSet(snapshot)?.spec.template;
+  const template = ownedStatefulSet(snapshot)?.spec.template;
   const image = template && agentOf(template.spec)?.image;
   if (image === undefined || instances.length < 2) return [];
   const named = template?.metadata?.annotations?.[AGENT_IMAGE_ANNOTATION] ?? image;
@@ -60,16 +60,16 @@ export function upgradeAgents(
   const isMulti = parsed.ok && parsed.spec.multiPrimary;
   if (!isMulti && primaries.length !== 1) return [];
   const [next] = old.filter((one) => isMulti || !primaries.includes(one))
-    .toSorted((a, b) => restartOrder(a) - restartOrder(b));
+    .toSorted((a, b) => restartSortKey(a) - restartSortKey(b));
   if (next !== undefined) return [upgradeAgent(next.pod, target)];
   const candidate = members.find((one) => !primaries.includes(one));
   return candidate === undefined ? [] : requestSwitchover(candidate.name, snapshot);
 }
 
 /**
- * True if the Pod's agent does not run the target image. The Pod's agent image annotation is
- * compared if it is reliable, and otherwise the container's image. The annotation is unreliable if
- * an older operator created the Pod or last upgraded its agent.
+ * True if the Pod's agent does not run the target image. Normally the Pod's agent image annotation
+ * is compared with the target. If an older operator created the Pod or last upgraded its agent,
+ * that annotation is unreliable, and the container's image is compared instead.
  */
 function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
   const agent = agentOf(pod.spec);
@@ -80,7 +80,7 @@ function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
   return isKnown ? annotations[AGENT_IMAGE_ANNOTATION] !== named : agent.image !== image;
 }
 
-/** Records the agent image in the Pod's annotations. This alone restarts nothing. */
+/** Records the agent image in the Pod's annotations. Changing annotations restarts no container. */
 function recordAgentImage(pod: Pod, { named }: TargetImage): Action {
   const annotations = {
     [AGENT_IMAGE_ANNOTATION]: named,
@@ -124,7 +124,8 @@ function isAgentRestarting(pod: Pod): boolean {
   const agent = containerOf(pod, AGENT_CONTAINER_NAME);
   if (agent?.ready !== true) return true;
   const { annotations = {} } = pod.metadata;
-  // If admission control rewrote the new image to the old one, the kubelet restarts nothing.
+  // If admission control rewrote the new image name back to the old name, the kubelet does not
+  // restart the agent container.
   const isUnchanged = annotations[UPGRADED_FROM_ANNOTATION] === agentContainerIdAndImage(pod);
   return agent.containerID === annotations[UPGRADED_AGENT_ANNOTATION] && !isUnchanged;
 }

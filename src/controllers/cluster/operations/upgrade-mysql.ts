@@ -22,7 +22,7 @@ const SERIES: readonly string[] = SUPPORTED_SERIES;
 const NATIVE_PASSWORD_OBSTACLE_PREFIX = "accounts that log in with mysql_native_password";
 
 /** The distinct server versions in the reports, oldest first. */
-export function versionsOf(reports: Iterable<InstanceReport>): string[] {
+export function reportedServerVersions(reports: Iterable<InstanceReport>): string[] {
   const versions = new Set([...reports].flatMap(({ serverVersion }) => serverVersion ?? []));
   return [...versions].toSorted(compareVersionStrings);
 }
@@ -50,7 +50,10 @@ export function whyVersionChangeRefused(
   return undefined;
 }
 
-/** Describes the versions that `running` can change to, for the condition Upgradeable. */
+/**
+ * Describes the versions that a group on the MySQL version `running` can change to. The text is
+ * used in the message of the Upgradeable condition.
+ */
 export function describeAllowedVersions(running: string): string {
   const current = parseVersion(running);
   const series = current === undefined ? "" : seriesOf(current);

@@ -9,7 +9,7 @@
 import type { Container, EnvVar, Probe } from "../../../api/kinds.ts";
 import { AGENT_PORT, MYSQL_PORT, POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import { type RenderContext, RESTRICTED_SECURITY_CONTEXT } from "./context.ts";
-import { agentMounts, settingsMounts, sharedMounts, tlsMounts } from "./volumes.ts";
+import { agentMounts, operatorImageMounts, sharedMounts, tlsMounts } from "./volumes.ts";
 
 export const CLUSTER_DOMAIN_ENV_NAME = "CLUSTER_DOMAIN";
 
@@ -29,8 +29,8 @@ function probe(path: string, timing: Omit<Probe, "httpGet">): Probe {
 }
 
 /**
- * The readiness probe. Its period is short, so that Service endpoints update quickly. It takes two
- * failures, so that one slow response does not make a Pod unready.
+ * The readiness probe. Its period is short, so that Service endpoints update quickly. The Pod
+ * becomes unready only after two failures in a row, so one slow response is tolerated.
  */
 const READINESS_PROBE = probe("/ready", { periodSeconds: 2, failureThreshold: 2 });
 
@@ -49,8 +49,9 @@ function agentEnvironment({ cluster, settings }: RenderContext): EnvVar[] {
 }
 
 /**
- * The environment variables that tell the `config` init container about the last Restore. They are
- * set in the Pod template, because a mounted ConfigMap could be out of date at startup.
+ * The environment variables that pass the details of the last in-place Restore to the `config` init
+ * container. They are set in the Pod template rather than in a ConfigMap, because a mounted
+ * ConfigMap could be out of date when the Pod starts.
  */
 function restoreEnvironment({ cluster }: RenderContext): EnvVar[] {
   const { restore } = cluster.status?.bootstrap ?? {};
@@ -107,7 +108,11 @@ function amountsAsStrings(
 }
 
 export function renderInitContainers(context: RenderContext): Container[] {
-  const settings = [...sharedMounts(context), ...settingsMounts(context), ...tlsMounts(context)];
+  const settings = [
+    ...sharedMounts(context),
+    ...operatorImageMounts(context),
+    ...tlsMounts(context),
+  ];
   return [{
     name: "config",
     ...agentImageContainerFields(context),
@@ -142,10 +147,11 @@ export function renderServerContainer(context: RenderContext): Container {
     // Allow one hour for startup, because crash recovery of a large database can be slow.
     startupProbe: probe("/startup", { periodSeconds: 1, failureThreshold: 3600 }),
     readinessProbe: READINESS_PROBE,
-    // There is no liveness probe, because a server that is cloning or recovering looks dead and
-    // must not be killed. The container's script restarts a mysqld that exits.
-    // The agent acts on the preStop request to /drain only after it has verified that the Pod is
-    // terminating (agent/act/drain-gate.ts).
+    // There is no liveness probe, because a server that is cloning or recovering would fail the
+    // probe and must not be killed. The container's script restarts mysqld if it exits.
+    //
+    // The preStop hook calls the agent's /drain endpoint. The agent acts on that request only after
+    // it has verified that the Pod is terminating (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
     volumeMounts: [...sharedMounts(context), ...tlsMounts(context)],
   };

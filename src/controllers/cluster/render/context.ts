@@ -44,7 +44,7 @@ export const RESTRICTED_SECURITY_CONTEXT = {
 type TypeAndName = { readonly type: ResourceType<KubeObject>; readonly name: string };
 
 /** The apiVersion, kind and metadata of an owned object, with labels and the owner reference. */
-export function objectHeader(
+export function renderObjectMetadata(
   { cluster, settings }: Pick<RenderContext, "cluster" | "settings">,
   { type, name }: TypeAndName,
   annotations: Readonly<Record<string, string>> = {},

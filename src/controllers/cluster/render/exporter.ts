@@ -19,13 +19,20 @@ import {
 } from "../../../api/names.ts";
 import { EXPORTER_PORT, MYSQL_PORT, POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import type { Secret as SecretValue } from "../../../base/secret.ts";
-import { objectHeader, type RenderContext, RESTRICTED_SECURITY_CONTEXT } from "./context.ts";
+import {
+  type RenderContext,
+  renderObjectMetadata,
+  RESTRICTED_SECURITY_CONTEXT,
+} from "./context.ts";
 
 /** The name of the exporter's container and of its port. */
-export const EXPORTER = "exporter";
+export const EXPORTER_NAME = "exporter";
 const LOGIN_VOLUME_NAME = "exporter-login";
 const EXPORTER_RESOURCES = { requests: { cpu: "10m", memory: "32Mi" } };
-/** Appended to the password, because validate_password may require each character class. */
+/**
+ * This suffix is appended to the exporter's password, because MySQL's validate_password may require
+ * a lowercase letter, an uppercase letter, a digit and a special character.
+ */
 const CHARACTER_CLASS_SUFFIX = "aA1-";
 
 /**
@@ -44,12 +51,13 @@ export function renderExporterSecret(
     `password=${password}`,
     "host=127.0.0.1",
     `port=${MYSQL_PORT}`,
-    // With require_secure_transport the server refuses a plain connection, also from 127.0.0.1.
+    // Use TLS, because with `require_secure_transport` the server refuses unencrypted connections
+    // even from 127.0.0.1.
     "tls=preferred",
     "",
   ].join("\n");
   return {
-    ...objectHeader(context, { type: secrets, name }),
+    ...renderObjectMetadata(context, { type: secrets, name }),
     type: "Opaque",
     stringData: { [PASSWORD_KEY]: password, [OPTION_FILE_KEY]: file },
   };
@@ -76,13 +84,13 @@ export function renderExporter(context: RenderContext): Container[] {
   const { settings, spec: { metrics } } = context;
   if (metrics === undefined) return [];
   return [{
-    name: EXPORTER,
+    name: EXPORTER_NAME,
     image: metrics.exporterImage,
     imagePullPolicy: settings.imagePullPolicy,
     // Depending on its version, the exporter reads .my.cnf from HOME or its working directory.
     env: [{ name: "HOME", value: POD_PATHS.exporter }],
     workingDir: POD_PATHS.exporter,
-    ports: [{ name: EXPORTER, containerPort: EXPORTER_PORT, protocol: "TCP" }],
+    ports: [{ name: EXPORTER_NAME, containerPort: EXPORTER_PORT, protocol: "TCP" }],
     resources: EXPORTER_RESOURCES,
     securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
@@ -95,12 +103,12 @@ export function renderServiceMonitor(context: RenderContext): ServiceMonitor[] {
   if (!metrics?.serviceMonitor) return [];
   const name = serviceMonitorName(metadata.name);
   return [{
-    ...objectHeader(context, { type: serviceMonitors, name }),
+    ...renderObjectMetadata(context, { type: serviceMonitors, name }),
     spec: {
       // This selector matches all of the Cluster's Services, but only the headless Service has the
       // exporter port.
       selector: { matchLabels: selectorLabels(metadata.name) },
-      endpoints: [{ port: EXPORTER }],
+      endpoints: [{ port: EXPORTER_NAME }],
     },
   }];
 }

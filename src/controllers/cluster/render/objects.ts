@@ -42,8 +42,8 @@ import { EXPORTER_PORT, MYSQL_PORT } from "../../../api/agent/pod-paths.ts";
 import type { Secret as SecretValue } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { leases } from "../../../kube/resource.ts";
-import { objectHeader, type RenderContext } from "./context.ts";
-import { EXPORTER } from "./exporter.ts";
+import { type RenderContext, renderObjectMetadata } from "./context.ts";
+import { EXPORTER_NAME } from "./exporter.ts";
 
 const MYSQL_SERVICE_PORTS = [{
   name: "mysql",
@@ -68,7 +68,7 @@ export function renderObjects(context: RenderContext): KubeObject[] {
     ...renderNetworkPolicy(context),
     // The agents use this Lease as a lock for creating the group, adding a member and rebooting the
     // group. The operator creates it empty, so that agents need no permission to create Leases.
-    objectHeader(context, { type: leases, name: leaseName(context.cluster.metadata.name) }),
+    renderObjectMetadata(context, { type: leases, name: leaseName(context.cluster.metadata.name) }),
   ];
 }
 
@@ -82,7 +82,7 @@ export function renderPasswordSecret(
   password: SecretValue,
 ): Secret {
   return {
-    ...objectHeader(context, { type: secrets, name }),
+    ...renderObjectMetadata(context, { type: secrets, name }),
     type: "Opaque",
     stringData: { [PASSWORD_KEY]: password.reveal() },
   };
@@ -92,7 +92,7 @@ function renderServiceAccount(context: RenderContext): ServiceAccount {
   const name = agentServiceAccountName(context.cluster.metadata.name);
   // The ServiceAccount token is mounted explicitly, into the agent container only (volumes.ts).
   return {
-    ...objectHeader(context, { type: serviceAccounts, name }),
+    ...renderObjectMetadata(context, { type: serviceAccounts, name }),
     automountServiceAccountToken: false,
   };
 }
@@ -118,7 +118,7 @@ function renderRole(context: RenderContext): Role {
     const claims = podNames.map((pod) => dataClaimName(template.metadata.name, pod));
     rules.push(ruleForNames(["", "persistentvolumeclaims", claims], ["get"]));
   }
-  return { ...objectHeader(context, { type: roles, name: agentRoleName(name) }), rules };
+  return { ...renderObjectMetadata(context, { type: roles, name: agentRoleName(name) }), rules };
 }
 
 function ruleForNames(
@@ -132,7 +132,7 @@ function renderRoleBinding(context: RenderContext): RoleBinding {
   const { name, namespace } = context.cluster.metadata;
   const subject = { kind: "ServiceAccount", name: agentServiceAccountName(name) };
   return {
-    ...objectHeader(context, { type: roleBindings, name: agentRoleBindingName(name) }),
+    ...renderObjectMetadata(context, { type: roleBindings, name: agentRoleBindingName(name) }),
     roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "Role", name: agentRoleName(name) },
     subjects: [namespace === undefined ? subject : { ...subject, namespace }],
   };
@@ -156,12 +156,12 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     primaryService: spec.multiPrimary ? null : primaryServiceName(name),
     leaseName: leaseName(name),
     tls: spec.sslSecret !== undefined,
-    // Omit the "archive" key when unset, so that the file equals the one that older operators
-    // wrote.
+    // Omit the "archive" key if `spec.archive` is not set, so that upgrading the operator does not
+    // change the settings file.
     ...(spec.archive !== undefined && { archive: spec.archive }),
   };
   return {
-    ...objectHeader(context, { type: configMaps, name: configMapName(name) }),
+    ...renderObjectMetadata(context, { type: configMaps, name: configMapName(name) }),
     data: { [SETTINGS_KEY]: `${JSON.stringify(settings, null, 2)}\n` },
   };
 }
@@ -171,14 +171,14 @@ function withSortedKeys(map: object): Record<string, unknown> {
 }
 
 const EXPORTER_PORTS = [
-  { name: EXPORTER, port: EXPORTER_PORT, targetPort: EXPORTER, protocol: "TCP" },
+  { name: EXPORTER_NAME, port: EXPORTER_PORT, targetPort: EXPORTER_NAME, protocol: "TCP" },
 ];
 
 /** The headless Service, which has the Cluster's name and gives each member a DNS name. */
 function renderHeadlessService(context: RenderContext): Service {
   const name = context.cluster.metadata.name;
   return {
-    ...objectHeader(context, { type: services, name: headlessServiceName(name) }),
+    ...renderObjectMetadata(context, { type: services, name: headlessServiceName(name) }),
     spec: {
       clusterIP: "None",
       // Members must resolve each other before they are Ready, because a Pod becomes Ready only
@@ -193,10 +193,11 @@ function renderHeadlessService(context: RenderContext): Service {
 }
 
 /**
- * The Service `<cluster>-primary`, for writes. In single-primary mode the operator applies it
- * without a selector, so server-side apply leaves that field to the agents. The primary's agent
- * sets the selector to its own Pod's name in one write. That takes effect ten times faster than
- * moving a role label between Pods. In multi-primary mode the Service selects by role label.
+ * Renders the Service `<cluster>-primary`, which clients use for writes. In single-primary mode the
+ * operator applies the Service without a selector, so that the agents can own that field. The
+ * primary's agent sets the selector to its own Pod's name. Changing the selector redirects clients
+ * ten times faster than moving a role label between Pods. In multi-primary mode the Service selects
+ * by role label.
  */
 function renderPrimaryService(context: RenderContext): Service {
   const { cluster, spec } = context;
@@ -235,7 +236,7 @@ function clientService(context: RenderContext, wanted: ClientService): Service {
   // The API server refuses `externalTrafficPolicy` on a ClusterIP Service.
   const traffic = type !== "ClusterIP" && externalTrafficPolicy ? { externalTrafficPolicy } : {};
   return {
-    ...objectHeader(context, { type: services, name: wanted.name }, annotations),
+    ...renderObjectMetadata(context, { type: services, name: wanted.name }, annotations),
     spec: { type, ...sources, ...traffic, ...wanted.selector, ports: MYSQL_SERVICE_PORTS },
   };
 }
@@ -250,7 +251,7 @@ function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
   const { cluster: { metadata, status }, spec } = context;
   const mayEvictUnready = spec.volumeClaimTemplate !== undefined || status?.bootstrap === undefined;
   return {
-    ...objectHeader(context, {
+    ...renderObjectMetadata(context, {
       type: podDisruptionBudgets,
       name: disruptionBudgetName(metadata.name),
     }),
@@ -263,8 +264,9 @@ function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
 }
 
 /**
- * Enforces spec.ipAllowlist with a NetworkPolicy. It also admits the members themselves and the
- * backup Jobs. Kubernetes always admits the kubelet of a member's node.
+ * Renders the NetworkPolicy that enforces `spec.ipAllowlist`. The policy also allows traffic from
+ * the members and from backup Jobs. The kubelet's probes need no rule, because Kubernetes always
+ * allows traffic from a Pod's own node.
  */
 function renderNetworkPolicy(context: RenderContext): NetworkPolicy[] {
   const { cluster: { metadata: { name } }, spec: { ipAllowlist } } = context;
@@ -276,7 +278,7 @@ function renderNetworkPolicy(context: RenderContext): NetworkPolicy[] {
     ...ipAllowlist.map((address) => ({ ipBlock: { cidr: toCidrBlock(address) } })),
   ];
   return [{
-    ...objectHeader(context, { type: networkPolicies, name: networkPolicyName(name) }),
+    ...renderObjectMetadata(context, { type: networkPolicies, name: networkPolicyName(name) }),
     spec: { podSelector: members, policyTypes: ["Ingress"], ingress: [{ from }] },
   }];
 }

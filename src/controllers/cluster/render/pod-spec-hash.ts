@@ -8,7 +8,8 @@ import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 
 /**
- * The spec fields that Pods are created from. The agents report changes inside my.cnf separately.
+ * The Cluster spec fields that determine a member's Pod. Changes to the content of my.cnf are not
+ * hashed; the agents detect and report those.
  */
 export const POD_SPEC_FIELDS = [
   "affinity",
@@ -35,7 +36,8 @@ export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec
   const fields = POD_SPEC_FIELDS.filter((field) => field !== excludedField);
   const hashed = Object.fromEntries(fields.map((field) => [field, spec[field]]));
   hashed["metrics"] = spec.metrics?.exporterImage;
-  // An empty object, left behind when settings are removed, must hash like an absent field.
+  // Removing a field's last setting leaves an empty object. That object must give the same hash as
+  // an absent field.
   for (const field of ["mysqld", "resources", "podMetadata"] as const) {
     if (Object.keys(spec[field] ?? {}).length === 0) delete hashed[field];
   }

@@ -28,7 +28,7 @@ import {
 import { AGENT_PORT } from "../../../api/agent/pod-paths.ts";
 import { podSpecHash } from "./pod-spec-hash.ts";
 import { renderInitContainers, renderServerContainer } from "./containers.ts";
-import { objectHeader, type RenderContext } from "./context.ts";
+import { type RenderContext, renderObjectMetadata } from "./context.ts";
 import { renderExporter } from "./exporter.ts";
 import { renderClaimTemplates, renderVolumes } from "./volumes.ts";
 
@@ -42,7 +42,7 @@ export function renderStatefulSet(context: RenderContext): StatefulSet {
   const name = cluster.metadata.name;
   const claims = renderClaimTemplates(context);
   return {
-    ...objectHeader(context, { type: statefulSets, name: statefulSetName(name) }),
+    ...renderObjectMetadata(context, { type: statefulSets, name: statefulSetName(name) }),
     spec: {
       replicas: members,
       serviceName: headlessServiceName(name),
@@ -50,7 +50,8 @@ export function renderStatefulSet(context: RenderContext): StatefulSet {
       updateStrategy: { type: "OnDelete" },
       selector: { matchLabels: selectorLabels(name) },
       persistentVolumeClaimRetentionPolicy: {
-        // Volume deletion is decided when the Cluster is deleted (operations/delete-volumes.ts).
+        // Always retain the claims here. The operator itself applies `spec.deletionPolicy` when the
+        // Cluster is deleted (operations/delete-volumes.ts).
         whenDeleted: "Retain",
         // A removed member may be added again; keeping its data avoids a clone.
         whenScaled: "Retain",

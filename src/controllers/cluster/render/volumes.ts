@@ -78,7 +78,7 @@ function apiTokenVolume(): Volume {
   };
 }
 
-/** The mounts of every container: the data, the shared memory volume and /tmp. */
+/** The mounts that every container has: the data volume, the in-memory volume `run`, and /tmp. */
 export function sharedMounts({ spec }: RenderContext): Mount[] {
   const data = spec.volumeClaimTemplate?.metadata.name ?? DEFAULT_DATA_VOLUME;
   return [
@@ -95,7 +95,7 @@ export function tlsMounts({ spec }: RenderContext): Mount[] {
 }
 
 /** The additional mounts of the containers that run the operator's image. */
-export function settingsMounts({ spec }: RenderContext): Mount[] {
+export function operatorImageMounts({ spec }: RenderContext): Mount[] {
   const mounts: Mount[] = [
     { name: "agent-files", mountPath: POD_PATHS.agent },
     { name: "config", mountPath: POD_PATHS.config, readOnly: true },

@@ -13,9 +13,11 @@ import { parseTime } from "../../../base/clock.ts";
 import type { Instance } from "../model/instances.ts";
 import type { EffectiveSpec } from "../operations/effective-spec.ts";
 
-export type ArchiveFacts = {
+export type ArchivingConditionInput = {
   readonly cluster: Cluster;
-  /** Only ONLINE primaries, because a former primary's last report is out of date. */
+  /**
+   * The primaries that are ONLINE. Others are left out, because their reports may be out of date.
+   */
   readonly primaries: readonly Instance[];
   readonly stopping: EffectiveSpec["stopping"];
   /** Milliseconds since 1970. */
@@ -25,9 +27,9 @@ export type ArchiveFacts = {
 type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
 /**
- * Archiving counts as late when the archive's newest checkpoint is older than this time plus
- * `spec.archive.intervalSeconds`. The margin allows for clock skew, and for agents that report only
- * once a minute.
+ * Archiving counts as late when the last time up to which the archive is known to be complete (its
+ * newest checkpoint) is older than this margin plus `spec.archive.intervalSeconds`. The margin
+ * allows for clock skew, and for agents that report only once a minute.
  */
 const MAX_CHECKPOINT_AGE_MS = 300_000;
 
@@ -41,7 +43,7 @@ export function deriveRecoveryWindow(
   return reportedWindow(cluster, primaries) ?? (isCurrent ? stored : undefined);
 }
 
-export function deriveArchivingCondition(facts: ArchiveFacts): ConditionState {
+export function deriveArchivingCondition(facts: ArchivingConditionInput): ConditionState {
   const { cluster, primaries, stopping, now } = facts;
   const archive = cluster.spec?.archive;
   if (archive === undefined) {
@@ -82,11 +84,14 @@ export function deriveArchivingCondition(facts: ArchiveFacts): ConditionState {
 }
 
 /**
- * Returns the stored ArchiveLate condition, so that an archiving failure stays visible across
- * restarts and failovers until a new checkpoint is reported. Older agents report no checkpoints.
- * With those agents, the failure is cleared as soon as a primary reports no failure.
+ * Returns the stored Archiving condition if its reason is ArchiveLate. This keeps an archiving
+ * failure visible across restarts and failovers, until an agent reports new archiving progress.
+ * Older agents never report progress, so for them the failure is cleared as soon as a primary's
+ * report contains no archiving error.
  */
-function unresolvedFailure({ cluster, primaries }: ArchiveFacts): ConditionState | undefined {
+function unresolvedFailure(
+  { cluster, primaries }: ArchivingConditionInput,
+): ConditionState | undefined {
   const before = findCondition(cluster.status?.conditions, "Archiving");
   const expectsReport = primaries.length === 0 || deriveRecoveryWindow(cluster, []) !== undefined;
   return before?.reason === "ArchiveLate" && expectsReport
@@ -96,7 +101,8 @@ function unresolvedFailure({ cluster, primaries }: ArchiveFacts): ConditionState
 
 function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
   if (primary === undefined) {
-    const message = "No ONLINE primary reports on the archive; see the condition Available";
+    const message =
+      "The archive's state is unknown without an ONLINE primary; see the condition Available";
     return { status: "Unknown", reason: "NoPrimary", message };
   }
   const message = `The agent of ${primary.name} has not reported a recovery window yet. ` +

@@ -14,19 +14,19 @@
 
 import type { NewCondition, Reason } from "../../../api/conditions.ts";
 import {
-  type ConditionFacts,
+  type ConditionInput,
   describeMembers,
   hasLostMembers,
   isBlockedByDisk,
   isStartingAfterStop,
   type MemberSummary,
   mostSevereReason,
-  PERSISTENT_REASONS,
+  PERSISTENT_FAULT_REASONS,
   type ReconcileOutcome,
 } from "./member-health.ts";
 import { describePendingChanges } from "./pending-changes.ts";
 import { describeRecoveryPoint } from "../../jobs/restored-point.ts";
-import { describeProblems, filterByEffect } from "./problems.ts";
+import { describeProblems, filterByConditionImpact } from "./problems.ts";
 import {
   type ConditionState,
   deriveProgressConditions,
@@ -37,8 +37,8 @@ import { ignoredSettings } from "../model/server-settings.ts";
 import { describeBlockedSwitchover } from "../operations/switchover.ts";
 import {
   describeAllowedVersions,
+  reportedServerVersions,
   upgradeObstacles,
-  versionsOf,
 } from "../operations/upgrade-mysql.ts";
 
 export function deriveConditions(
@@ -59,8 +59,9 @@ export function deriveConditions(
     primaries: summary.primaries.filter((one) => !isBlockedByDisk(one) && !one.report?.readOnly),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
-  // An outage recovery plan counts as awaiting the user's approval only if it lists no member as
-  // "Absent". Otherwise the plan may become unnecessary when the absent member returns.
+  // After an outage, the agents may propose a recovery plan that the user must approve. While that
+  // plan lists a member as "Absent" (not reachable), the Cluster does not count as waiting for
+  // approval. The absent member may still return and make the plan unnecessary.
   const awaitsApproval = facts.stopping === undefined &&
     summary.instances.some(({ report }) =>
       report?.plan?.members.every(({ fate }) => fate !== "Absent")
@@ -84,7 +85,7 @@ export function deriveConditions(
 
 const NO_PRIMARY_MESSAGE = "No member is an ONLINE primary that accepts writes";
 
-function ready(facts: ConditionFacts): ConditionState {
+function ready(facts: ConditionInput): ConditionState {
   const { plan, failure, online, instances, members, primaries, stopping } = facts;
   const { effective, verdict } = plan;
   if (verdict.state !== "free" && verdict.state !== "paused") {
@@ -101,7 +102,7 @@ function ready(facts: ConditionFacts): ConditionState {
   }
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   const count = `${online.length} of ${members} members are ONLINE`;
-  const damage = filterByEffect(facts.problems, "unready");
+  const damage = filterByConditionImpact(facts.problems, "unready");
   if (online.length < members || instances.some(isBlockedByDisk)) {
     const missing = { message: `${count}. ${describeMembers(facts)}` };
     return no(reasonForMissingMembers(facts), describeProblems([missing, ...damage]));
@@ -121,7 +122,7 @@ function ready(facts: ConditionFacts): ConditionState {
 }
 
 /** The reason why fewer members than desired are ONLINE. */
-function reasonForMissingMembers(facts: ConditionFacts): Reason {
+function reasonForMissingMembers(facts: ConditionInput): Reason {
   const { plan: { verdict, outdated = [] }, absent, created } = facts;
   const severe = mostSevereReason(facts);
   if (severe !== undefined) return severe;
@@ -133,7 +134,7 @@ function reasonForMissingMembers(facts: ConditionFacts): Reason {
   return hasLostMembers(facts) ? "MembersNotOnline" : "Joining";
 }
 
-function available(facts: ConditionFacts): ConditionState {
+function available(facts: ConditionInput): ConditionState {
   const { primaries, instances, created, stopping } = facts;
   if (primaries.length > 0) {
     const names = primaries.map(({ name }) => name).join(", ");
@@ -152,7 +153,7 @@ function available(facts: ConditionFacts): ConditionState {
   );
 }
 
-function progressing(facts: ConditionFacts): ConditionState {
+function progressing(facts: ConditionInput): ConditionState {
   const { plan, failure, absent, created, stopping } = facts;
   const { verdict, outdated = [] } = plan;
   if (verdict.state !== "free") {
@@ -183,12 +184,12 @@ function progressing(facts: ConditionFacts): ConditionState {
   return yes(reason, describeMembers(facts));
 }
 
-function degraded(facts: ConditionFacts): ConditionState {
+function degraded(facts: ConditionInput): ConditionState {
   const { created, absent, stopping } = facts;
-  const problems = filterByEffect(facts.problems, "unready", "degraded", "warning");
+  const problems = filterByConditionImpact(facts.problems, "unready", "degraded", "warning");
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   if (isStartingAfterStop(facts)) {
-    const persistent = mostSevereReason(facts, PERSISTENT_REASONS);
+    const persistent = mostSevereReason(facts, PERSISTENT_FAULT_REASONS);
     if (persistent !== undefined) return yes(persistent, describeMembers(facts));
     return no("Rejoining", "The members that were stopped are starting; see the condition Ready");
   }
@@ -201,9 +202,9 @@ function degraded(facts: ConditionFacts): ConditionState {
   return (worst.effect === "warning" ? no : yes)(worst.reason, describeProblems(problems));
 }
 
-function upgradeable(facts: ConditionFacts): ConditionState {
+function upgradeable(facts: ConditionInput): ConditionState {
   const { snapshot, plan, absent, created, failure, stopping } = facts;
-  const versions = versionsOf(snapshot.reports.values());
+  const versions = reportedServerVersions(snapshot.reports.values());
   const [version] = versions;
   if (versions.length > 1) {
     return no("MixedVersions", `The members run ${versions.join(" and ")}`);
@@ -218,12 +219,12 @@ function upgradeable(facts: ConditionFacts): ConditionState {
   if (obstacles.length === 0) return yes("AsExpected", where);
   return no(
     "UpgradeObstacle",
-    `${where}. Obstacles to the next release series: ${obstacles.join(". ")}`,
+    `${where}. An upgrade to the next release series is blocked by: ${obstacles.join(". ")}`,
   );
 }
 
 function applied(
-  { snapshot, plan: { rollout, effective, verdict }, failure, instances, problems }: ConditionFacts,
+  { snapshot, plan: { rollout, effective, verdict }, failure, instances, problems }: ConditionInput,
 ): ConditionState {
   if (verdict.state !== "free") return no(verdict.reason, verdict.message);
   if (failure !== undefined) return no("ReconcileFailed", failure);
@@ -239,7 +240,7 @@ function applied(
     ...withReason("ChangeRefused", refusals),
     ...withReason("RestartNeeded", pending === undefined ? [] : [pending]),
     ...withReason("SettingIgnored", ignored),
-    ...filterByEffect(problems, "unapplied"),
+    ...filterByConditionImpact(problems, "unapplied"),
     ...withReason("MembersNotOnline", switchover),
   ];
   if (all[0] === undefined) return yes("AsExpected", "The spec is applied to every member");

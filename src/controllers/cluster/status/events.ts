@@ -8,7 +8,7 @@ import { sameJson } from "../../../base/json.ts";
 import type { EventContent } from "../../write/recorder.ts";
 import type { Action, WriteResults } from "../../write/apply.ts";
 import { type PendingChanges, summarizeChanges } from "./pending-changes.ts";
-import { alreadyExists, type ClusterVerdict } from "../model/verdict.ts";
+import { type ClusterVerdict, describeNameConflict } from "../model/verdict.ts";
 import type { OperatorStatus } from "./status.ts";
 
 /** The Events table in deploy/docs/reference/status.md is generated from this list. */
@@ -16,7 +16,7 @@ export const EVENTS = {
   Synced: { type: "Normal", when: "objects were created or updated and every write succeeded" },
   ErrResourceExists: {
     type: "Warning",
-    when: "an object that the Cluster does not own has a name that it needs",
+    when: "the Cluster needs an object name that is taken by an object it does not own",
   },
   FailedValidation: {
     type: "Warning",
@@ -51,7 +51,10 @@ export const EVENTS = {
   Available: { type: "Normal", when: "a primary accepts writes again, or for the first time" },
   Unavailable: { type: "Warning", when: "there is no longer an ONLINE primary" },
   Stopped: { type: "Normal", when: "the members are stopping, because spec.stopped is set" },
-  Archived: { type: "Normal", when: "point-in-time recovery has become possible up to now" },
+  Archived: {
+    type: "Normal",
+    when: "archiving has caught up, so point-in-time recovery can reach the present",
+  },
   ArchiveUnconfirmed: {
     type: "Normal",
     when: "the primary has not reported a recovery window yet",
@@ -87,8 +90,8 @@ export type StatusChange = {
 };
 
 /**
- * The reasons for an agent's wait that resolve without user action. They emit a Normal Event
- * (InstanceWaiting). All other reasons emit a Warning Event (InstanceStuck).
+ * The reasons for which an agent may be waiting that resolve without user action. These reasons
+ * emit the Normal Event InstanceWaiting. All other reasons emit the Warning Event InstanceStuck.
  */
 const TRANSIENT_WAIT_REASONS = new Set<string>([
   "ServerStarting",
@@ -130,7 +133,7 @@ function nameConflictEvents({ before, verdict }: StatusChange): EventContent[] {
   if (verdict.state !== "blocked") return [];
   const ready = condition(before, "Ready");
   const reported = ready?.reason === "ResourceExists" ? ready.message : "";
-  return (verdict.foreign ?? []).map(alreadyExists)
+  return (verdict.foreign ?? []).map(describeNameConflict)
     .filter((sentence) => !reported.includes(sentence))
     .map((sentence) => event("ErrResourceExists", sentence));
 }
@@ -156,7 +159,10 @@ function readyReasonEvents({ before, after }: StatusChange): EventContent[] {
   return [event(reason, is.message)];
 }
 
-/** An Event named after the condition's reason, whenever the reason or its message changes. */
+/**
+ * Returns an Event whenever the condition's reason or message changes. The Event has the same
+ * reason as the condition.
+ */
 function eventOnNewReason(
   { before, after }: StatusChange,
   type: ConditionType,
@@ -171,8 +177,9 @@ function eventOnNewReason(
 }
 
 /**
- * The reasons in `status.warnings` that emit their own Event. Any other warning either gets its
- * Event from a condition change, or describes the user's own choice, such as a single member.
+ * The reasons in `status.warnings` for which an Event is emitted. The other warnings need no Event:
+ * either a condition change already emits one, or the warning is about a deliberate choice, such as
+ * running a single member.
  */
 const WARNINGS_WITH_EVENT = new Set([
   ...Object.keys(FINDING_REASONS),
@@ -183,7 +190,7 @@ const WARNINGS_WITH_EVENT = new Set([
   "SidecarNotReady",
 ]);
 
-/** One Event for each new entry of `status.warnings`, named after its reason. */
+/** Returns one Event for each new entry of `status.warnings`, with the same reason as the entry. */
 function warningEvents({ before, after }: StatusChange): EventContent[] {
   return (after.warnings ?? [])
     .filter(({ reason }) => WARNINGS_WITH_EVENT.has(reason))
@@ -265,8 +272,8 @@ function transitionEvents({ before, after }: StatusChange): EventContent[] {
 }
 
 /**
- * True if the Degraded condition is True because a member was lost. It can also be True for a
- * problem that an agent reports, but such a problem emits its own Event.
+ * True if the Cluster is Degraded because it lost a member. False if it is Degraded because of a
+ * problem that an agent reports, since such a problem emits its own Event.
  */
 function isDegradedByLostMember(status: ClusterStatus | undefined): boolean {
   const degraded = condition(status, "Degraded");

@@ -33,10 +33,10 @@ export type MemberSummary = {
 const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
 
 /**
- * The reasons for an agent's wait that need user action or the return of a lost member, most severe
- * first.
+ * The reasons for which an agent may be waiting that do not resolve until the user acts or a lost
+ * member returns. The most severe reason comes first.
  */
-const SEVERE_REASONS: readonly WaitReason[] = [
+const SEVERE_WAIT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
   "DataLost",
   "Diverged",
@@ -51,8 +51,11 @@ const SEVERE_REASONS: readonly WaitReason[] = [
   "ActionFailed",
 ];
 
-/** The subset of SEVERE_REASONS that never occurs during a normal start of a stopped Cluster. */
-export const PERSISTENT_REASONS: readonly WaitReason[] = [
+/**
+ * The entries of SEVERE_WAIT_REASONS that indicate a real fault even while a stopped Cluster is starting
+ * again. The other entries can occur briefly during a normal start.
+ */
+export const PERSISTENT_FAULT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
   "DataLost",
   "Diverged",
@@ -60,7 +63,7 @@ export const PERSISTENT_REASONS: readonly WaitReason[] = [
   "DiskFull",
 ];
 
-export type ConditionFacts = ReconcileOutcome & MemberSummary & {
+export type ConditionInput = ReconcileOutcome & MemberSummary & {
   readonly created: boolean;
   /** Members that are not ONLINE, or are blocked by a disk problem. */
   readonly absent: readonly Instance[];
@@ -70,17 +73,18 @@ export type ConditionFacts = ReconcileOutcome & MemberSummary & {
 
 /** True if the Cluster was stopped on purpose and not all members are back yet. */
 export function isStartingAfterStop(
-  { absent, snapshot: { cluster: { status } } }: ConditionFacts,
+  { absent, snapshot: { cluster: { status } } }: ConditionInput,
 ): boolean {
   return status?.stopped !== undefined && absent.length > 0;
 }
 
 /**
- * True if a member that is not ONLINE has been in the group before. The result stays true until all
- * members are back, because a recreated Pod has no report yet and would look like a new member.
+ * True if the group has lost a member, meaning that a former member is not ONLINE now. The result
+ * stays true until all members are back. Otherwise a lost member whose Pod was just recreated, and
+ * so has no agent report yet, would be mistaken for a new member.
  */
 export function hasLostMembers(
-  { snapshot: { cluster }, absent, created }: ConditionFacts,
+  { snapshot: { cluster }, absent, created }: ConditionInput,
 ): boolean {
   if (!created) return false;
   const before = cluster.status;
@@ -108,22 +112,23 @@ export function isBlockedByDisk({ report }: Instance): boolean {
 }
 
 export function mostSevereReason(
-  { instances, problems }: ConditionFacts,
-  among = SEVERE_REASONS,
+  { instances, problems }: ConditionInput,
+  among = SEVERE_WAIT_REASONS,
 ): Reason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
-  // Agents report missing InnoDB Cluster metadata with the reason ForeignData. Prefer the reason
-  // MetadataDamaged, which names the real cause.
+  // When the InnoDB Cluster metadata is missing, agents wait with the reason ForeignData, which is
+  // misleading. If MetadataDamaged is reported too, return that reason instead.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }
 
 /**
- * Builds a status message about each member that is not ONLINE, is waiting, or is a read-only
- * primary. The messages about Pods that fail to start with an outdated configuration follow.
+ * Builds a status message that describes each member that is not ONLINE, has a waiting agent, or is
+ * a read-only primary. It also describes any Pods that fail to start with an outdated
+ * configuration.
  */
-export function describeMembers({ instances, plan: { outdated = [] } }: ConditionFacts): string {
+export function describeMembers({ instances, plan: { outdated = [] } }: ConditionInput): string {
   const clauses = instances
     .filter(({ state, report }) => state !== "Online" || report?.waiting || report?.readOnly)
     .map(({ name, state, message }) => `${name} is ${state}${message ? ` (${message})` : ""}`);

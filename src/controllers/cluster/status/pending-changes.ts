@@ -53,7 +53,10 @@ export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
   };
 }
 
-/** The first sentence of the RestartNeeded message. It stays the same while members restart. */
+/**
+ * Returns the first sentence of the RestartNeeded message. That sentence lists the changes but not
+ * the members, so it stays the same during a rolling restart.
+ */
 export function summarizeChanges({ changes }: PendingChanges): string {
   return `Changed: ${changes.join(", ")}. `;
 }

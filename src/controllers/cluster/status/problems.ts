@@ -25,7 +25,7 @@ type ProblemInput = {
   readonly plan: ClusterPlan;
   readonly instances: readonly Instance[];
   readonly members: number;
-  /** The condition Archiving. */
+  /** The reason and message of the Cluster's Archiving condition. */
   readonly archiving: { readonly reason: Reason; readonly message: string };
   /** Milliseconds since 1970. */
   readonly now: number;
@@ -62,8 +62,9 @@ export function findProblems(observed: ProblemInput): Problem[] {
 
 /**
  * Keeps a stored SchemasDiffer warning until an agent reports that the members' schemas are equal.
- * Only the primary's agent knows of the difference, and it forgets the difference on a restart or
- * switchover. The warning must stay, because one volume may still hold the only copy of a table.
+ * Only the primary's agent detects differing schemas, and that result is lost on a restart or
+ * switchover. The warning must stay, because one member's volume may still hold the only copy of a
+ * table.
  */
 function keepSchemaWarning({ instances, stored }: ProblemInput): Problem[] {
   if (instances.some(({ report, state }) => state === "Online" && report?.schemasEqual)) return [];
@@ -73,7 +74,8 @@ function keepSchemaWarning({ instances, stored }: ProblemInput): Problem[] {
 
 /** The problems that the agents report. An identical problem on several members is listed once. */
 function findingsOf(instances: readonly Instance[]): Problem[] {
-  // The last report of an agent that no longer runs says nothing about the present.
+  // Skip instances in the state Unknown. Their agents may have stopped, so their reports may be out
+  // of date.
   const found = instances.filter(({ state }) => state !== "Unknown").flatMap(({ name, report }) =>
     (report?.findings ?? []).filter(isKnownFinding).map((finding) => ({ name, ...finding }))
   );
@@ -94,7 +96,7 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
 function restartObstacles(instances: readonly Instance[]): Problem[] {
   const obstacles = instances.flatMap(({ report }) => report?.obstacles ?? []);
   if (obstacles.length === 0) return [];
-  const what = "The group could not be rebooted from a complete outage because of";
+  const what = "After a future complete outage, rebooting the group would fail because of";
   return [warning("RestartObstacle", `${what} ${obstacles.join(". Another obstacle: ")}`)];
 }
 
@@ -146,7 +148,7 @@ function warning(reason: Reason, message: string): Problem {
   return { reason, message, effect: "warning" };
 }
 
-export function filterByEffect(
+export function filterByConditionImpact(
   problems: readonly Problem[],
   ...effects: ConditionImpact[]
 ): Problem[] {

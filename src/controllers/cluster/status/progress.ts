@@ -7,7 +7,7 @@ import type { NewCondition, Reason } from "../../../api/conditions.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { fingerprintOf } from "../../write/fingerprint.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
-import { type ClusterSnapshot, ownStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import { describeRollout } from "./pending-changes.ts";
 
 export type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
@@ -36,8 +36,8 @@ const STALLED_REASONS: readonly Reason[] = [
  * `plan.trial` (the preflight check) still refer to the previous spec.
  */
 export function writesStatefulSet({ actions }: ClusterPlan): boolean {
-  // Compare the hashes of the applied objects. If admission control alters the StatefulSet, the
-  // operator occasionally repeats an identical apply, which does not count as an update.
+  // Count an apply as an update only if the StatefulSet's hash differs from the last applied hash.
+  // The operator may also send an unchanged StatefulSet again, after admission control altered it.
   return actions.some(({ live, object }) =>
     object.kind === "StatefulSet" && fingerprintOf(object) !== fingerprintOf(live)
   );
@@ -51,7 +51,7 @@ export function describeUpdate(snapshot: ClusterSnapshot, plan: ClusterPlan): st
   if (rollout !== undefined) return describeRollout(rollout);
   const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");
   if (expansion !== undefined) return expansion.message;
-  const wanted = ownStatefulSet(snapshot)?.spec.template.metadata?.annotations
+  const wanted = ownedStatefulSet(snapshot)?.spec.template.metadata?.annotations
     ?.[POD_SPEC_HASH_ANNOTATION];
   const resized = snapshot.pods.filter(({ metadata }) =>
     (metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? wanted) !== wanted

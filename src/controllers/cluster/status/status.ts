@@ -12,10 +12,10 @@ import { formatSelector, selectorLabels } from "../../../api/labels.ts";
 import { deriveArchivingCondition, deriveRecoveryWindow } from "./archiving.ts";
 import { deriveConditions } from "./conditions.ts";
 import type { ReconcileOutcome } from "./member-health.ts";
-import { historyOf } from "./history.ts";
+import { deriveStateHistory } from "./history.ts";
 import { deriveInstances, type Instance, instanceStatus } from "../model/instances.ts";
 import { findProblems } from "./problems.ts";
-import { versionsOf } from "../operations/upgrade-mysql.ts";
+import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
 
 /** The part of the status that the operator owns. */
 export type OperatorStatus = Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo"> & {
@@ -35,7 +35,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorStatus {
   const instanceStatuses = instances.map((one) =>
     instanceStatus(one, cluster.status?.instances, now)
   );
-  const history = historyOf(cluster.status, instanceStatuses, now);
+  const history = deriveStateHistory(cluster.status, instanceStatuses, now);
   const plans = instances.flatMap(({ report }) => report?.plan ?? []);
   const isStopped = plan.effective?.stopping !== undefined && pods.length === 0;
   const before = cluster.status?.stopped;
@@ -97,7 +97,7 @@ function currentPrimaries(online: readonly Instance[], { snapshot }: ReconcileOu
 
 /** The MySQL version of the reporting members, or `mixed` if they differ. */
 export function runningVersion(instances: readonly Instance[]): string | undefined {
-  const versions = versionsOf(instances.flatMap(({ report }) => report ?? []));
+  const versions = reportedServerVersions(instances.flatMap(({ report }) => report ?? []));
   return versions.length > 1 ? "mixed" : versions[0];
 }
 

@@ -14,7 +14,7 @@ import {
 import { INSTANCE_ANNOTATION, selectorLabels } from "../../../../src/api/labels.ts";
 import { Secret } from "../../../../src/base/secret.ts";
 import { idOf, objectId } from "../../../../src/controllers/cluster/model/owned-objects.ts";
-import { reportsOf } from "../../../../src/controllers/cluster/observe/observe.ts";
+import { agentReportsByPod } from "../../../../src/controllers/cluster/observe/observe.ts";
 import { planCluster, type PlanOptions } from "../../../../src/controllers/cluster/plan.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { ContainerStatus, Pod } from "../../../../src/api/kinds.ts";
@@ -83,7 +83,7 @@ export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
     claims: [],
     warnings: new Map(),
     pods: [],
-    reports: reportsOf(options.pods ?? []),
+    reports: agentReportsByPod(options.pods ?? []),
     ...options,
     live,
   };

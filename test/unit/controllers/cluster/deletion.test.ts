@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { PersistentVolumeClaim, StatefulSet } from "../../../../src/api/kinds.ts";
-import { FINALIZER } from "../../../../src/controllers/cluster/operations/delete-volumes.ts";
+import { DELETE_VOLUMES_FINALIZER } from "../../../../src/controllers/cluster/operations/delete-volumes.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { aCluster, aSnapshot, DATA_VOLUME, liveObjects, OPTIONS } from "./builders.ts";
 
@@ -29,7 +29,7 @@ const claim = (name: string, owners: string[] = []): PersistentVolumeClaim => ({
 });
 
 const leaving = { deletionTimestamp: "2026-01-01T00:00:00Z" };
-const held = { finalizers: ["of.others/one", FINALIZER] };
+const held = { finalizers: ["of.others/one", DELETE_VOLUMES_FINALIZER] };
 const finalizers = (...names: string[]) =>
   `Cluster main: ${JSON.stringify({ metadata: { finalizers: names } })}`;
 const retain =
@@ -41,7 +41,7 @@ const rows: Row[] = [
     name: "one that does not gets the finalizer, beside those of others",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete" },
     metadata: { finalizers: ["of.others/one"] },
-    patches: [finalizers("of.others/one", FINALIZER)],
+    patches: [finalizers("of.others/one", DELETE_VOLUMES_FINALIZER)],
   },
   {
     name: "once",
@@ -59,7 +59,7 @@ const rows: Row[] = [
     name: "the StatefulSet of an earlier version owns the claims no longer, also while paused",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete", paused: true },
     whenDeleted: "Delete",
-    patches: [retain, finalizers(FINALIZER)],
+    patches: [retain, finalizers(DELETE_VOLUMES_FINALIZER)],
   },
   {
     name: "also if the spec is not valid",
@@ -92,7 +92,7 @@ const rows: Row[] = [
   {
     name: "deleted with --cascade=orphan: everything stays",
     spec: { ...DATA_VOLUME, deletionPolicy: "Delete" },
-    metadata: { finalizers: ["orphan", FINALIZER], ...leaving },
+    metadata: { finalizers: ["orphan", DELETE_VOLUMES_FINALIZER], ...leaving },
     claims: [claim("data-main-0")],
     patches: [finalizers("orphan")],
   },

@@ -72,7 +72,10 @@ t.test("a volume that has not grown is reported with what the claim says", async
     );
   };
   const rows = [
-    { types: [], message: /^Volume claim data-main-0 has 1Gi of 2Gi: the storage driver/ },
+    {
+      types: [],
+      message: /^Volume claim data-main-0 has 1Gi of the requested 2Gi: the storage driver/,
+    },
     { types: ["Resizing", "ControllerResizeError"], message: /ControllerResizeError: quota/ },
     { types: ["FileSystemResizePending"], message: /rollout restart statefulset main$/ },
   ];

@@ -1,7 +1,7 @@
 import t from "tap";
 import type { InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
 import {
-  historyOf,
+  deriveStateHistory,
   MAX_HISTORY_ENTRIES,
 } from "../../../../src/controllers/cluster/status/history.ts";
 import { NOW } from "./builders.ts";
@@ -17,26 +17,26 @@ const one = (
   ...more,
 });
 
-t.test("historyOf() has changes of state and role, and nothing else", (t) => {
+t.test("deriveStateHistory() has changes of state and role, and nothing else", (t) => {
   const before = { instances: [one("Online", { role: "primary" })] };
-  t.same(historyOf(before, [one("Online", { role: "primary", message: "new" })], NOW), []);
-  t.match(historyOf(before, [one("Online", { role: "secondary" })], NOW), [
+  t.same(deriveStateHistory(before, [one("Online", { role: "primary", message: "new" })], NOW), []);
+  t.match(deriveStateHistory(before, [one("Online", { role: "secondary" })], NOW), [
     { at: AT, name: "main-0", from: "Online primary", to: "Online secondary" },
   ]);
-  t.match(historyOf(before, [one("Down", { message: "killed" })], NOW), [
+  t.match(deriveStateHistory(before, [one("Down", { message: "killed" })], NOW), [
     { from: "Online primary", to: "Down", message: "killed" },
   ]);
-  t.match(historyOf(undefined, [one("Starting")], NOW), [{ to: "Starting" }]);
+  t.match(deriveStateHistory(undefined, [one("Starting")], NOW), [{ to: "Starting" }]);
   t.end();
 });
 
-t.test("historyOf() keeps the last ones, oldest first", (t) => {
+t.test("deriveStateHistory() keeps the last ones, oldest first", (t) => {
   const history = Array.from({ length: MAX_HISTORY_ENTRIES }, (_, n) => ({
     at: AT,
     name: "main-1",
     to: `${n}`,
   }));
-  const kept = historyOf({ history, instances: [one("Down")] }, [one("Starting")], NOW);
+  const kept = deriveStateHistory({ history, instances: [one("Down")] }, [one("Starting")], NOW);
   t.equal(kept.length, MAX_HISTORY_ENTRIES);
   t.match([kept[0], kept.at(-1)], [{ to: "1" }, { from: "Down", to: "Starting" }]);
   t.end();

@@ -6,7 +6,7 @@ import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { ConfigChange } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import type { ConfigMapTimestamps } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
@@ -63,7 +63,10 @@ const seeing = (ordinal: number, state: string): Pod =>
   made(anOnlinePod(0, 3, { members: [aMember(0), aMember(ordinal, state)] }));
 
 const plain = aCluster({ config: { name: "mine" } }, bootstrapped());
-const config = (changed: string, { name = "mine", created = EARLIER } = {}): ConfigChange => ({
+const config = (
+  changed: string,
+  { name = "mine", created = EARLIER } = {},
+): ConfigMapTimestamps => ({
   name,
   created,
   changed,
@@ -74,7 +77,7 @@ type Row = {
   readonly name: string;
   readonly pods: readonly Pod[];
   readonly cluster?: Cluster;
-  readonly changes?: readonly ConfigChange[];
+  readonly changes?: readonly ConfigMapTimestamps[];
   /** Of the StatefulSet's status; what its controller has not seen yet is behind. */
   readonly isBehind?: boolean;
   /** The Pod that is evicted. */

@@ -3,7 +3,7 @@
 import t from "tap";
 import {
   describeAllowedVersions,
-  versionsOf,
+  reportedServerVersions,
   whyVersionChangeRefused,
 } from "../../../../src/controllers/cluster/operations/upgrade-mysql.ts";
 import { aReport } from "./builders.ts";
@@ -70,7 +70,7 @@ t.test("what the members run, the oldest first, and where that can go", (t) => {
     ...aReport(),
     serverVersion,
   }));
-  t.strictSame(versionsOf(reports), ["9.7.9", "9.7.10"]);
+  t.strictSame(reportedServerVersions(reports), ["9.7.9", "9.7.10"]);
   t.equal(describeAllowedVersions("8.0.45"), "a newer 8.0 or 8.4");
   t.equal(describeAllowedVersions("8.4.7"), "another 8.4 or 9.7");
   t.equal(describeAllowedVersions("9.7.4"), "another 9.7");

@@ -8,7 +8,7 @@ import { archiveRoot } from "../../../../src/api/backup/log-archive.ts";
 import { POD_PATHS } from "../../../../src/api/agent/pod-paths.ts";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
 import {
-  activeRestore,
+  activeRestoreName,
   endRestore,
 } from "../../../../src/controllers/cluster/operations/restore/in-place.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
@@ -215,7 +215,7 @@ t.test("a stored time that does not exist is refused before the members stop", a
   t.match(message, "spec.until.time 2026-02-30T10:00:00Z: this date or time does not exist");
 });
 
-t.test("activeRestore(), and the end of it", async (t) => {
+t.test("activeRestoreName(), and the end of it", async (t) => {
   const rows: [string, Cluster, Restore | undefined, boolean][] = [
     ["it is under way", waits, aRestore(), true],
     ["it was deleted", waits, undefined, false],
@@ -223,7 +223,7 @@ t.test("activeRestore(), and the end of it", async (t) => {
     ["the data is there", { ...begun(), metadata: waits.metadata }, aRestore(), false],
   ];
   for (const [name, cluster, restoring, expected] of rows) {
-    t.equal(activeRestore({ cluster, restoring }) !== undefined, expected, name);
+    t.equal(activeRestoreName({ cluster, restoring }) !== undefined, expected, name);
     const [end] = endRestore({ cluster, restoring });
     t.strictSame(
       end?.body,

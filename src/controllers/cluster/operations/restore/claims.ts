@@ -12,8 +12,8 @@ import type { Action } from "../../../write/apply.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
 
-export type ClaimsVerdict =
-  /** The claims contain the data of `spec.initFrom`, and any later writes. */
+export type RestoreClaimsState =
+  /** The backup in `spec.initFrom` is already restored. The volumes may also hold later writes. */
   | { readonly state: "restored" }
   /**
    * The restore Job may run. The Job itself refuses to overwrite data on the first member's volume.
@@ -25,7 +25,7 @@ export function classifyClaims(
   cluster: Cluster,
   effective: EffectiveSpec,
   claims: readonly PersistentVolumeClaim[],
-): ClaimsVerdict {
+): RestoreClaimsState {
   const deleting = claims.filter((claim) => isBeingDeleted(claim, cluster));
   if (deleting.length > 0) {
     const message = `Waiting until the volume claims ${namesOf(deleting)} are deleted`;
@@ -35,8 +35,9 @@ export function classifyClaims(
   const first = claims.find(({ metadata }) => metadata.name === name);
   const restored = first?.metadata.annotations?.[INIT_FROM_ANNOTATION];
   if (restored === hashOfInitFrom(effective)) return { state: "restored" };
-  // A failed restore leaves only the first member's claim. Any other claim that is older than the
-  // Cluster must therefore have belonged to a member of an earlier Cluster.
+  // Detect volumes that an earlier Cluster's members used. A restore that failed creates only
+  // member 0's claim. So if another claim is older than this Cluster, an earlier Cluster had
+  // members.
   const hadMembers = claims.some((claim) => claim !== first && isOlderThanCluster(claim, cluster));
   if (restored === undefined && !hadMembers) return { state: "free" };
   const message =

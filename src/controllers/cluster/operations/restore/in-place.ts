@@ -6,24 +6,24 @@ import { podName } from "../../../../api/names.ts";
 import type { Action } from "../../../write/apply.ts";
 import { isFinished } from "../../../jobs/job-controller.ts";
 import type { ClusterSnapshot } from "../../model/snapshot.ts";
-import { withoutAnnotations } from "../switchover.ts";
+import { annotationRemovalPatch } from "../switchover.ts";
 
 type RestoreInput = Pick<ClusterSnapshot, "cluster" | "restoring">;
 
 /**
- * The name of the Restore that needs the members stopped; undefined once it has ended or is
- * deleted.
+ * Returns the name of the in-place Restore that needs the members to stay stopped. Returns
+ * undefined once that Restore has finished or has been deleted.
  */
-export function activeRestore({ cluster, restoring }: RestoreInput): string | undefined {
+export function activeRestoreName({ cluster, restoring }: RestoreInput): string | undefined {
   if (restoring === undefined || isFinished(restoring)) return undefined;
   const { name, uid } = restoring.metadata;
   return cluster.status?.bootstrap?.restore?.uid === uid ? undefined : name;
 }
 
 /**
- * True while only the first member may run. After a Restore with `previousData: Delete`, each
- * member deletes its previous data when it starts. The other members therefore wait until the first
- * member's agent reports that mysqld runs on the restored data.
+ * True while only member 0 may run. After a Restore with `previousData: Delete`, each member
+ * deletes its old data when it starts. The other members keep their old data, by staying stopped,
+ * until member 0's agent reports that mysqld runs on the restored data.
  */
 export function startsFirstMemberAlone(
   { cluster, reports }: Pick<ClusterSnapshot, "cluster" | "reports">,
@@ -38,7 +38,7 @@ export function startsFirstMemberAlone(
 export function endRestore(snapshot: RestoreInput): Action[] {
   const { cluster } = snapshot;
   const name = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
-  if (name === undefined || activeRestore(snapshot) !== undefined) return [];
+  if (name === undefined || activeRestoreName(snapshot) !== undefined) return [];
   const reason = `Restore ${name} no longer needs the members stopped`;
-  return [withoutAnnotations(cluster, [RESTORE_ANNOTATION], reason)];
+  return [annotationRemovalPatch(cluster, [RESTORE_ANNOTATION], reason)];
 }

@@ -32,7 +32,7 @@ import { describeJobDelay, jobMetadata, jobOutcome } from "../../../jobs/storage
 import { expandClaims } from "../expand-volumes.ts";
 import { classifyClaims, markRestored, renderFirstClaim } from "./claims.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
-import type { ClusterSnapshot, RestoreFacts } from "../../model/snapshot.ts";
+import type { ClusterSnapshot, InitFromObjects } from "../../model/snapshot.ts";
 
 type RestorePlan = {
   readonly reason: Extract<
@@ -43,8 +43,11 @@ type RestorePlan = {
   readonly actions: readonly Action[];
 };
 
-/** The location of the physical backup; undefined if it is not known yet or there is none. */
-export function sourceOf(
+/**
+ * Returns the storage location of the physical backup to restore. Returns undefined if the location
+ * is not known yet, or if the Backup is a logical dump.
+ */
+export function findBackupLocation(
   { initFrom }: Pick<ClusterSpec, "initFrom">,
   backup: Backup | undefined,
 ): RestoreSource | undefined {
@@ -100,8 +103,8 @@ export function planRestore(
       ? parseRecoveryPoint(outcome.message)
       : undefined;
     const point = reached ?? recorded;
-    // Write `status.restoredTo` before marking the claim. Once that field is set, the API server
-    // rejects further changes to `spec.initFrom`.
+    // Write `status.restoredTo` before annotating the volume claim as restored. Once
+    // `status.restoredTo` is set, the API server rejects further changes to `spec.initFrom`.
     const actions = [
       ...reached ? [recordRecoveryPoint(cluster, reached)] : [],
       markRestored(claim, effective),
@@ -114,7 +117,9 @@ export function planRestore(
   }
   if (job !== undefined && outcome?.state === "running") {
     const what = isCurrent
-      ? `is restoring ${sourceOf(effective.context.spec, restore.backup)?.path ?? "the backup"}`
+      ? `is restoring ${
+        findBackupLocation(effective.context.spec, restore.backup)?.path ?? "the backup"
+      }`
       : "was created for an earlier spec. A new Job starts when it ends or is deleted. " +
         "It is still running";
     return restoreStep("Restoring", `Job ${job.metadata.name} ${what}${describeJobDelay(outcome)}`);
@@ -183,7 +188,7 @@ function describeUnusableBackup(
 function startRestoreJob(
   snapshot: ClusterSnapshot,
   effective: EffectiveSpec,
-  { backup, claim, job: previous, missing, sourceCluster }: RestoreFacts & {
+  { backup, claim, job: previous, missing, sourceCluster }: InitFromObjects & {
     readonly claim: PersistentVolumeClaim | undefined;
   },
 ): RestorePlan {
@@ -193,10 +198,10 @@ function startRestoreJob(
   const problem = describeRecoveryTargetProblem(until, "spec.initFrom.until");
   if (problem !== undefined) return restoreStep("RestoreFailed", problem);
   if (snapshot.restore?.areBackupsDisabled) {
-    const remedy = "spec.initFrom.backup needs a Backup; spec.initFrom.location does not";
+    const remedy = "spec.initFrom.backup needs a Backup object; use spec.initFrom.location instead";
     return restoreStep("BackupsDisabled", `${remedy}. ${BACKUPS_DISABLED_MESSAGE}`);
   }
-  const source = sourceOf(spec, backup);
+  const source = findBackupLocation(spec, backup);
   if (source === undefined) return { ...describeUnusableBackup(snapshot, backup), actions: [] };
   const moved = until?.latest && describeMovedArchive(backup, sourceCluster);
   if (moved) return restoreStep("RestoreFailed", moved);

@@ -5,7 +5,7 @@
 import { type Pod, pods } from "../../../../api/kinds.ts";
 import type { Action } from "../../../write/apply.ts";
 
-export function isFinishedJobUsingClaim(
+export function isFinishedJobPodUsingClaim(
   { metadata, spec, status }: Pod,
   claimName: string,
 ): boolean {
