@@ -52,8 +52,8 @@ const SEVERE_WAIT_REASONS: readonly WaitReason[] = [
 ];
 
 /**
- * The entries of SEVERE_WAIT_REASONS that indicate a real fault even while a stopped Cluster is starting
- * again. The other entries can occur briefly during a normal start.
+ * The entries of SEVERE_WAIT_REASONS that indicate a real fault even while a stopped Cluster is
+ * starting again. The other entries can occur briefly during a normal start.
  */
 export const PERSISTENT_FAULT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
