@@ -1,6 +1,6 @@
 // Reloads renewed TLS certificates without restarting mysqld. The kubelet updates the mounted
-// files, but the server rereads them only on ALTER INSTANCE RELOAD TLS. Each member does this on
-// its own.
+// files, but mysqld rereads them only on ALTER INSTANCE RELOAD TLS. Each agent runs that statement
+// on its local server.
 //
 // Members receive the new files at different times, and some issuers use a new CA for each renewal.
 // So the previous CA stays trusted for a while. Otherwise agents would reject their peers'
@@ -29,10 +29,12 @@ export type CertificateOptions = {
 };
 
 const CHECK_INTERVAL_MS = 5_000;
-/** How long a replaced CA stays trusted: much longer than a Secret takes to reach every Pod. */
+/**
+ * How long the previous CA stays trusted after a renewal. This is much longer than an updated
+ * Secret takes to reach every Pod.
+ */
 const OLD_CA_TRUST_DURATION_MS = 60 * 60_000;
-const PEM_CERTIFICATE_PATTERN =
-  /-----BEGIN PEM_CERTIFICATE_PATTERN-----[\s\S]*?-----END PEM_CERTIFICATE_PATTERN-----/g;
+const PEM_CERTIFICATE_PATTERN = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
 export class Certificates implements Task<EarlyTaskInput> {
   readonly name = "certificates";
