@@ -5,7 +5,7 @@ import { namespaces } from "../../fixtures/kubernetes/kinds.ts";
 import { pods, serviceAccounts } from "../../src/api/kinds.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { LineDecoder } from "../../src/base/lines.ts";
-import { buildWatch } from "../../src/kube/request.ts";
+import { buildWatchRequest } from "../../src/kube/request.ts";
 import { digest } from "./driver.ts";
 import { aPod, NAMESPACE } from "./pods.ts";
 
@@ -49,7 +49,7 @@ export async function serverDigest(client: KubeClient): Promise<string> {
 /** The first `count` lines of a streaming list, as every client receives them. */
 export async function captureLines(server: RealApiServer, count: number): Promise<string[]> {
   const from = { resourceVersion: undefined, timeoutSeconds: 300 };
-  const request = buildWatch(pods, { namespace: NAMESPACE }, from);
+  const request = buildWatchRequest(pods, { namespace: NAMESPACE }, from);
   const decoder = new LineDecoder();
   const lines: string[] = [];
   for await (const chunk of await server.client().openStream(request, limit())) {

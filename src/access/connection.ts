@@ -9,32 +9,32 @@ import type { Logger } from "../base/log.ts";
 import { Secret } from "../base/secret.ts";
 import type { Connection, Credentials } from "../kube/dispatcher.ts";
 import { runExecPlugin, type RunProgram, type UserCredential } from "./exec-plugin.ts";
-import { findAccess, type LookupOptions } from "./find-access.ts";
-import type { ServerAccess, TextSource } from "./kubeconfig.ts";
+import { type ConfigLookupOptions, findServerAccess } from "./find-access.ts";
+import type { InlineOrFileSource, ServerAccessSettings } from "./kubeconfig.ts";
 import { chooseProxy, openTunnel } from "./proxy.ts";
-import { Renewable } from "./renewable.ts";
+import { RenewableCredential } from "./renewable.ts";
 
 const REREAD_INTERVAL_MS = 10_000;
 const MIN_PLUGIN_RUN_INTERVAL_MS = 5_000;
 
-export type AccessOptions = LookupOptions & {
+export type AccessOptions = ConfigLookupOptions & {
   /** Overrides the API server's address from the kubeconfig or the Pod's environment. */
   master?: string | undefined;
   clock: Clock;
   log: Logger;
-  /** Starts a credential plugin. Required only if the kubeconfig has one. */
+  /** The function that runs a credential plugin. Required only if the kubeconfig names a plugin. */
   run?: RunProgram;
 };
 
 /** Throws if no API server is configured, or if the configuration is invalid or unsupported. */
 export async function loadConnection(options: AccessOptions): Promise<Connection> {
-  const access = await findAccess(options);
+  const access = await findServerAccess(options);
   if (!options.master) return connectionOf(access, options);
-  // The kubeconfig's tls-server-name applies only to the kubeconfig's own server.
+  // Drop the kubeconfig's `tls-server-name`, because it belongs to the address that is overridden.
   return connectionOf({ ...access, server: options.master, serverName: undefined }, options);
 }
 
-function connectionOf(access: ServerAccess, options: AccessOptions): Connection {
+function connectionOf(access: ServerAccessSettings, options: AccessOptions): Connection {
   const { server, namespace, headers, insecure, proxyUrl } = access;
   const { clock, env, log } = options;
   const url = URL.canParse(server) ? new URL(server) : undefined;
@@ -64,13 +64,16 @@ function connectionOf(access: ServerAccess, options: AccessOptions): Connection 
   };
 }
 
-type CredentialSources = Partial<Omit<ServerAccess, "server" | "namespace">>;
+type CredentialSources = Partial<Omit<ServerAccessSettings, "server" | "namespace">>;
 
-function credentialsOf(access: CredentialSources, options: AccessOptions): Renewable<Credentials> {
+function credentialsOf(
+  access: CredentialSources,
+  options: AccessOptions,
+): RenewableCredential<Credentials> {
   const plugin = pluginOf(access, options);
   let fromPlugin: UserCredential | undefined;
   let last: Credentials = { tls: { insecure: false } };
-  return new Renewable(async (refused) => {
+  return new RenewableCredential(async (refused) => {
     const { ca, clientCert, clientKey, serverName, insecure = false } = access;
     fromPlugin = await (refused && fromPlugin ? plugin?.renew(fromPlugin) : plugin?.current());
     const text = await readToken(access, last);
@@ -111,10 +114,14 @@ async function readToken(
 function pluginOf(
   { exec, ca }: CredentialSources,
   { env, run, ...deps }: AccessOptions,
-): Renewable<UserCredential> | undefined {
+): RenewableCredential<UserCredential> | undefined {
   if (!exec) return undefined;
-  if (!run) throw new Error(`the credential plugin ${exec.command} cannot be run by this program`);
-  return new Renewable(
+  if (!run) {
+    throw new Error(
+      `the credential plugin ${exec.command} cannot be run, because this command does not support credential plugins`,
+    );
+  }
+  return new RenewableCredential(
     async () => {
       const data = exec.cluster && ca
         ? { "certificate-authority-data": Buffer.from(await read(ca)).toString("base64") }
@@ -128,8 +135,9 @@ function pluginOf(
 }
 
 /**
- * Returns the current credentials, but reuses each object of `old` that has not changed. Callers
- * can then detect a change with `===`.
+ * Returns the credentials `now`, but keeps the existing objects for whatever has not changed. If
+ * nothing changed, the result is `old`. If only the token changed, the result contains `old.tls`.
+ * Callers can then detect a change with `===`.
  */
 function reuseUnchanged(old: Credentials, now: Credentials): Credentials {
   if (!isDeepStrictEqual(old.tls, now.tls)) return now;
@@ -137,6 +145,6 @@ function reuseUnchanged(old: Credentials, now: Credentials): Credentials {
   return same ? old : { ...now, tls: old.tls };
 }
 
-async function read(source: TextSource): Promise<string> {
+async function read(source: InlineOrFileSource): Promise<string> {
   return "inline" in source ? source.inline.reveal() : await readFile(source.file, "utf8");
 }

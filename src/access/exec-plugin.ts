@@ -6,7 +6,7 @@ import { z } from "zod";
 import { type Clock, parseTime } from "../base/clock.ts";
 import { parseJson } from "../base/json.ts";
 import { Secret } from "../base/secret.ts";
-import type { Expiring } from "./renewable.ts";
+import type { ValueWithLifetime } from "./renewable.ts";
 
 /** Runs a program and waits for it to exit. Implemented by mysql/exec.ts. */
 export type RunProgram = (
@@ -36,7 +36,8 @@ export type ExecPlugin = {
 export type UserCredential = { token?: Secret | undefined; cert?: string; key?: string };
 
 const PLUGIN_TIMEOUT_MS = 60_000;
-// A credential is renewed this long before it expires, or at half of its lifetime if that is later.
+// A credential is renewed this long before it expires. A short-lived credential is instead renewed
+// when half of its lifetime has passed.
 const RENEW_MARGIN_MS = 60_000;
 const MIN_VALID_MS = 1_000;
 
@@ -57,7 +58,7 @@ export async function runExecPlugin(
   plugin: ExecPlugin,
   env: Readonly<Record<string, string | undefined>>,
   { run, clock }: { run: RunProgram; clock: Clock },
-): Promise<Expiring<UserCredential>> {
+): Promise<ValueWithLifetime<UserCredential>> {
   const given = Object.entries({ ...env, ...plugin.env }).filter(([, value]) =>
     value !== undefined
   );
@@ -79,7 +80,10 @@ export async function runExecPlugin(
   return { value, validMs };
 }
 
-/** Pure: the value of KUBERNETES_EXEC_INFO. The plugin never runs interactively. */
+/**
+ * Pure: builds the JSON for the plugin's environment variable KUBERNETES_EXEC_INFO. It always tells
+ * the plugin not to prompt for input.
+ */
 export function renderExecInfo({ apiVersion, cluster }: ExecPlugin): string {
   return JSON.stringify({
     apiVersion,
@@ -109,7 +113,9 @@ export function parseExecCredential(
   }
   const { token, clientCertificateData: cert, clientKeyData: key } = status;
   if (!cert !== !key) {
-    throw new Error(`${what} returned a client certificate or a key without the other`);
+    throw new Error(
+      `${what} returned only one of clientCertificateData and clientKeyData; both are required`,
+    );
   }
   if (!token && !cert) throw new Error(`${what} returned neither a token nor a client certificate`);
   const expiresAt = parseTime(status.expirationTimestamp ?? undefined);

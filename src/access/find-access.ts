@@ -4,11 +4,11 @@ import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { decodeText } from "../base/text.ts";
-import { parseKubeconfig, type ServerAccess } from "./kubeconfig.ts";
+import { parseKubeconfig, type ServerAccessSettings } from "./kubeconfig.ts";
 
 const SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-export type LookupOptions = {
+export type ConfigLookupOptions = {
   kubeconfig?: string | undefined;
   env: Readonly<Record<string, string | undefined>>;
   serviceAccountDir?: string;
@@ -19,7 +19,9 @@ export type LookupOptions = {
  * `kubeconfig` option (the file must exist), $KUBECONFIG, the Pod's service account, or the file
  * ~/.kube/config.
  */
-export async function findAccess(options: LookupOptions): Promise<ServerAccess> {
+export async function findServerAccess(
+  options: ConfigLookupOptions,
+): Promise<ServerAccessSettings> {
   const { env, kubeconfig } = options;
   if (kubeconfig) return await fromKubeconfigs([kubeconfig]);
   if (env.KUBECONFIG) {
@@ -30,7 +32,10 @@ export async function findAccess(options: LookupOptions): Promise<ServerAccess> 
   return await fromKubeconfigs([join(homedir(), ".kube", "config")]);
 }
 
-async function fromKubeconfigs(paths: string[], { mustExist = true } = {}): Promise<ServerAccess> {
+async function fromKubeconfigs(
+  paths: string[],
+  { mustExist = true } = {},
+): Promise<ServerAccessSettings> {
   const files = [];
   for (const path of new Set(paths)) {
     try {
@@ -47,11 +52,11 @@ async function fromKubeconfigs(paths: string[], { mustExist = true } = {}): Prom
 }
 
 async function inCluster(
-  env: LookupOptions["env"],
+  env: ConfigLookupOptions["env"],
   dir = SERVICE_ACCOUNT_DIR,
-): Promise<ServerAccess> {
+): Promise<ServerAccessSettings> {
   const host = env.KUBERNETES_SERVICE_HOST ?? "";
-  const authority = host.includes(":") ? `[${host}]` : host; // IPv6
+  const authority = host.includes(":") ? `[${host}]` : host; // an IPv6 address needs brackets
   const file = await readFile(join(dir, "namespace"), "utf8").catch(() => ""); // the file is optional
   return {
     server: `https://${authority}:${env.KUBERNETES_SERVICE_PORT ?? "443"}`,

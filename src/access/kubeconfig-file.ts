@@ -11,7 +11,7 @@ export type ConfigFile = { path: string; directory: string; text: string };
  * A cluster, user or context of a kubeconfig. Relative paths in its fields are resolved against
  * `directory`.
  */
-export type NamedEntry<F> = { name: string; fields: F; directory: string };
+export type KubeconfigEntry<F> = { name: string; fields: F; directory: string };
 export type ClusterFields = z.infer<typeof clusterSchema>;
 export type UserFields = z.infer<typeof userSchema>;
 export type ContextFields = z.infer<typeof contextSchema>;
@@ -72,8 +72,8 @@ const fileSchema = z.looseObject({
 });
 
 export type CurrentContext = {
-  cluster: NamedEntry<ClusterFields>;
-  user: NamedEntry<UserFields> | undefined;
+  cluster: KubeconfigEntry<ClusterFields>;
+  user: KubeconfigEntry<UserFields> | undefined;
   namespace: string;
 };
 
@@ -82,12 +82,12 @@ export function readCurrentContext(files: readonly ConfigFile[]): CurrentContext
   const parsed = files.map((file) => ({ directory: file.directory, config: parseFile(file) }));
   const where = `kubeconfig ${files.map((file) => file.path).join(", ")}`;
   type Lists = { clusters: ClusterFields; users: UserFields; contexts: ContextFields };
-  const find = <K extends keyof Lists>(kind: K, name: string): NamedEntry<Lists[K]> => {
+  const find = <K extends keyof Lists>(kind: K, name: string): KubeconfigEntry<Lists[K]> => {
     for (const { config, directory } of parsed) {
       const entry = config[kind]?.find((candidate) => candidate.name === name);
-      if (entry) return { ...entry, directory } as NamedEntry<Lists[K]>;
+      if (entry) return { ...entry, directory } as KubeconfigEntry<Lists[K]>;
     }
-    throw new Error(`${where} has no entry ${name} in ${kind}`);
+    throw new Error(`${where} has no entry named "${name}" in its list of ${kind}`);
   };
   const current = parsed.map(({ config }) => config["current-context"]).find(Boolean);
   if (!current) {

@@ -1,5 +1,5 @@
-// Pure: derives the server address and the credential sources from kubeconfig texts. An unsupported
-// setting is rejected with its name and an alternative.
+// Pure: reads the API server's address and the location of the credentials from kubeconfig files.
+// An unsupported setting causes an error that names the setting and suggests an alternative.
 
 import { resolve } from "node:path";
 import { Secret } from "../base/secret.ts";
@@ -7,42 +7,47 @@ import type { ExecPlugin } from "./exec-plugin.ts";
 import {
   type ClusterFields,
   type ConfigFile,
-  type NamedEntry,
+  type KubeconfigEntry,
   readCurrentContext,
   type UserFields,
 } from "./kubeconfig-file.ts";
 
 /** Where a token, key or certificate comes from: inline in the kubeconfig, or from a file. */
-export type TextSource = { inline: Secret } | { file: string };
+export type InlineOrFileSource = { inline: Secret } | { file: string };
 
-export type ServerAccess = {
+export type ServerAccessSettings = {
   server: string;
   namespace: string;
-  ca?: TextSource | undefined;
-  clientCert?: TextSource | undefined;
-  clientKey?: TextSource | undefined;
-  token?: TextSource | undefined;
+  ca?: InlineOrFileSource | undefined;
+  clientCert?: InlineOrFileSource | undefined;
+  clientKey?: InlineOrFileSource | undefined;
+  token?: InlineOrFileSource | undefined;
   /** The kubeconfig's inline `token`. It is used until `tokenFile` has been read successfully. */
   fallbackToken?: Secret | undefined;
   exec?: ExecPlugin | undefined;
-  /** HTTP headers for every request. They implement impersonation and `disable-compression`. */
+  /**
+   * HTTP headers to add to every request. They implement the kubeconfig's impersonation settings
+   * and its `disable-compression` setting.
+   */
   headers?: Record<string, string | string[]> | undefined;
   /** The kubeconfig's `proxy-url`. It is wrapped in a Secret because it may hold a password. */
   proxyUrl?: Secret | undefined;
-  /** Name to expect in the server's certificate instead of the host of `server`. */
+  /** The name to expect in the API server's certificate. Defaults to the host name in `server`. */
   serverName?: string | undefined;
   insecure: boolean;
 };
 
 /** Returns the access settings of the current context. Errors name the faulty entry. */
-export function parseKubeconfig(files: readonly ConfigFile[]): ServerAccess {
+export function parseKubeconfig(files: readonly ConfigFile[]): ServerAccessSettings {
   const { cluster, user, namespace } = readCurrentContext(files);
   const access = { ...clusterAccess(cluster), ...(user && userAccess(user, cluster)), namespace };
   if (!cluster.fields["disable-compression"]) return access;
   return { ...access, headers: { ...access.headers, "accept-encoding": "identity" } };
 }
 
-function clusterAccess(cluster: NamedEntry<ClusterFields>): Omit<ServerAccess, "namespace"> {
+function clusterAccess(
+  cluster: KubeconfigEntry<ClusterFields>,
+): Omit<ServerAccessSettings, "namespace"> {
   const { server, "proxy-url": proxyUrl, "tls-server-name": serverName } = cluster.fields;
   const what = `cluster ${cluster.name} of the kubeconfig`;
   if (!server) throw new Error(`${what} has no server`);
@@ -56,9 +61,9 @@ function clusterAccess(cluster: NamedEntry<ClusterFields>): Omit<ServerAccess, "
 }
 
 function userAccess(
-  user: NamedEntry<UserFields>,
-  cluster: NamedEntry<ClusterFields>,
-): Partial<ServerAccess> {
+  user: KubeconfigEntry<UserFields>,
+  cluster: KubeconfigEntry<ClusterFields>,
+): Partial<ServerAccessSettings> {
   const what = `user ${user.name} of the kubeconfig`;
   const unsupported = ["auth-provider", "username"].find((field) => user.fields[field] ?? false);
   if (unsupported) {
@@ -79,7 +84,9 @@ function userAccess(
   return { clientCert, clientKey, token, fallbackToken, exec, headers };
 }
 
-function tokenSource({ fields, directory }: NamedEntry<UserFields>): TextSource | undefined {
+function tokenSource(
+  { fields, directory }: KubeconfigEntry<UserFields>,
+): InlineOrFileSource | undefined {
   if (fields.tokenFile) return { file: resolve(directory, fields.tokenFile) };
   return fields.token ? { inline: new Secret(fields.token) } : undefined;
 }
@@ -88,12 +95,12 @@ const EXEC_API = "client.authentication.k8s.io/";
 const EXEC_EXTENSION = "client.authentication.k8s.io/exec";
 
 function execPlugin(
-  user: NamedEntry<UserFields>,
-  cluster: NamedEntry<ClusterFields>,
+  user: KubeconfigEntry<UserFields>,
+  cluster: KubeconfigEntry<ClusterFields>,
 ): ExecPlugin | undefined {
   const { exec } = user.fields;
   if (!exec) return undefined;
-  const what = `exec of user ${user.name} of the kubeconfig`;
+  const what = `the exec plugin of kubeconfig user ${user.name}`;
   const { apiVersion, command, interactiveMode, installHint } = exec;
   if (!command) throw new Error(`${what} has no command`);
   if (apiVersion !== `${EXEC_API}v1` && apiVersion !== `${EXEC_API}v1beta1`) {
@@ -114,8 +121,11 @@ function execPlugin(
   };
 }
 
-/** Builds spec.cluster of the ExecCredential. The caller adds the content of a CA file. */
-function clusterInfo({ fields }: NamedEntry<ClusterFields>): Record<string, unknown> {
+/**
+ * Builds the field `spec.cluster` of the ExecCredential that is passed to a credential plugin. If
+ * the CA certificate is in a separate file, the caller reads that file and adds its content.
+ */
+function clusterInfo({ fields }: KubeconfigEntry<ClusterFields>): Record<string, unknown> {
   const own = fields.extensions?.find(({ name }) => name === EXEC_EXTENSION);
   return {
     server: fields.server,
@@ -128,13 +138,18 @@ function clusterInfo({ fields }: NamedEntry<ClusterFields>): Record<string, unkn
   };
 }
 
-/** The impersonation headers, or undefined if the user does not impersonate another. */
-function impersonation(fields: UserFields, what: string): ServerAccess["headers"] | undefined {
+/** Returns the Impersonate-* HTTP headers, or undefined if impersonation is not configured. */
+function impersonation(
+  fields: UserFields,
+  what: string,
+): ServerAccessSettings["headers"] | undefined {
   const { as: user, "as-uid": uid, "as-groups": groups, "as-user-extra": extra } = fields;
   const more = Object.entries(extra ?? {});
   if (!user) {
     if (!uid && !groups?.length && more.length === 0) return undefined;
-    throw new Error(`${what} has as-uid, as-groups or as-user-extra without as`);
+    throw new Error(
+      `${what} sets "as-uid", "as-groups" or "as-user-extra", which also require the field "as"`,
+    );
   }
   const several = (values: string[]) => values.length === 1 ? values[0] ?? "" : values;
   return {
@@ -153,12 +168,12 @@ function encodeHeaderKey(key: string): string {
     .replace(/[()@,;:\\"/[\]?={}]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-// Returns where to read a certificate or key from. As in kubectl, the inline field `NAME-data`
-// takes precedence over the file in the field `NAME`.
+// Returns where to read a certificate or key from. As in kubectl, inline data such as
+// `client-key-data` takes precedence over a file path such as `client-key`.
 function source(
   name: "certificate-authority" | "client-certificate" | "client-key",
-  { fields, directory }: NamedEntry<Record<string, unknown>>,
-): TextSource | undefined {
+  { fields, directory }: KubeconfigEntry<Record<string, unknown>>,
+): InlineOrFileSource | undefined {
   const data = fields[`${name}-data`] as string | null | undefined;
   const file = fields[name] as string | null | undefined;
   if (data) return { inline: new Secret(Buffer.from(data, "base64").toString("utf8")) };

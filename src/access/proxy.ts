@@ -65,7 +65,10 @@ function matches(host: string, entry: string): boolean {
 const TUNNEL_TIMEOUT_MS = 10_000;
 const MAX_HEAD_BYTES = 16_384;
 
-/** Opens a tunnel to the server. The cluster's `ca` is trusted for the proxy's certificate too. */
+/**
+ * Opens a tunnel to the API server through the proxy. The certificate of an HTTPS proxy may also be
+ * signed by `ca`, the Kubernetes cluster's certificate authority.
+ */
 export function openTunnel(
   proxy: URL,
   server: URL,
@@ -116,7 +119,10 @@ function renderConnect(proxy: URL, target: string): string {
   return `CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${authorization}\r\n`;
 }
 
-/** Reads the HTTP response head, and calls `done` with it and with any bytes that follow it. */
+/**
+ * Reads the status line and headers of an HTTP response. Passes them to `done`, together with any
+ * bytes that were received after them.
+ */
 function readHead(socket: Socket, done: (head: string, rest: Buffer) => void): void {
   let seen = Buffer.alloc(0);
   const onData = (chunk: Buffer): void => {

@@ -5,12 +5,12 @@ import type { Clock } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 
-export type Expiring<T> = { value: T; validMs: number };
+export type ValueWithLifetime<T> = { value: T; validMs: number };
 
 const RETRY_DELAY_MS = 10_000;
 
-export class Renewable<T extends object> {
-  readonly #load: (refused: boolean) => Promise<Expiring<T>>;
+export class RenewableCredential<T extends object> {
+  readonly #load: (refused: boolean) => Promise<ValueWithLifetime<T>>;
   readonly #deps: { clock: Clock; log: Logger };
   readonly #minIntervalMs: number;
   #value: T | undefined;
@@ -20,11 +20,12 @@ export class Renewable<T extends object> {
   #lastError = "";
 
   /**
-   * `load` fetches the credential. If the server rejects a credential that was loaded less than
-   * `minIntervalMs` ago, it is not reloaded, because a new one would be rejected too.
+   * `load` fetches the credential. A credential that the server rejects is reloaded only if it is
+   * at least `minIntervalMs` old. Reloading sooner would most likely give another rejected
+   * credential.
    */
   constructor(
-    load: (refused: boolean) => Promise<Expiring<T>>,
+    load: (refused: boolean) => Promise<ValueWithLifetime<T>>,
     deps: { clock: Clock; log: Logger },
     minIntervalMs = 0,
   ) {
@@ -42,7 +43,10 @@ export class Renewable<T extends object> {
     return this.#value !== undefined && fresh ? this.#value : await this.#renew(false);
   }
 
-  /** Returns a replacement for the rejected value `used`, or `used` itself if there is none. */
+  /**
+   * Call this after the server rejected the credential `used`. Returns a newer credential if one is
+   * available, and otherwise `used`.
+   */
   async renew(used: T): Promise<T> {
     const mayReload = this.#deps.clock.monotonic() - this.#loadedAt >= this.#minIntervalMs;
     return used === this.#value && mayReload ? await this.#renew(true) : this.#value ?? used;

@@ -4,16 +4,16 @@
 // catalog, so it does not need the backups' encryption keys.
 
 import {
+  type ArchivePosition,
   archiveRootOfBackup,
   type CatalogEntry,
   catalogFolder,
   catalogKey,
   logsFolder,
-  type Marker,
   parseCatalogEntry,
 } from "../api/backup/log-archive.ts";
 import { listKeys, type ObjectStore } from "../objectstore/object-store.ts";
-import { getText, putRecord } from "../objectstore/records.ts";
+import { getText, putJson } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
 import { decodeManifest, type Manifest, manifestKey } from "./manifest.ts";
 
@@ -42,8 +42,8 @@ export async function registerBackup(
   if (manifest.epoch === undefined) return;
   const root = archiveRootOfBackup(folder);
   await syncCatalog({ store, root, key }, signal);
-  const record: Marker = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
-  await putRecord(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
+  const record: ArchivePosition = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
+  await putJson(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
 }
 
 /**
@@ -78,7 +78,7 @@ export async function syncCatalog(
       until: manifest.copiedAt,
       gtids: manifest.gtidExecuted,
     };
-    await putRecord(store, { key: catalogKey(folder), record }, signal);
+    await putJson(store, { key: catalogKey(folder), record }, signal);
     entries.push(record);
   }
   for (const entry of stale) await store.delete(entry, signal);

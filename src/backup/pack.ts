@@ -9,7 +9,7 @@ import { sha256 } from "../base/hash.ts";
 import { type Logger, silentLogger } from "../base/log.ts";
 import { createProgressLogger } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
-import { bodyOf, type ObjectStore } from "../objectstore/object-store.ts";
+import { type ObjectStore, toUploadBody } from "../objectstore/object-store.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
 import { type EncryptionKey, seal, unseal } from "../objectstore/seal.ts";
 
@@ -56,7 +56,7 @@ export async function pack(
       if (bytesRead !== length) throw new Error(`${path} became shorter while it was copied`);
     }
     const name = chunkName(number);
-    const sealed = bodyOf(await seal(data, name, key));
+    const sealed = toUploadBody(await seal(data, name, key));
     chunks[number] = { bytes: sealed.data.length, sha256: sealed.sha256 };
     await store.put(`${folder}/${name}`, sealed, signal);
     count(data.length);

@@ -6,7 +6,7 @@ import { type Clock, formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/replication/gtid-set.ts";
 import { deleteKeys } from "../objectstore/object-store.ts";
-import { putRecord } from "../objectstore/records.ts";
+import { putJson } from "../objectstore/records.ts";
 import { listEpochs, readLogRecords } from "./point-in-time/archive-index.ts";
 import { type CatalogLocation, syncCatalog } from "./catalog.ts";
 
@@ -72,7 +72,7 @@ export async function pruneLogs(
       // Record the GTID set of the pruned logs. A backup that is still running may turn out to need
       // these logs. The record lets the agent leave such a backup out of the recovery window.
       const record = { until: formatTime(clock.now()), gtids };
-      await putRecord(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
+      await putJson(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
     }
     for (const { chunks, folder } of unneeded) {
       // Delete the log's file `end.json` last. If this Job is interrupted, a restore or a retry

@@ -6,7 +6,7 @@ import timers from "node:timers";
 
 /** Time, timers and randomness behind one injectable interface. */
 export interface Clock {
-  /** Wall clock, milliseconds since 1970. May jump. */
+  /** The wall-clock time in milliseconds since 1970. It jumps when the system time is changed. */
   now(): number;
   /** Milliseconds from an arbitrary start. Never goes back. */
   monotonic(): number;
@@ -16,10 +16,13 @@ export interface Clock {
   sleep(ms: number, signal: AbortSignal): Promise<void>;
   /**
    * Sleeps until the monotonic clock reaches the next multiple of `ms`. Polling loops that use this
-   * wake up at the same moment, which saves CPU time.
+   * method wake up together, so the process wakes up less often and uses less CPU time.
    */
   rest(ms: number, signal: AbortSignal): Promise<void>;
-  /** Calls run once after ms and keeps the process alive until then. Returns the cancel function. */
+  /**
+   * Calls `run` once after `ms`, and keeps the process alive until then. Returns a function that
+   * cancels the timer.
+   */
   setTimer(ms: number, run: () => void): () => void;
 }
 
@@ -42,7 +45,7 @@ export function setBackgroundTimer(ms: number, run: () => void): void {
 }
 
 /** Implements sleep() on top of a clock's setTimer(). */
-export function sleepWith(
+export function sleepUsingTimer(
   timer: Clock["setTimer"],
   ms: number,
   signal: AbortSignal,
@@ -61,12 +64,12 @@ export function sleepWith(
   });
 }
 
-/** A timer can fire this much too early. */
+/** The maximum time by which a timer is expected to fire before it is due. */
 const TIMER_TOLERANCE_MS = 20;
 
 /**
- * Returns the time until the next multiple of `everyMs`. Polling loops that sleep this long wake up
- * at the same moment, which saves CPU time.
+ * Returns the milliseconds from `nowMs` to the next multiple of `everyMs`. Polling loops that sleep
+ * this long wake up together, so the process wakes up less often and uses less CPU time.
  */
 export function msUntilNextTick(nowMs: number, everyMs: number): number {
   const left = everyMs - nowMs % everyMs;
@@ -77,8 +80,8 @@ export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
   random: () => Math.random(),
-  sleep: (ms, signal) => sleepWith(setTimer, ms, signal),
-  rest: (ms, signal) => sleepWith(setTimer, msUntilNextTick(performance.now(), ms), signal),
+  sleep: (ms, signal) => sleepUsingTimer(setTimer, ms, signal),
+  rest: (ms, signal) => sleepUsingTimer(setTimer, msUntilNextTick(performance.now(), ms), signal),
   setTimer,
 };
 
@@ -88,11 +91,11 @@ export const systemClock: Clock = {
  */
 export interface Deadline {
   readonly signal: AbortSignal;
-  /** True once the time is up (and not when only the parent was aborted). */
+  /** True once the timeout has expired. An abort of the parent signal does not set it. */
   readonly expired: boolean;
   /** Restarts the timeout with `ms` from now. */
   restart(ms: number): void;
-  /** Cancels the timeout. The signal still aborts with its parent. */
+  /** Cancels the timeout. `signal` is still aborted if the parent signal is aborted. */
   disarm(): void;
   /** Cancels the timer and stops listening to the parent signal. Call it when the work is done. */
   clear(): void;
@@ -137,10 +140,10 @@ export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): D
 const MAX_CLOCK_STEP_MS = 2_000;
 
 /**
- * Returns a function that gives the elapsed milliseconds. It gives Infinity if the machine seems to
- * have been suspended, because the monotonic clock stops during a suspend.
+ * Returns a function that reports the milliseconds elapsed since this call. The monotonic clock
+ * stops while the machine is suspended, so the function reports Infinity if it detects a suspend.
  */
-export function stopwatch(clock: Clock): () => number {
+export function startStopwatch(clock: Clock): () => number {
   const startedAt = clock.monotonic();
   const wallAt = clock.now();
   return () => {
@@ -167,8 +170,10 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
   });
 }
 
-/** Calls run in the next turn of the event loop, after everything that is already due. */
-export function nextTurn(run: () => void): void {
+/**
+ * Calls `run` in the next iteration of the event loop, after the callbacks that are already due.
+ */
+export function runInNextLoopIteration(run: () => void): void {
   setImmediate(run);
 }
 

@@ -36,11 +36,14 @@ function safeJson(value: object): string {
   try {
     return JSON.stringify(value) ?? String(value);
   } catch {
-    return Object.prototype.toString.call(value); // the object is circular
+    return Object.prototype.toString.call(value); // the value has a circular reference
   }
 }
 
-/** True for a programming error. Expected errors have a `code` or are aborts. */
+/**
+ * True for a programming error. An error with a `code` property, or an AbortError, is expected and
+ * does not count as one.
+ */
 export function isBug(error: unknown): boolean {
   return !(error instanceof Error && ("code" in error || isAbort(error)));
 }

@@ -1,4 +1,4 @@
-// Content hashes.
+// Computes SHA-256 hashes of strings and buffers.
 
 import { hash } from "node:crypto";
 

@@ -1,6 +1,6 @@
-// Splits a byte stream, such as a Kubernetes watch, into lines. A last line without a newline is
-// never returned, because it may be truncated even if the HTTP/2 stream ended cleanly. No event is
-// lost, because the resumed watch sends that line again.
+// Splits a byte stream, such as a Kubernetes watch, into lines. A final line without a newline is
+// dropped, because it may be truncated even if the HTTP/2 stream ended without an error. A watch
+// loses no event this way, because the API server sends the event again when the watch is resumed.
 
 const LINE_FEED = 10;
 const CARRIAGE_RETURN = 13;
@@ -17,7 +17,10 @@ export class LineDecoder {
     this.#maxLineBytes = maxLineBytes;
   }
 
-  /** Returns the non-empty lines that this chunk completes. They may be views into the chunk. */
+  /**
+   * Returns the non-empty lines that end in this chunk. The returned buffers may share memory with
+   * the chunk.
+   */
   push(chunk: Uint8Array): Buffer[] {
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
     const lines: Buffer[] = [];

@@ -1,7 +1,8 @@
 // Structured logging: one line per record, with a constant lower-case message and the data in
-// fields. Credentials are redacted in three ways. An instance of the class Secret prints as
-// "[redacted]". So does a field with a name such as `password`. In addition, every string goes
-// through redact().
+// fields. Credentials are redacted in three ways:
+// 1. An instance of the class Secret is printed as "[redacted]".
+// 2. The value of a field with a name such as `password` is printed as "[redacted]".
+// 3. Every string is passed through redact().
 
 import { type Clock, formatMicroTime } from "./clock.ts";
 import { describeError } from "./errors.ts";
@@ -11,8 +12,8 @@ export type Fields = Record<string, unknown>;
 export type Level = "debug" | "info" | "warn" | "error";
 
 /**
- * debug: routine steps. info: something changed. warn: a problem that is handled. error: a problem
- * that needs attention.
+ * A structured logger. Use `debug` for routine steps, `info` for changes, `warn` for problems that
+ * the program handles itself, and `error` for problems that need a person's attention.
  */
 export interface Logger {
   debug(msg: string, fields?: Fields): void;
@@ -32,10 +33,11 @@ export interface LoggerOptions {
 }
 
 /**
- * Returns a function that is true the first time it sees a text, for logging a message only once.
- * To bound memory, it forgets all texts when it has seen `capacity` of them.
+ * Returns a predicate that is true only the first time it is called with a given text. Use it to
+ * log a message only once. To bound memory, the predicate forgets all texts once it has stored
+ * `capacity` of them.
  */
-export function firstTimeFilter(capacity = 1000): (text: string) => boolean {
+export function createDuplicateFilter(capacity = 1000): (text: string) => boolean {
   const known = new Set<string>();
   return (text) => {
     if (known.has(text)) return false;
@@ -78,7 +80,8 @@ const FORMATS = {
   },
 };
 
-// Extracts the value from the JSON text {"name":value}. A one-word string loses its quotes.
+// Extracts the value from the JSON text {"name":value}. If the value is a string of one word, its
+// quotes are removed.
 function unquote(json: string, name: string): string {
   const value = json.slice(JSON.stringify(name).length + 2, -1);
   return /^"[^\s"\\]*"$/.test(value) ? value.slice(1, -1) : value;

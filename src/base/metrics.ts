@@ -121,13 +121,13 @@ export class MetricRegistry {
   }
 
   /**
-   * Returns methods that register a counter, gauge or histogram with these fixed labels. Each
-   * method returns a function that updates the new metric.
+   * Returns an object whose methods register a counter, gauge or histogram that always has the
+   * given labels. Each method returns a function that updates the registered metric.
    */
   labelled(labels: Labels) {
     const names = Object.keys(labels);
     return {
-      /** The series starts at 0, so that rate() sees the first increment. */
+      /** Initialises the counter to 0, so that PromQL's rate() sees the first increment. */
       counter: (name: string, help: string): () => void => {
         const counter = this.counter(name, help, names);
         counter.inc(labels, 0);
@@ -145,8 +145,9 @@ export class MetricRegistry {
   }
 
   /**
-   * Registers a callback that runs before each render(), to set values at scrape time. If a gauge
-   * is passed as `computed`, its series are removed after each render() to save memory.
+   * Registers a callback that sets metric values at scrape time, before each render(). `computed`
+   * is an optional gauge that the callback fills from scratch. It is cleared after each render() to
+   * save memory.
    */
   beforeRender(collect: () => void, computed?: Gauge): void {
     this.#collectors.push({ collect, computed });

@@ -1,9 +1,12 @@
 // Runs several requests at once and yields their results in order.
 
 export type PrefetchOptions<T> = {
-  /** The maximum total weight of the loads in flight. At least one load always runs. */
+  /**
+   * The limit on concurrent loads, as the sum of their items' weights (see `weigh`). An item that
+   * alone exceeds the limit is still loaded.
+   */
   readonly limit: number;
-  /** The weight of an item, such as its size. Defaults to 1. */
+  /** Returns how much an item counts towards `limit`, such as its size. Defaults to 1. */
   readonly weigh?: (item: T) => number;
 };
 
@@ -22,7 +25,7 @@ export async function* prefetch<T, R>(
       yield await first.result;
     }
     const result = load(item);
-    result.catch(() => {}); // rethrown when this result is awaited below
+    result.catch(() => {}); // avoids an unhandled rejection; the error is thrown when `result` is awaited
     running.push({ result, weight });
     total += weight;
   }

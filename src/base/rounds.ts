@@ -1,11 +1,11 @@
-// Runs periodic work in the background of a loop that must not wait for it, such as the agent's
-// main loop. One run of the work is called a round. The loop calls `startIfDue` on every iteration,
-// so no timer is needed.
+// Runs periodic work in the background, so that the calling loop (such as the agent's main loop)
+// does not wait for it. One run of the work is called a round. The calling loop invokes
+// `startIfDue` on every iteration, so no timer is needed.
 
 import type { Clock } from "./clock.ts";
 
 /** Schedules the runs ("rounds") of one periodic background job. Two runs never overlap. */
-export class Rounds {
+export class PeriodicRunner {
   readonly #clock: Clock;
   #dueAt = -Infinity;
   #isRunning = false;

@@ -27,7 +27,10 @@ export class ApiError extends Error {
   }
 }
 
-/** For a server-side apply conflict, names the manager of each field. Otherwise returns "". */
+/**
+ * For a server-side apply conflict, returns a text that lists each conflicting field and its field
+ * manager. Returns "" for any other error.
+ */
 function fieldOwners({ details }: Status): string {
   const causes = details?.causes?.filter(({ reason }) => reason === "FieldManagerConflict") ?? [];
   // A cause's message looks like: conflict with "kubectl-edit" using apps/v1
@@ -36,8 +39,8 @@ function fieldOwners({ details }: Status): string {
   ).join(", ");
 }
 
-// The reason to assume for each HTTP status if the response has no Status body, as when it comes
-// from a proxy or load balancer.
+// Maps an HTTP status code to a Kubernetes error reason. Used if the response body is not a Status
+// object, for example because it comes from a proxy or load balancer.
 const REASONS: Record<number, string> = {
   401: "Unauthorized",
   403: "Forbidden",
@@ -65,10 +68,14 @@ export const isForbidden = (error: unknown): boolean => is(error, "Forbidden");
 /** True if the server is overloaded, or a PodDisruptionBudget currently forbids an eviction. */
 export const isTooManyRequests = (error: unknown): boolean => is(error, "TooManyRequests");
 /**
- * True if the object does not exist. False if the kind itself is unknown, as with a missing CRD.
+ * True if the error says that the object does not exist. False if the API server does not know the
+ * object's kind, for example because its CRD is not installed.
  */
 export const isNotFound = (error: unknown): boolean =>
   is(error, "NotFound") && error.status.details?.name !== undefined;
-/** True if the API server does not serve this kind. Such a 404 response names no object. */
+/**
+ * True if the error says that the API server does not serve the requested kind. Unlike the 404 for
+ * a missing object, this 404 has no object name in its details.
+ */
 export const isUnknownKind = (error: unknown): boolean =>
   error instanceof ApiError && error.httpStatus === 404 && !isNotFound(error);

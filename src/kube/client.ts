@@ -8,11 +8,11 @@ import { parseJson } from "../base/json.ts";
 import { ApiError, parseStatus } from "./api-error.ts";
 import type { Connection } from "./dispatcher.ts";
 import type { KubeObject } from "./object.ts";
-import { Objects } from "./objects.ts";
+import { ResourceClient } from "./objects.ts";
 import { describeRequest, type KubeRequest } from "./request.ts";
 import type { ResourceType } from "./resource.ts";
 import { Transport, TransportError } from "./transport.ts";
-import type { Lane, TransportOptions, TransportResponse } from "./transport.ts";
+import type { PoolName, TransportOptions, TransportResponse } from "./transport.ts";
 
 const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_ATTEMPTS = 4;
@@ -20,8 +20,8 @@ const RETRY_BACKOFF = { baseMs: 100, maxMs: 1000, jitter: 0.5 };
 const MAX_RETRY_AFTER_MS = 300_000;
 
 export type ClientOptions = TransportOptions & {
-  /** The connection pool for all requests except watches. */
-  lane?: Lane;
+  /** The connection pool that this client uses. Watches always use the "watch" pool instead. */
+  pool?: PoolName;
   /** The timeout for a complete response, or for the response headers of a watch. */
   limitMs?: number;
   /** Called right before each write is sent. It can throw to prevent the write. */
@@ -40,9 +40,9 @@ export class KubeClient {
     this.#options = options;
   }
 
-  /** A client that sends its requests, except watches, over another connection pool. */
-  onLane(lane: Lane): KubeClient {
-    return new KubeClient(this.#transport, { ...this.#options, lane });
+  /** Returns a client that uses the given connection pool. Watches still use the "watch" pool. */
+  withPool(pool: PoolName): KubeClient {
+    return new KubeClient(this.#transport, { ...this.#options, pool });
   }
 
   /** A client that calls `beforeWrite` before each write, for example to check leadership. */
@@ -50,8 +50,8 @@ export class KubeClient {
     return new KubeClient(this.#transport, { ...this.#options, beforeWrite });
   }
 
-  of<T extends KubeObject>(type: ResourceType<T>): Objects<T> {
-    return new Objects(this, type);
+  of<T extends KubeObject>(type: ResourceType<T>): ResourceClient<T> {
+    return new ResourceClient(this, type);
   }
 
   /**
@@ -60,7 +60,7 @@ export class KubeClient {
    */
   async openStream(request: KubeRequest, signal: AbortSignal): Promise<AsyncGenerator<Uint8Array>> {
     const { limitMs = REQUEST_TIMEOUT_MS } = this.#options;
-    const response = await this.#transport.send(request, { lane: "watch", signal, limitMs });
+    const response = await this.#transport.send(request, { pool: "watch", signal, limitMs });
     if (response.status !== 200) throw await this.#toApiError(request, response);
     return response.chunks();
   }
@@ -73,12 +73,12 @@ export class KubeClient {
    * Sends any request. Returns the parsed JSON, or the text of a non-JSON response such as /readyz.
    */
   async raw<T = unknown>(request: KubeRequest, signal: AbortSignal): Promise<T> {
-    const { clock, log, lane = "request", limitMs = REQUEST_TIMEOUT_MS } = this.#options;
+    const { clock, log, pool = "request", limitMs = REQUEST_TIMEOUT_MS } = this.#options;
     const endsAt = clock.monotonic() + limitMs;
     for (let attempt = 1;; attempt++) {
       try {
         if (request.method !== "GET") this.#options.beforeWrite?.();
-        const how = { lane, signal, limitMs: endsAt - clock.monotonic() };
+        const how = { pool, signal, limitMs: endsAt - clock.monotonic() };
         return await this.#read<T>(request, await this.#transport.send(request, how));
       } catch (error) {
         const waitMs = this.#retryDelay(request, error, attempt);
@@ -117,8 +117,9 @@ export class KubeClient {
     });
   }
 
-  // Returns the delay before a retry, or undefined if there must be none. A server that sends
-  // Retry-After has not executed the request. Reads and unsent requests are always safe to retry.
+  // Returns the delay before a retry, or undefined if the request must not be retried. Reads and
+  // unsent requests are always safe to retry. A write is also safe to retry if the response has a
+  // Retry-After header, because the server has then not executed it.
   #retryDelay({ method }: KubeRequest, error: unknown, attempt: number): number | undefined {
     if (attempt >= MAX_ATTEMPTS) return undefined;
     if (error instanceof ApiError) {

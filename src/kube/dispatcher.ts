@@ -32,8 +32,8 @@ export interface Connection {
    */
   credentials(): Promise<Credentials>;
   /**
-   * Called after the server rejected `used`. Returns newer credentials, or `used` if there are
-   * none.
+   * Called after the API server rejected the credentials `used`. Returns newer credentials if any
+   * are available, and otherwise `used`.
    */
   renew(used: Credentials): Promise<Credentials>;
 }
@@ -41,7 +41,7 @@ export interface Connection {
 /** The server is pinged every pingMs. The connection is closed after deadMs without any data. */
 type PingOptions = { clock: Clock; pingMs: number; deadMs: number };
 
-/** The number of times per `deadMs` that a connection is checked for received data. */
+/** How many times a connection is checked for incoming data during one `deadMs` period. */
 const IDLE_CHECKS = 10;
 
 /** The connection could not be established, so the request was not sent. */
@@ -56,8 +56,8 @@ export function createConnectionPool(
   pingOptions: PingOptions,
 ): Agent {
   const { clock, deadMs, pingMs } = pingOptions;
-  // On HTTP/2, undici 8.12.4 joins repeated headers with commas, which would merge two
-  // Impersonate-Group headers into one group. Such connections use HTTP/1.1.
+  // Use HTTP/1.1 if any header has several values. On HTTP/2, undici 8.12.4 joins the values with
+  // commas, which would merge two Impersonate-Group headers into one group.
   const allowH2 = !Object.values(connection.headers ?? {}).some(Array.isArray);
   const connect = connector(connection, tls, allowH2);
   // Use undici's Agent, which opens a new connection after an HTTP/2 GOAWAY. undici's Client would
@@ -71,14 +71,15 @@ export function createConnectionPool(
     headersTimeout: 0,
     bodyTimeout: 0,
     keepAliveTimeout: 60_000,
-    // The default HTTP/2 flow-control windows allow only a few MB/s at a round-trip time of 10 ms.
-    // undici ignores `initialWindowSize` inside `h2Options`, so it is set here.
+    // Enlarge the HTTP/2 flow-control windows, because the defaults allow only a few MB/s at a
+    // round-trip time of 10 ms. `initialWindowSize` is set at the top level, because undici ignores
+    // it inside `h2Options`.
     initialWindowSize: 8 << 20,
     h2Options: { pingInterval: pingMs, connectionWindowSize: 16 << 20 },
     connect: (to: buildConnector.Options, callback: buildConnector.Callback) =>
       connect(to, (...[cause, socket]) => {
-        // Wrap the error: for some of its own error types, undici leaves the request pending
-        // forever.
+        // Pass undici a NotConnectedError instead of the original error. If undici gets certain of
+        // its own error types here, it leaves the request pending forever.
         if (cause) return callback(new NotConnectedError("no connection", { cause }), null);
         if ((socket as TLSSocket).alpnProtocol === "h2") {
           destroyWhenUnresponsive(socket, clock, deadMs);
@@ -107,7 +108,7 @@ function connector(
   if (!dial) return direct;
   return (to, callback) => {
     dial().then((stream) => {
-      const socket = stream as Socket; // undici only uses it as a stream
+      const socket = stream as Socket; // safe, because undici calls only stream methods
       if (to.protocol === "https:") direct({ ...to, httpSocket: socket }, callback);
       else callback(null, socket);
     }, (error: Error) => callback(error, null));
@@ -117,10 +118,12 @@ function connector(
 let systemCas: string[] | undefined;
 
 /**
- * The runtime's CA certificates plus the operating system's. Undefined if they cannot be listed.
+ * Returns the CA certificates of the JavaScript runtime and of the operating system, or undefined
+ * if the runtime cannot list them.
  */
 function loadSystemCas(): string[] | undefined {
-  // Deno lacks this function and uses DENO_TLS_CA_STORE instead.
+  // Deno has no getCACertificates(). Its trusted CAs are selected by the environment variable
+  // DENO_TLS_CA_STORE.
   if (typeof nodeTls.getCACertificates !== "function") return undefined;
   return systemCas ??= [
     ...nodeTls.getCACertificates("default"),
@@ -129,11 +132,11 @@ function loadSystemCas(): string[] | undefined {
 }
 
 /**
- * Destroys an HTTP/2 socket that has received nothing for `deadMs`. Without this, a dead peer would
- * go unnoticed for 15 minutes: undici ignores missing replies to its PINGs, and the unacknowledged
- * PINGs suppress TCP keepalive.
- * The function counts idle checks instead of measuring time, so that healthy connections are not
- * closed after this process was suspended.
+ * Destroys an HTTP/2 socket that has received nothing for `deadMs`. Otherwise a dead peer would go
+ * unnoticed for 15 minutes. undici does not react when its PINGs go unanswered, and TCP keepalive
+ * is inactive while those PINGs are unacknowledged.
+ * The function counts consecutive checks that found no new data, instead of measuring elapsed time.
+ * A healthy connection is therefore not closed when this process resumes from a suspend.
  */
 function destroyWhenUnresponsive(socket: Socket, clock: Clock, deadMs: number): void {
   let bytes = -1;

@@ -4,7 +4,8 @@ import { pipeline, type Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 
 /**
- * The size of a decompressed chunk. It is large because each chunk needs a call to zlib's thread.
+ * The size of a decompressed chunk. Large chunks are cheaper, because each chunk needs a round trip
+ * to the worker thread that runs zlib.
  */
 const CHUNK_BYTES = 256 << 10;
 
@@ -15,6 +16,6 @@ const CHUNK_BYTES = 256 << 10;
 export async function* inflate(body: Readable): AsyncGenerator<Uint8Array> {
   const inflated = createGunzip({ chunkSize: CHUNK_BYTES });
   inflated.once("close", () => body.destroy());
-  pipeline(body, inflated, () => {}); // errors reach the reader through `inflated`
+  pipeline(body, inflated, () => {}); // errors are thrown to the code that iterates over `inflated`
   yield* inflated as AsyncIterable<Uint8Array>;
 }

@@ -62,7 +62,8 @@ export function parseEventLazily(line: Buffer): RawWatchEvent | undefined {
 }
 
 /**
- * Returns the offset after the first `}]`. For speed it searches for `]`, which is rarer than `}`.
+ * Returns the offset just after the first `}]` from position `from`. The search looks for `]`
+ * first, which is faster because `]` occurs less often than `}`.
  */
 function endOfObjectArray(line: Buffer, from: number): number {
   let at = line.indexOf(CLOSING_BRACKET, from);
@@ -74,7 +75,7 @@ function endOfObjectArray(line: Buffer, from: number): number {
  * Parses the spec and status that parseEventLazily() left unparsed in `rest`.
  * @throws if the bytes are not JSON, or if spec or status is not an object
  */
-export function parseDeferred(rest: Buffer): object {
+export function parseSpecAndStatus(rest: Buffer): object {
   const fields = JSON.parse(`{${rest}`) as { spec?: unknown; status?: unknown };
   const isValid = (value: unknown): boolean => value === undefined || typeof value === "object";
   if (isValid(fields.spec) && isValid(fields.status)) return fields;
@@ -82,12 +83,13 @@ export function parseDeferred(rest: Buffer): object {
 }
 
 /**
- * Copies the unparsed bytes `rest` for the store, because a Buffer view would keep the entire
- * network chunk in memory. `previous` is the buffer of the object's previous version. It is reused
- * if it is large enough, which reduces garbage collection for objects that change often.
+ * Copies an object's unparsed spec and status (`rest`) before they are cached. `rest` is a slice of
+ * a network chunk, so caching it directly would keep the entire chunk in memory. The copy is
+ * written into `previous`, the buffer of the object's previous version, if it fits. This reduces
+ * garbage collection for objects that change often.
  */
-export function copyDeferred(rest: Buffer | undefined, previous?: Buffer): Buffer | undefined {
-  if (!rest || rest.length === rest.buffer.byteLength) return rest; // not a view: no copy needed
+export function copyUnparsedJson(rest: Buffer | undefined, previous?: Buffer): Buffer | undefined {
+  if (!rest || rest.length === rest.buffer.byteLength) return rest; // `rest` shares no memory, so needs no copy
   const copy = previous && previous.buffer.byteLength >= rest.length
     ? Buffer.from(previous.buffer, 0, rest.length)
     : Buffer.allocUnsafeSlow(rest.length);

@@ -4,8 +4,8 @@
 // fields, because server-side apply changes only the fields that it sends.
 
 /** The fields that identify a Kubernetes object in an owner reference. */
-export type Identity = { apiVersion: string; kind: string; name: string; uid: string };
-export type OwnerReference = Identity & { controller?: boolean; blockOwnerDeletion?: boolean };
+export type OwnerIdentity = { apiVersion: string; kind: string; name: string; uid: string };
+export type OwnerReference = OwnerIdentity & { controller?: boolean; blockOwnerDeletion?: boolean };
 
 export interface ObjectMeta {
   name: string;

@@ -3,13 +3,16 @@
 
 import { isNotFound } from "./api-error.ts";
 import type { KubeObject } from "./object.ts";
-import { acceptHeader, buildQuery, type KubeRequest, type Selection } from "./request.ts";
+import { acceptHeader, buildQuery, type KubeRequest, type ObjectSelector } from "./request.ts";
 import { apiVersion, describeRef, type ObjectRef, resourcePath } from "./resource.ts";
-import type { ResourceType, Target } from "./resource.ts";
+import type { ObjectOrSubresourceRef, ResourceType } from "./resource.ts";
 import { TransportError } from "./transport.ts";
 
-/** With `limit`, one page is returned. Pass its `continueToken` to get the next page. */
-export type ListOptions = Selection & {
+/**
+ * If `limit` is set, list() returns one page of results. To get the next page, pass the
+ * `continueToken` of the previous page.
+ */
+export type ListOptions = ObjectSelector & {
   limit?: number | undefined;
   continueToken?: string | undefined;
 };
@@ -28,7 +31,10 @@ export type WriteOptions = {
   fieldManager?: string;
   dryRun?: boolean; // the server validates and answers as usual, but stores nothing
 };
-/** `force` defaults to true: a controller must take over conflicting fields from other managers. */
+/**
+ * Options for server-side apply. `force` defaults to true, because a controller must take over
+ * conflicting fields from other field managers.
+ */
 export type ApplyOptions = WriteOptions & { fieldManager: string; force?: boolean };
 /** `body` is a JSON merge patch, or a list of JSON patch operations if `contentType` is "json". */
 export type PatchOptions = WriteOptions & { body: unknown; contentType?: "merge" | "json" };
@@ -36,22 +42,22 @@ export type PatchOptions = WriteOptions & { body: unknown; contentType?: "merge"
 export type DeleteOptions = { uid?: string; resourceVersion?: string };
 
 /** The part of KubeClient that this file uses. */
-export type Requester = {
+export type RequestSender = {
   raw<R = unknown>(request: KubeRequest, signal: AbortSignal): Promise<R>;
 };
 
 /** The API calls (get, list, create, apply, patch, replace, delete) for objects of one kind. */
-export class Objects<T extends KubeObject> {
-  readonly #client: Requester;
+export class ResourceClient<T extends KubeObject> {
+  readonly #client: RequestSender;
   readonly #type: ResourceType<T>;
 
-  constructor(client: Requester, type: ResourceType<T>) {
+  constructor(client: RequestSender, type: ResourceType<T>) {
     this.#client = client;
     this.#type = type;
   }
 
   /** Returns the object, or undefined if it does not exist. */
-  async get(target: Target, signal: AbortSignal): Promise<T | undefined> {
+  async get(target: ObjectOrSubresourceRef, signal: AbortSignal): Promise<T | undefined> {
     const request = { ...this.#request("GET", "get", target), headers: acceptHeader(this.#type) };
     return await this.#client.raw<T>(request, signal).catch(ifNotFound(undefined));
   }
@@ -74,7 +80,7 @@ export class Objects<T extends KubeObject> {
     if (!resourceVersion || list.kind === "Table" || isWrong) {
       throw new TransportError(`cannot list ${plural}: the response is not a list`);
     }
-    // List items lack apiVersion and kind.
+    // The API server omits `apiVersion` and `kind` from list items, so add them.
     const typeMeta = { apiVersion: apiVersion(this.#type), kind };
     const items = (list.items ?? []).map((item) => ({ ...item, ...typeMeta }));
     return { items, resourceVersion, continueToken: more || undefined };
@@ -86,14 +92,20 @@ export class Objects<T extends KubeObject> {
     return await this.#client.raw({ ...request, path, ...buildWrite("json", object) }, signal);
   }
 
-  /** Server-side apply. The body is JSON sent as apply-patch+yaml, which every server accepts. */
+  /**
+   * Writes the object with server-side apply. The body is JSON, but is sent with the content type
+   * `application/apply-patch+yaml`, which every API server version accepts.
+   */
   async apply(object: T, options: ApplyOptions, signal: AbortSignal): Promise<T> {
     const request = this.#request("PATCH", "apply", { ...object.metadata, ...options });
     const content = buildWrite("apply-patch+yaml", object, { force: true, ...options });
     return await this.#client.raw({ ...request, ...content }, signal);
   }
 
-  /** The patch is conditional if its body has metadata.resourceVersion or metadata.uid. */
+  /**
+   * Patches the object. If the patch body contains `metadata.resourceVersion` or `metadata.uid`,
+   * the API server applies the patch only if the stored object has the same value.
+   */
   async patch(ref: ObjectRef, options: PatchOptions, signal: AbortSignal): Promise<T> {
     const request = this.#request("PATCH", "patch", { ...ref, ...options });
     const content = buildWrite(
@@ -110,7 +122,7 @@ export class Objects<T extends KubeObject> {
     return await this.#client.raw({ ...request, ...buildWrite("json", object, options) }, signal);
   }
 
-  /** Returns false if the object did not exist. */
+  /** Deletes the object. Returns false if it did not exist. */
   async delete(ref: ObjectRef, options: DeleteOptions, signal: AbortSignal): Promise<boolean> {
     const body = { kind: "DeleteOptions", apiVersion: "v1", preconditions: options };
     const content = { ...buildWrite("json", body), query: {} };
@@ -118,7 +130,11 @@ export class Objects<T extends KubeObject> {
     return await this.#client.raw(request, signal).then(() => true, ifNotFound(false));
   }
 
-  #request(method: KubeRequest["method"], verb: string, target: Target): KubeRequest {
+  #request(
+    method: KubeRequest["method"],
+    verb: string,
+    target: ObjectOrSubresourceRef,
+  ): KubeRequest {
     const what = `${verb} ${describeRef(this.#type, target)}`;
     return { method, what, path: resourcePath(this.#type, target), query: {}, headers: {} };
   }

@@ -1,10 +1,10 @@
-// Pure: the request type, and the query parameters and headers of lists and watches.
+// Pure: defines an API request, and builds the query parameters and headers for lists and watches.
 
 import { resourcePath, type ResourceType } from "./resource.ts";
 
 export type KubeRequest = {
   method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-  path: string; // absolute, without the query
+  path: string; // an absolute URL path, without the query string
   query: Record<string, string>;
   headers: Record<string, string>;
   body?: string;
@@ -12,7 +12,7 @@ export type KubeRequest = {
 };
 
 /** Selects the objects that a list or watch returns. */
-export type Selection = {
+export type ObjectSelector = {
   namespace?: string | undefined;
   labelSelector?: string | undefined;
   fieldSelector?: string | undefined;
@@ -25,9 +25,9 @@ export const describeRequest = ({ what, method, path }: KubeRequest): string =>
  * Builds a watch request. Without a resourceVersion it is a streaming list: the server sends all
  * existing objects as ADDED events, then a bookmark marked k8s.io/initial-events-end, then changes.
  */
-export function buildWatch(
+export function buildWatchRequest(
   type: ResourceType,
-  { namespace, labelSelector, fieldSelector }: Selection,
+  { namespace, labelSelector, fieldSelector }: ObjectSelector,
   from: { resourceVersion: string | undefined; timeoutSeconds: number },
 ): KubeRequest {
   const path = resourcePath(type, { namespace });
@@ -38,7 +38,7 @@ export function buildWatch(
   return { what: `watch ${path}`, method: "GET", path, query, headers: acceptHeader(type) };
 }
 
-/** The Accept header that asks for metadata only, if the type is metadataOnly. */
+/** If `type.metadataOnly` is set, returns an Accept header that requests only object metadata. */
 export function acceptHeader(type: ResourceType, list: "List" | "" = ""): Record<string, string> {
   if (!type.metadataOnly) return {};
   return { accept: `application/json;as=PartialObjectMetadata${list};g=meta.k8s.io;v=v1` };

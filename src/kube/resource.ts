@@ -15,7 +15,7 @@ export interface ResourceType<T extends KubeObject = KubeObject> {
 
 export type ObjectRef = { namespace?: string | undefined; name: string };
 /** An object or one of its subresources, such as status or scale. */
-export type Target = ObjectRef & { subresource?: string | undefined };
+export type ObjectOrSubresourceRef = ObjectRef & { subresource?: string | undefined };
 
 /** Describes a kind, for example ("apps/v1", "StatefulSet", "statefulsets"). */
 export function resourceType<T extends KubeObject>(
@@ -47,7 +47,10 @@ export function describeRef(type: ResourceType, ref: Partial<ObjectRef>): string
  * The path of a collection (no name), an object or a subresource. Throws if a namespaced object
  * lacks its namespace, or if a segment would allow path traversal.
  */
-export function resourcePath(type: ResourceType, target: Partial<Target> = {}): string {
+export function resourcePath(
+  type: ResourceType,
+  target: Partial<ObjectOrSubresourceRef> = {},
+): string {
   const { namespace, name, subresource } = target;
   if (type.namespaced && namespace === undefined && name !== undefined) {
     throw new Error(`${type.kind} ${name} is namespaced and no namespace was given`);
@@ -68,9 +71,9 @@ function pathSegment(text: string): string {
 const INTEGER = /^[1-9][0-9]*$/;
 
 /**
- * Compares two resourceVersions of the same kind. Returns a negative number if `a` is older, 0 if
- * they are equal, and a positive number if `a` is newer. The result is also positive if the order
- * is unknown because a version is not an integer. Use this only to discard stale data.
+ * Compares the resourceVersions of two objects of the same kind. Returns a negative number if `a`
+ * is older, 0 if they are equal, and a positive number if `a` is newer. If a version is not an
+ * integer, the order is unknown and `a` is treated as newer. Use this only to discard stale data.
  */
 export function compareResourceVersions(a: string | undefined, b: string | undefined): number {
   if (a === b && a !== undefined) return 0;

@@ -1,14 +1,16 @@
 // The cache of watched objects, fed by one watch or by one watch per namespace.
 //
-// Readers always see a consistent state: a relist is collected separately and swapped in at once,
-// and objects missing from it are reported as deleted. A malformed object keeps its last valid
-// version and is marked as unreadable. Deferred fields (lazy-json.ts) are parsed when the object is
-// read, so change notifications and index functions see only its metadata.
+// Readers always see a consistent state. The result of a relist replaces the cached objects in one
+// step, and objects missing from the new list are reported as deleted. If an update is malformed,
+// the cache keeps the object's last valid version and marks the object as unreadable.
+//
+// With lazy parsing (lazy-json.ts), an object's spec and status are parsed only when the object is
+// read from the cache. Change notifications and index functions then see only the metadata.
 //
 // Cached objects are shared and must not be modified.
 
 import { describeError } from "../base/errors.ts";
-import { copyDeferred, parseDeferred } from "./lazy-json.ts";
+import { copyUnparsedJson, parseSpecAndStatus } from "./lazy-json.ts";
 import type { KubeObject } from "./object.ts";
 import { compareResourceVersions } from "./resource.ts";
 import type { ObjectEvent, WatcherEvent } from "./watcher.ts";
@@ -23,9 +25,9 @@ export type Store<T extends KubeObject> = Pick<
 >;
 
 /**
- * A change to one cached object. A deletion has only `before`, a creation only `after`, and an
- * update has both. `unreadable` is set if the new version is malformed, and says why. `after` may
- * then hold only the valid part of the metadata.
+ * A change to one cached object. A deletion has only `before`, a creation has only `after`, and an
+ * update has both. If the new version is malformed, `unreadable` gives the reason, and `after` may
+ * contain nothing but the valid metadata fields.
  */
 export type StoreChange<T> = {
   key: string;
@@ -45,7 +47,7 @@ export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
 type Entry<T extends KubeObject> = {
   /** The last version of the object that was not malformed. */
   valid?: T | undefined;
-  /** The spec and status of the version in `valid`, as JSON that is not parsed yet. */
+  /** The still unparsed JSON of the spec and status that belong to the object in `valid`. */
   rest?: Buffer | undefined;
   indexKeys: string[];
   newest: T;
@@ -67,7 +69,7 @@ export class StoreWriter<T extends KubeObject> {
     this.#unsynced = new Set(namespaces);
   }
 
-  /** True from the moment when the first list of every namespace is complete. */
+  /** True once the initial list has been received for every watched namespace. */
   get synced(): boolean {
     return this.#unsynced.size === 0;
   }
@@ -104,21 +106,21 @@ export class StoreWriter<T extends KubeObject> {
     if (event.type === "init") this.#incoming.set(namespace, new Map());
     else if (!incoming) return this.#set(keyOf(event.object), event);
     else if (event.type === "delete") incoming.delete(keyOf(event.object));
-    else incoming.set(keyOf(event.object), { ...event, rest: copyDeferred(event.rest) });
+    else incoming.set(keyOf(event.object), { ...event, rest: copyUnparsedJson(event.rest) });
     return [];
   }
 
   // Returns the object with its spec and status parsed. Only the most recently parsed object is
-  // cached, because a parsed object takes several times the memory of its JSON text. (WeakRefs
-  // would keep every parsed object until a full garbage collection.)
-  // If parsing fails, the object becomes unreadable and no older version is available. This is
-  // acceptable because the API server sends valid JSON.
+  // cached, because a parsed object takes several times the memory of its JSON text. Caching more
+  // through WeakRefs would keep every parsed object until the next full garbage collection.
+  // If parsing fails, the object is marked as unreadable, and there is no older version to fall
+  // back on. This is acceptable because the API server sends valid JSON.
   #withDeferred(entry: Entry<T>): T | undefined {
     const { valid, rest } = entry;
     if (rest === undefined || valid === undefined) return valid;
     if (this.#lastRead?.entry === entry) return this.#lastRead.parsed;
     try {
-      this.#lastRead = { entry, parsed: { ...valid, ...parseDeferred(rest) } };
+      this.#lastRead = { entry, parsed: { ...valid, ...parseSpecAndStatus(rest) } };
       return this.#lastRead.parsed;
     } catch (error) {
       entry.valid = entry.rest = undefined;
@@ -157,7 +159,8 @@ export class StoreWriter<T extends KubeObject> {
     return [{ key, before, after, unreadable }];
   }
 
-  // Keeps the last valid version if the object is unreadable or an index function throws.
+  // Builds the cache entry for a new version of an object. If that version is malformed or an index
+  // function throws, the entry keeps the last valid version.
   #buildEntry(
     { object, rest, unreadable: why }: ObjectEvent<T>,
     last: Entry<T> | undefined,
@@ -165,7 +168,12 @@ export class StoreWriter<T extends KubeObject> {
     try {
       if (why === undefined) {
         const indexKeys = this.#indexKeys(object);
-        return { newest: object, valid: object, rest: copyDeferred(rest, last?.rest), indexKeys };
+        return {
+          newest: object,
+          valid: object,
+          rest: copyUnparsedJson(rest, last?.rest),
+          indexKeys,
+        };
       }
     } catch (error) {
       why = `an index function fails on this object: ${describeError(error)}`;
@@ -176,7 +184,7 @@ export class StoreWriter<T extends KubeObject> {
   #indexKeys(object: T): string[] {
     return Object.entries(this.#indexes).flatMap(([index, valuesOf]) =>
       valuesOf(object).map((value) => `${index}\0${value}`)
-    ).slice(); // slice() frees the spare array capacity that flatMap allocates
+    ).slice(); // the copy uses less memory than the over-allocated array from flatMap()
   }
 
   #replace(key: string, entry: Entry<T> | undefined, next: Entry<T> | undefined): void {

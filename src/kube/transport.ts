@@ -7,9 +7,9 @@
 import diagnostics from "node:diagnostics_channel";
 import type { ClientHttp2Stream } from "node:http2";
 import type { Agent, Dispatcher } from "undici";
-import { type Clock, nextTurn, startDeadline, unlessAborted } from "../base/clock.ts";
+import { type Clock, runInNextLoopIteration, startDeadline, unlessAborted } from "../base/clock.ts";
 import { abortReason, describeError } from "../base/errors.ts";
-import { firstTimeFilter, type Logger } from "../base/log.ts";
+import { createDuplicateFilter, type Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { Connection, Credentials, TlsMaterial } from "./dispatcher.ts";
 import { createConnectionPool, NotConnectedError } from "./dispatcher.ts";
@@ -20,10 +20,11 @@ import { describeRequest, type KubeRequest } from "./request.ts";
  * The name of a connection pool. Watches, ordinary requests and Lease requests each have their own
  * pool, so that they cannot delay each other.
  */
-export type Lane = "watch" | "request" | "lease";
+export type PoolName = "watch" | "request" | "lease";
 
 /**
- * No complete response arrived. Unless `unsent` is true, the server may have executed the request.
+ * The error for a request that got no complete response. The API server may still have executed the
+ * request, unless `unsent` is true.
  */
 export class TransportError extends Error {
   override readonly name = "TransportError";
@@ -41,20 +42,24 @@ export type TransportOptions = {
   deadMs?: number;
 };
 
-/** `limitMs` is the timeout for the complete body with text(), or for the headers with chunks(). */
-export type SendOptions = { lane: Lane; signal: AbortSignal; limitMs: number };
+/**
+ * `limitMs` is the request's timeout. If the response is read with text(), the timeout covers the
+ * entire body. If it is streamed with chunks(), the timeout ends when streaming starts.
+ */
+export type SendOptions = { pool: PoolName; signal: AbortSignal; limitMs: number };
 
 /** A response whose headers have arrived. The caller must read the body with text() or chunks(). */
 export type TransportResponse = Awaited<ReturnType<Transport["send"]>>;
 
-// Works around a bug in undici 8.8–8.12.4, which sends no RST_STREAM for a request that is aborted
-// in the same tick in which it was dispatched. When the response arrives, Node.js creates an
-// orphaned stream, whose 'error' event would crash the process. The listener below resets such
-// streams. It recognises them by the `:status` among their request headers.
+// Works around a bug in undici 8.8–8.12.4. If a request is aborted in the same event loop tick in
+// which it was dispatched, undici does not reset its HTTP/2 stream. When the response arrives,
+// Node.js creates an orphaned stream, whose 'error' event would crash the process. The listener
+// below resets such streams. An orphaned stream is recognised by its `:status` header, which a real
+// request never has.
 type StreamCreatedMessage = { stream: ClientHttp2Stream; headers?: Record<string, unknown> };
 diagnostics.subscribe("http2.client.stream.created", (message) => {
   const { stream, headers } = message as StreamCreatedMessage;
-  stream.on("error", () => {}); // the body's reader gets the error as well
+  stream.on("error", () => {}); // the code that reads the body also gets this error
   if (headers?.[":status"] !== undefined) stream.close(8);
 });
 
@@ -63,7 +68,7 @@ export class Transport {
   readonly #options: TransportOptions & { pingMs: number; deadMs: number };
   readonly #url: URL;
   readonly #warn: ReturnType<typeof createWarningLogger>;
-  readonly #agents = new Map<Lane, Agent>();
+  readonly #agents = new Map<PoolName, Agent>();
   #tls: TlsMaterial | undefined;
   readonly #active = new Set<(reason: Error) => void>();
   #closed = false;
@@ -106,13 +111,16 @@ export class Transport {
     for (const abort of this.#active) abort(abortReason("the client was closed"));
     // Wait for the aborted streams to close before closing their connections. Otherwise undici
     // fails an assertion on Deno.
-    await new Promise<void>((resolve) => nextTurn(() => nextTurn(resolve)));
+    await new Promise<void>((resolve) =>
+      runInNextLoopIteration(() => runInNextLoopIteration(resolve))
+    );
     await Promise.all([...this.#agents.values()].map((agent) => agent.destroy()));
   }
 
   // A request that got 401 was not executed, so it is safe to resend with renewed credentials.
   async #exchange(request: KubeRequest, how: SendOptions): Promise<Dispatcher.ResponseData> {
-    // Reading a token file or running a plugin can hang, so the request's deadline applies.
+    // Getting the credentials can hang on a token file or a credential plugin, so the request's
+    // timeout applies to this step too.
     const used = await unlessAborted(this.#connection.credentials(), how.signal);
     const answer = await this.#dispatch(request, how, used);
     if (answer.statusCode !== 401) return answer;
@@ -124,21 +132,21 @@ export class Transport {
 
   async #dispatch(
     request: KubeRequest,
-    { lane, signal }: SendOptions,
+    { pool, signal }: SendOptions,
     { tls, token }: Credentials,
   ): Promise<Dispatcher.ResponseData> {
     signal.throwIfAborted();
     // Delay an abort by one event loop turn. undici mishandles a request that is aborted in the
     // tick in which it was dispatched (see the workaround at the top of this file).
     const controller = new AbortController();
-    const abort = (reason: Error): void => nextTurn(() => controller.abort(reason));
+    const abort = (reason: Error): void => runInNextLoopIteration(() => controller.abort(reason));
     const release = (): boolean => this.#active.delete(abort);
     this.#active.add(abort);
     signal.addEventListener("abort", () => abort(signal.reason), { once: true });
     const sentAt = this.#options.clock.monotonic();
     let code: number | undefined;
     try {
-      const answer = await this.#agent(lane, tls).request({
+      const answer = await this.#agent(pool, tls).request({
         ...request,
         origin: this.#url.origin,
         path: this.#url.pathname.replace(/\/$/, "") + request.path,
@@ -153,7 +161,7 @@ export class Transport {
       });
       code = answer.statusCode;
       answer.body.once("close", release);
-      answer.body.on("error", () => {}); // the reader gets the error; without a listener it would crash the process
+      answer.body.on("error", () => {}); // prevents a crash; the code that reads the body still gets the error
       this.#warn(answer.headers.warning?.toString(), describeRequest(request));
       return answer;
     } catch (error) {
@@ -164,17 +172,18 @@ export class Transport {
     }
   }
 
-  #agent(lane: Lane, tls: TlsMaterial): Agent {
+  #agent(pool: PoolName, tls: TlsMaterial): Agent {
     if (this.#closed) throw new Error("the client was closed");
     if (tls !== this.#tls) {
-      // Running watches keep their old connections until they end. New requests use new ones.
+      // The TLS settings have changed, so new requests get new connections. Running watches keep
+      // their old connections until they end.
       for (const agent of this.#agents.values()) agent.close().catch(() => {});
       this.#agents.clear();
       this.#tls = tls;
     }
-    const agent = this.#agents.get(lane) ??
+    const agent = this.#agents.get(pool) ??
       createConnectionPool(this.#connection, tls, this.#options);
-    this.#agents.set(lane, agent);
+    this.#agents.set(pool, agent);
     return agent;
   }
 
@@ -204,7 +213,7 @@ export function parseWarnings(header: string): string[] {
 
 /** Returns a function that logs the warnings of a response, each distinct text only once. */
 export function createWarningLogger(log: Logger) {
-  const isNew = firstTimeFilter();
+  const isNew = createDuplicateFilter();
   return (header = "", request: string): void =>
     parseWarnings(header).filter(isNew)
       .forEach((warning) => log.warn("API server warning", { request, warning }));

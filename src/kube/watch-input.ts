@@ -5,11 +5,12 @@ import { ApiError } from "./api-error.ts";
 import { parseEventLazily, type RawWatchEvent } from "./lazy-json.ts";
 import type { KubeObject, ObjectMeta, Status } from "./object.ts";
 import { apiVersion, type ResourceType } from "./resource.ts";
-import type { EndReason, ObjectEvent, WatcherInput } from "./watcher.ts";
+import type { ObjectEvent, RequestEndReason, WatcherInput } from "./watcher.ts";
 
 /**
- * Parses one line of a watch. With `deferred`, spec and status may stay unparsed (see
- * lazy-json.ts). Never throws: an invalid line becomes an input that ends the watch or is skipped.
+ * Parses one line of a watch stream into an input for the state machine in watcher.ts. If
+ * `deferred` is true, spec and status may stay unparsed (see lazy-json.ts). Never throws: for an
+ * invalid line, it returns an input of type "ended" or "skipped".
  */
 export function parseLine<T extends KubeObject>(
   type: ResourceType<T>,
@@ -37,7 +38,7 @@ export function parseLine<T extends KubeObject>(
           why: `expected kind ${wanted} but received ${kind}`,
         };
       }
-      const event = readObject(type, wire.object);
+      const event = validateObject(type, wire.object);
       if (event.type === "skipped") return event;
       if (wire.type === "DELETED") event.type = "delete";
       if (wire.rest !== undefined) event.rest = wire.rest;
@@ -45,7 +46,9 @@ export function parseLine<T extends KubeObject>(
     }
     case "BOOKMARK": {
       const { resourceVersion, annotations } = metadata ?? {};
-      if (!isText(resourceVersion)) return { type: "skipped", why: "a bookmark without a version" };
+      if (!isText(resourceVersion)) {
+        return { type: "skipped", why: "a bookmark event has no resourceVersion" };
+      }
       const end = annotations?.["k8s.io/initial-events-end"];
       return { type: "bookmark", resourceVersion, initialEventsEnd: end === "true" };
     }
@@ -66,11 +69,12 @@ function classifyErrorEvent(status: Status | undefined): WatcherInput<never> {
 }
 
 /** Classifies a failed list or watch request. */
-export function classifyError(error: unknown): EndReason {
+export function classifyError(error: unknown): RequestEndReason {
   const code = error instanceof ApiError ? error.httpStatus : 0;
   if (code === 410) return "gone";
   if (code === 400 || code === 422) return "refused";
-  // 504 can mean that the requested resourceVersion is too new, as after an etcd restore.
+  // A 504 needs a relist, because it can mean that the requested resourceVersion is newer than the
+  // API server's, for example after etcd was restored from a backup.
   return code === 404 || code === 504 ? "broken" : "busy";
 }
 
@@ -81,7 +85,8 @@ const isListOfMaps: Check = (value) => Array.isArray(value) && value.every(isMap
 const optional = (check: Check): Check => (value) =>
   (value ?? undefined) === undefined || check(value);
 
-// Metadata fields that the rest of the program uses without checking their types.
+// Type checks for metadata fields. They run when an object is received, so that the rest of the
+// program can use these fields without checking them.
 const METADATA_CHECKS: readonly [keyof ObjectMeta, Check][] = [
   ["resourceVersion", isText],
   ["uid", optional(isText)],
@@ -95,7 +100,7 @@ const METADATA_CHECKS: readonly [keyof ObjectMeta, Check][] = [
  * Validates a received object. A malformed object is returned with the reason in `unreadable`. An
  * object without a name is skipped.
  */
-export function readObject<T extends KubeObject>(
+export function validateObject<T extends KubeObject>(
   type: ResourceType<T>,
   raw: unknown,
 ): ObjectEvent<T> | WatcherInput<T> & { type: "skipped" } {
@@ -107,8 +112,8 @@ export function readObject<T extends KubeObject>(
   }
   const malformed = METADATA_CHECKS.filter(([field, fits]) => !fits(metadata[field]));
   for (const [field] of malformed) metadata[field] = undefined;
-  // Drops managedFields, which are large and unused. `delete` would make V8 store the object in a
-  // slower and larger form.
+  // Drop managedFields, which are large and unused. Assign undefined, because the `delete` operator
+  // would make V8 switch the object to a slower and larger representation.
   if (metadata.managedFields !== undefined) metadata.managedFields = undefined;
   const kind = { apiVersion: apiVersion(type), kind: type.kind };
   if (malformed.length > 0 || ![object.spec, object.status].every(optional(isMap))) {

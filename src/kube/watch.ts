@@ -3,29 +3,32 @@
 // machine.
 
 import { backoffDelay } from "../base/backoff.ts";
-import { type Clock, type Deadline, nextTurn, startDeadline } from "../base/clock.ts";
+import { type Clock, type Deadline, runInNextLoopIteration, startDeadline } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
-import { firstTimeFilter, type Logger } from "../base/log.ts";
+import { createDuplicateFilter, type Logger } from "../base/log.ts";
 import { ApiError } from "./api-error.ts";
 import type { KubeClient } from "./client.ts";
 import { LineDecoder } from "../base/lines.ts";
 import type { KubeObject } from "./object.ts";
-import { buildWatch, type Selection } from "./request.ts";
+import { buildWatchRequest, type ObjectSelector } from "./request.ts";
 import { describeRef, type ResourceType } from "./resource.ts";
-import { classifyError, parseLine, readObject } from "./watch-input.ts";
+import { classifyError, parseLine, validateObject } from "./watch-input.ts";
 import { startStreamingList, stepWatcher } from "./watcher.ts";
 import type { WatcherCommand, WatcherEvent, WatcherInput, WatcherStep } from "./watcher.ts";
 
-export type WatchOptions<T extends KubeObject> = Selection & {
+export type WatchOptions<T extends KubeObject> = ObjectSelector & {
   client: KubeClient;
   type: ResourceType<T>;
   log: Logger;
   clock: Clock;
   /** Receives every event in order. Must not throw. */
   take: (event: WatcherEvent<T>) => void;
-  /** If true, spec and status are left unparsed where possible, in each event's field `rest`. */
+  /**
+   * If true, an object's spec and status are not parsed if that can be avoided. Their raw JSON is
+   * passed in the event's `rest` field.
+   */
   deferred?: boolean;
-  /** Requests the initial list in gzip, then opens an uncompressed watch for the changes. */
+  /** Requests the initial list with gzip compression. Later changes are watched uncompressed. */
   compressed?: boolean;
   onRestart?: (why: string) => void; // called whenever the watch must be reopened
   onUnreadable?: (what: string) => void; // called for each unreadable event or object
@@ -41,13 +44,14 @@ const STREAMING_RETRY_DELAY_MS = 600_000;
 // watches do not all reconnect at once.
 const MIN_WATCH_TIMEOUT_SECONDS = 300;
 const CLOSE_MARGIN_MS = 15_000;
-// A watch counts as dead after this long without data. The server sends a bookmark every minute,
-// and every second until the initial events are complete.
+// A watch is considered dead after this long without data. A healthy API server sends a bookmark
+// event every minute, or every second while it is still sending the initial events.
 const IDLE_TIMEOUT_MS = 100_000;
 const INITIAL_IDLE_TIMEOUT_MS = 30_000;
 const SHORT_WATCH_MS = 1000;
 const PAGE_SIZE = 500;
-// Reading yields to the event loop this often, so that timers, PINGs and Lease renewals can run.
+// How often the loop that reads a watch yields to the event loop, so that timers, HTTP/2 PINGs and
+// Lease renewals can run.
 const YIELD_INTERVAL_MS = 10;
 // If this many changes arrive within one YIELD_INTERVAL_MS, reading pauses for BATCH_PAUSE_MS. The
 // next changes are then read as a batch, which costs less CPU time than waking up for each.
@@ -63,7 +67,7 @@ class WatchDriver<T extends KubeObject> {
   readonly #options: WatchOptions<T>;
   readonly #signal: AbortSignal;
   readonly #log: Logger;
-  readonly #isNew = firstTimeFilter();
+  readonly #isNew = createDuplicateFilter();
   #step: WatcherStep<T> = startStreamingList();
   #attempt = 0;
   #lastBackoffAt = -Infinity;
@@ -77,7 +81,10 @@ class WatchDriver<T extends KubeObject> {
     this.#log = options.log.with({ watch: describeRef(options.type, options) });
   }
 
-  /** Executes commands in a loop. An error is fed to the state machine as the command's result. */
+  /**
+   * Executes the state machine's commands in a loop. If a command throws, the error is passed to
+   * the state machine as its next input.
+   */
   async run(): Promise<never> {
     this.#advance(this.#step);
     while (true) {
@@ -97,7 +104,7 @@ class WatchDriver<T extends KubeObject> {
     const { client, type } = this.#options;
     const options = { ...this.#options, continueToken, limit: paged ? PAGE_SIZE : undefined };
     const { items, ...page } = await client.of(type).list(options, this.#signal);
-    const read = items.map((item) => readObject(type, item));
+    const read = items.map((item) => validateObject(type, item));
     for (const one of read) if (one.type === "skipped") this.#report(one.why);
     this.#feed({ type: "page", events: read.filter((one) => one.type !== "skipped"), ...page });
   }
@@ -110,7 +117,7 @@ class WatchDriver<T extends KubeObject> {
       return void this.#feed({ type: "ended", how: "refused", why });
     }
     const timeoutSeconds = Math.round(MIN_WATCH_TIMEOUT_SECONDS * (1 + clock.random()));
-    const request = buildWatch(type, this.#options, { resourceVersion, timeoutSeconds });
+    const request = buildWatchRequest(type, this.#options, { resourceVersion, timeoutSeconds });
     if (this.#isCompressed) request.headers["accept-encoding"] = "gzip";
     const lifetimeMs = timeoutSeconds * 1000 + CLOSE_MARGIN_MS;
     const deadline = startDeadline(clock, lifetimeMs, this.#signal);
@@ -147,12 +154,12 @@ class WatchDriver<T extends KubeObject> {
           if (!this.#isInitial) changes++;
           bookmarked ||= input.type === "bookmark" && !this.#isInitial;
         }
-        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // only after a bookmark, because a server that sends none may be silent for long
-        // Restart the idle timer only once per yield interval, or after a bookmark. A restart costs
-        // more than parsing a chunk. As a result, the timeout may fire up to one interval early.
+        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // starts only with the first bookmark, because a server without bookmarks can be idle for long
+        // Restarting the idle timer costs more than parsing a chunk, so restart it only after a
+        // bookmark or once per YIELD_INTERVAL_MS. The timer may thus fire up to one interval early.
         if (!bookmarked && clock.monotonic() - yieldedAt < YIELD_INTERVAL_MS) continue;
         deadline.restart(Math.min(idleMs, endsAt - clock.monotonic()));
-        if (changes < BATCH_THRESHOLD) await new Promise<void>(nextTurn);
+        if (changes < BATCH_THRESHOLD) await new Promise<void>(runInNextLoopIteration);
         else await clock.sleep(BATCH_PAUSE_MS, deadline.signal);
         changes = 0;
         yieldedAt = clock.monotonic();
@@ -219,7 +226,9 @@ class WatchDriver<T extends KubeObject> {
   // distinct message is logged only once.
   #report(what: string): void {
     this.#options.onUnreadable?.(what);
-    if (this.#isNew(what)) this.#log.warn("cannot read what the API server sent", { what });
+    if (this.#isNew(what)) {
+      this.#log.warn("cannot parse an event or object from the API server", { what });
+    }
   }
 
   async #backOff(): Promise<void> {

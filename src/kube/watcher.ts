@@ -23,8 +23,8 @@ export type ObjectEvent<T> = {
   /** The unparsed spec and status, if parsing is deferred. Copy the buffer before keeping it. */
   rest?: Buffer | undefined;
   /**
-   * Set if the object is malformed, and says why. `object` then holds only the valid part of its
-   * metadata.
+   * The reason why the object is malformed, if it is. `object` then contains only the valid
+   * metadata fields.
    */
   unreadable?: string;
 };
@@ -34,7 +34,7 @@ type Watching = { phase: "watching"; resourceVersion: string; moved: boolean };
 export type WatcherState = { phase: "streaming" } | { phase: "listing"; paged: boolean } | Watching;
 
 /**
- * Why a request ended.
+ * Why a list or watch request ended.
  *   closed   either side closed the stream, cleanly or not
  *   short    the stream was closed right after it opened
  *   gone     the resourceVersion or the continue token has expired
@@ -42,7 +42,7 @@ export type WatcherState = { phase: "streaming" } | { phase: "listing"; paged: b
  *   refused  the server rejects this kind of request
  *   broken   changes may have been missed, so a relist is needed
  */
-export type EndReason = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
+export type RequestEndReason = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
 
 export type WatcherInput<T> =
   | { type: "page"; events: ObjectEvent<T>[] } & Omit<ListPage<T>, "items">
@@ -50,7 +50,7 @@ export type WatcherInput<T> =
   | { type: "bookmark"; resourceVersion: string; initialEventsEnd: boolean }
   // An event of an unknown type, or an object without a name.
   | { type: "skipped"; why: string }
-  | { type: "ended"; how: EndReason; why: string };
+  | { type: "ended"; how: RequestEndReason; why: string };
 
 export type WatcherCommand =
   | { type: "list"; continueToken: string | undefined; paged: boolean }
@@ -81,8 +81,9 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
       return watchAgain(watching(resourceVersion), false, [...events, { type: "initDone" }]);
     }
     case "changed":
-      // Drop an event that is older than the watch's resourceVersion. Keep an event with an equal
-      // version, because etcd deletes all keys of an expired etcd lease in one revision.
+      // Drop an event that is older than the watch's resourceVersion. An event with an equal
+      // resourceVersion is not a duplicate, because several deletions can share one. This happens
+      // when an etcd lease expires and etcd deletes all its keys at once.
       if (compareWithCurrent(input.resourceVersion, state) < 0) return read(state);
       return read(advance(state, input.resourceVersion), input.event);
     case "bookmark":
@@ -97,7 +98,7 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
   }
 }
 
-function recover<T>(state: WatcherState, how: EndReason): WatcherStep<T> {
+function recover<T>(state: WatcherState, how: RequestEndReason): WatcherStep<T> {
   if (state.phase === "watching" && (how === "closed" || how === "short" || how === "busy")) {
     // Back off if the server closed the watch at once without sending anything new.
     return watchAgain(state, how === "busy" || (how === "short" && !state.moved));
@@ -122,7 +123,10 @@ const watching = (at: string): Watching => ({
   moved: true,
 });
 
-/** Compares a version with the watch's current one. Returns 0 while the watch has none. */
+/**
+ * Compares `version` with the resourceVersion that the watch has reached. Returns 0 during the
+ * initial list, when the watch has no resourceVersion yet.
+ */
 function compareWithCurrent(version: string | undefined, state: WatcherState): number {
   return state.phase === "watching" ? compareResourceVersions(version, state.resourceVersion) : 0;
 }

@@ -3,12 +3,12 @@
 import { mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import {
-  assertKey,
-  type Body,
+  assertValidObjectKey,
   type ObjectStore,
   PART_BYTES,
   type StoredObject,
   StoreError,
+  type UploadBody,
 } from "./object-store.ts";
 
 /** The file name suffix of an object that is still being written. Such files are never listed. */
@@ -21,7 +21,7 @@ export class FolderStore implements ObjectStore {
     this.#root = root;
   }
 
-  async put(key: string, { data }: Body, signal: AbortSignal): Promise<void> {
+  async put(key: string, { data }: UploadBody, signal: AbortSignal): Promise<void> {
     await this.putParts(key, [data], signal);
   }
 
@@ -109,7 +109,7 @@ export class FolderStore implements ObjectStore {
   }
 
   #pathOf(key: string): string {
-    assertKey(key);
+    assertValidObjectKey(key);
     return join(this.#root, key);
   }
 

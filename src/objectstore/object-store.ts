@@ -5,15 +5,15 @@
 import { sha256 } from "../base/hash.ts";
 
 /** The content of an object to upload, with its SHA-256, so that the hash is computed only once. */
-export type Body = { readonly data: Buffer; readonly sha256: string };
+export type UploadBody = { readonly data: Buffer; readonly sha256: string };
 
-export const bodyOf = (data: Buffer): Body => ({ data, sha256: sha256(data) });
+export const toUploadBody = (data: Buffer): UploadBody => ({ data, sha256: sha256(data) });
 
 export type StoredObject = { readonly key: string; readonly bytes: number };
 
 export interface ObjectStore {
   /** Stores the object atomically. @throws StoreError */
-  put(key: string, body: Body, signal: AbortSignal): Promise<void>;
+  put(key: string, body: UploadBody, signal: AbortSignal): Promise<void>;
   /** Returns the object's content, or undefined if it does not exist. @throws StoreError */
   get(key: string, signal: AbortSignal): Promise<Buffer | undefined>;
   /**
@@ -21,7 +21,7 @@ export interface ObjectStore {
    * @throws StoreError
    */
   putParts(key: string, parts: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void>;
-  /** Removes the leftovers of an interrupted putParts(). @throws StoreError */
+  /** Deletes the parts that an interrupted putParts() has already stored. @throws StoreError */
   discardParts(key: string, signal: AbortSignal): Promise<void>;
   /**
    * Reads up to PART_BYTES from the offset `from`. Returns undefined if the object does not exist.
@@ -56,7 +56,7 @@ export class StoreError extends Error {
 const VALID_KEY = /^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$/;
 
 /** @throws if the key is unsafe, for example if it has `..`, an empty segment or a space */
-export function assertKey(key: string): void {
+export function assertValidObjectKey(key: string): void {
   if (!VALID_KEY.test(key)) {
     throw new StoreError(`${JSON.stringify(key)} cannot be the key of an object`);
   }
@@ -74,9 +74,8 @@ export async function listKeys(
 }
 
 /**
- * Deletes the objects with these keys. Keys that end in the suffix `first`, such as those of
- * manifests, are deleted before the others. An interrupted deletion then leaves nothing that looks
- * like a complete backup.
+ * Deletes the objects with these keys, starting with the keys that end in the suffix `first`.
+ * Deleting a backup's manifest first ensures that a partly deleted backup does not look complete.
  * @throws StoreError
  */
 export async function deleteKeys(

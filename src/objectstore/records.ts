@@ -1,14 +1,14 @@
 // Writes and reads small JSON documents ("records") in backup storage.
 
-import { bodyOf, type ObjectStore } from "./object-store.ts";
+import { type ObjectStore, toUploadBody } from "./object-store.ts";
 
 /** Stores `record` as JSON under the key. @throws StoreError */
-export async function putRecord(
+export async function putJson(
   store: ObjectStore,
   { key, record }: { readonly key: string; readonly record: object },
   signal: AbortSignal,
 ): Promise<void> {
-  await store.put(key, bodyOf(Buffer.from(JSON.stringify(record))), signal);
+  await store.put(key, toUploadBody(Buffer.from(JSON.stringify(record))), signal);
 }
 
 /** Returns the object's content as text, or undefined if it does not exist. @throws StoreError */

@@ -29,15 +29,16 @@ export function buildRequestTarget(
 }
 
 /**
- * Matches the host names of AWS S3. Other names under amazonaws.com can belong to any AWS customer.
+ * Matches the host names of AWS S3. Checking only for amazonaws.com would be unsafe, because any
+ * AWS customer can control other host names in that domain.
  */
 const AWS_S3_HOST =
   /^s3(-external-1|[.-](dualstack\.)?[a-z]{2}(-[a-z]+){1,2}-\d)?\.amazonaws\.com(\.cn)?$/;
 
 /**
- * Returns the redirect's target if it is clearly the same service: the same origin, or the same
- * bucket and key at another AWS S3 host. Other redirects are not followed, because a request
- * carries the session token and the data.
+ * Returns the redirect's target if it is safe to follow. It must have the same origin, or name the
+ * same bucket and key at another AWS S3 host. Following any other redirect could send the session
+ * token and the backup data to a third party.
  */
 export function redirectTarget(
   from: RequestTarget,
@@ -55,8 +56,8 @@ export function redirectTarget(
 }
 
 /**
- * Classifies a request that got no response, by its error text `seen`. Returns whether a retry may
- * help, and a remedy for the user.
+ * Classifies a network error by its message, `seen`. Returns whether a retry may help, and a remedy
+ * to show to the user.
  */
 export function classifyNetworkError(
   seen: string,

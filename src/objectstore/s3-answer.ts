@@ -2,7 +2,7 @@
 // transient or permanent failure. The status code alone is not enough: a proxy in front of the
 // storage sends its own 200 and 404, and S3 can send an error inside a 200.
 
-import type { Body } from "./object-store.ts";
+import type { UploadBody } from "./object-store.ts";
 import { elementText, findListingProblem, rootElementName } from "./s3-xml.ts";
 
 export type S3Request = {
@@ -11,9 +11,9 @@ export type S3Request = {
   readonly key: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The first and the last byte to read. */
+  /** The byte range to read, as inclusive offsets. */
   readonly range?: { readonly first: number; readonly last: number };
-  readonly body?: Body;
+  readonly body?: UploadBody;
 };
 
 export type S3Response = {
@@ -121,7 +121,8 @@ function classifyErrorResponse(
   if (code === "") {
     return {
       type: "failed",
-      // An ingress answers 404 while its route or its backend is being replaced.
+      // A 404 without an S3 error code is retried, because an ingress in front of the storage
+      // returns 404 while its route or backend is being replaced.
       isTransient: status === 404 || status < 300 || isTransient(status, code),
       seen: `${status} ${excerpt(text)}`.trim(),
       remedy: status === 404 ? NOT_S3_REMEDY : undefined,
@@ -157,7 +158,10 @@ function listingRemedy(text: string): string {
 
 const isHtmlPage = ({ headers }: S3Response): boolean =>
   /^text\/html/i.test(headers["content-type"] ?? "");
-/** Every S3-compatible service sends at least one of these headers with an object. */
+/**
+ * Every S3-compatible service sends at least one of these headers when it returns an object. A
+ * response without any of them did not come from the storage.
+ */
 const OBJECT_HEADERS = ["etag", "last-modified", "x-amz-request-id"];
 
 function objectProblem({ range }: S3Request, answer: S3Response): string | undefined {
@@ -165,7 +169,11 @@ function objectProblem({ range }: S3Request, answer: S3Response): string | undef
   if (isHtmlPage(answer)) return "the response is an HTML page";
   if (!OBJECT_HEADERS.some((name) => name in headers)) return "the response is not an S3 object";
   const sent = headers["content-range"];
-  if (sent === undefined) return status === 200 ? undefined : "the response is not the object";
+  if (sent === undefined) {
+    return status === 200
+      ? undefined
+      : "the response has neither status 200 nor a Content-Range header";
+  }
   const [, first, last, size] = (/^bytes (\d+)-(\d+)\/(\d+)$/.exec(sent) ?? []).map(Number);
   const wanted = range ?? { first: 0, last: Infinity };
   const wantedLast = Math.min(wanted.last, (size ?? Infinity) - 1);

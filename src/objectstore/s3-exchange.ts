@@ -15,7 +15,9 @@ export type HttpRequest = {
   readonly idleMs: number;
 };
 
-/** The overall timeout, for a transfer that is very slow but never idle. */
+/**
+ * The timeout for an entire request. It ends a very slow transfer that never hits the idle timeout.
+ */
 const TOTAL_TIMEOUT_MS = 600_000;
 const SLICE_BYTES = 256 * 1024;
 

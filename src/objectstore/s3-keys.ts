@@ -1,6 +1,6 @@
-// Provides S3 credentials: from a mounted Secret, or temporary ones that the cloud issues to the
-// Pod's ServiceAccount. A credential service is contacted only if the Pod's environment variables
-// ask for it.
+// Provides S3 credentials. They are either read from a mounted Secret, or are temporary credentials
+// that the cloud provider issues to the Pod's ServiceAccount. The provider's credential service is
+// contacted only if it is configured in the Pod's environment variables.
 
 import { readFile } from "node:fs/promises";
 import { request } from "undici";

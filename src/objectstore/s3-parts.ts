@@ -4,7 +4,7 @@
 // them up, the upload ID is stored in a second object, "KEY.upload". The next upload or deletion of
 // the same key reads that ID and aborts the unfinished upload.
 
-import { bodyOf, PART_BYTES, StoreError } from "./object-store.ts";
+import { PART_BYTES, StoreError, toUploadBody } from "./object-store.ts";
 import { RANGE_NOT_SATISFIABLE, type S3Request, type S3Response } from "./s3-answer.ts";
 import { elementText } from "./s3-xml.ts";
 
@@ -34,7 +34,7 @@ export async function putParts(
   const begun = await send({ method: "POST", key, query: { uploads: "" }, headers });
   const uploadId = elementText(String(begun?.body), "UploadId");
   const record = { method: "PUT", key: uploadIdKey(key), headers } as const;
-  await send({ ...record, body: bodyOf(Buffer.from(uploadId)) });
+  await send({ ...record, body: toUploadBody(Buffer.from(uploadId)) });
   const etags: string[] = [];
   try {
     for await (const part of parts) {
@@ -43,14 +43,14 @@ export async function putParts(
         throw new StoreError(`${key} has more than ${MAX_PARTS} parts of ${PART_BYTES} bytes`);
       }
       const query = { partNumber, uploadId };
-      const answer = await send({ method: "PUT", key, query, body: bodyOf(part) });
+      const answer = await send({ method: "PUT", key, query, body: toUploadBody(part) });
       etags.push(answer?.headers["etag"] ?? "");
     }
-    const body = bodyOf(Buffer.from(renderParts(etags)));
+    const body = toUploadBody(Buffer.from(renderParts(etags)));
     await send({ method: "POST", key, query: { uploadId }, body });
     await send({ method: "DELETE", key: uploadIdKey(key) });
   } catch (error) {
-    await discardParts(send, key).catch(() => {}); // the next upload or deletion retries this
+    await discardParts(send, key).catch(() => {}); // on failure, the key's next upload or deletion discards the parts
     throw error;
   }
 }

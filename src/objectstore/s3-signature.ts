@@ -14,9 +14,9 @@ export type S3Credentials = {
 export type UnsignedRequest = {
   readonly method: string;
   readonly host: string;
-  /** Already URL-encoded. */
+  /** The URL path, already percent-encoded. */
   readonly path: string;
-  /** The result of encodeQuery(). */
+  /** The query string, as returned by encodeQuery(). */
   readonly query: string;
   readonly headers: Readonly<Record<string, string>>;
   /** SHA-256 of the body, hexadecimal. */
@@ -24,7 +24,7 @@ export type UnsignedRequest = {
 };
 
 /** Returns all request headers, including Authorization. `now` is in milliseconds since 1970. */
-export function signedHeaders(
+export function buildSignedHeaders(
   { method, host, path, query, headers, bodyHash }: UnsignedRequest,
   { keys, region, now }: {
     readonly keys: S3Credentials;

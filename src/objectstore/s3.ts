@@ -9,12 +9,12 @@ import type { Clock } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import {
-  assertKey,
-  type Body,
-  bodyOf,
+  assertValidObjectKey,
   type ObjectStore,
   type StoredObject,
   StoreError,
+  toUploadBody,
+  type UploadBody,
 } from "./object-store.ts";
 import {
   type BucketAddress,
@@ -33,7 +33,7 @@ import {
 import { sendHttpRequest } from "./s3-exchange.ts";
 import { CredentialsUnavailableError } from "./s3-keys.ts";
 import { discardParts, getPart, putParts } from "./s3-parts.ts";
-import { encodeQuery, type S3Credentials, signedHeaders } from "./s3-signature.ts";
+import { buildSignedHeaders, encodeQuery, type S3Credentials } from "./s3-signature.ts";
 import { parseContinuationToken, parseFolders, parseListing } from "./s3-xml.ts";
 
 export type S3BucketConfig = {
@@ -43,7 +43,10 @@ export type S3BucketConfig = {
   readonly endpoint?: string | undefined;
   /** Puts the bucket's name in the path instead of the host name. */
   readonly forcePathStyle: boolean;
-  /** The CA of the endpoint's certificate as PEM, if it is not a public CA. */
+  /**
+   * The PEM certificate of the CA that signed the endpoint's certificate. Not needed for a public
+   * CA.
+   */
   readonly ca?: string | undefined;
   /** Extra headers for requests that create an object. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -53,10 +56,10 @@ export type S3Options = {
   readonly place: S3BucketConfig;
   /** Returns the S3 credentials. It is called for each request, because credentials can expire. */
   readonly keys: () => Promise<S3Credentials>;
-  /** How long a call is retried while the storage is unreachable or busy. */
+  /** How long an S3 request is retried while the storage is unreachable or busy. */
   readonly retryMs: number;
   readonly clock: Clock;
-  /** Gets a warning for each retry. */
+  /** If set, a warning is logged here for each retry. */
   readonly log?: Logger | undefined;
 };
 
@@ -67,12 +70,12 @@ export type S3Options = {
 const INITIAL_IDLE_TIMEOUT_MS = 10_000;
 const MAX_IDLE_TIMEOUT_MS = 120_000;
 const BACKOFF = { baseMs: 200, maxMs: 10_000, jitter: 1 };
-const EMPTY_BODY = bodyOf(Buffer.alloc(0));
+const EMPTY_BODY = toUploadBody(Buffer.alloc(0));
 /** The HTTP status codes of redirects that preserve the request's method and body. */
 const REDIRECT_STATUSES = new Set([307, 308]);
 const MAX_REDIRECTS = 3;
 
-/** The settings of one attempt of a call. */
+/** The idle timeout and abort signal for one attempt at an S3 request. */
 type Attempt = { readonly idleMs: number; readonly signal: AbortSignal };
 
 export class S3Store implements ObjectStore {
@@ -95,13 +98,14 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  async put(key: string, body: Body, signal: AbortSignal): Promise<void> {
-    assertKey(key);
+  async put(key: string, body: UploadBody, signal: AbortSignal): Promise<void> {
+    assertValidObjectKey(key);
     const call: S3Request = { method: "PUT", key, body, headers: this.#headers };
     const answer = await this.#call(call, signal);
     if (answer?.headers["etag"] !== undefined) return;
-    // The response has no ETag, so verify the upload by reading the object back. Some proxies only
-    // strip that header, but others answer every request with an empty 200 and store nothing.
+    // The response has no ETag, so verify the upload by reading the object back. A proxy may merely
+    // have stripped the header. But some proxies answer every request with an empty 200 response
+    // without forwarding it, and then nothing was stored.
     if ((await this.get(key, signal))?.equals(body.data)) return;
     throw this.#error(call, {
       seen: "the request was accepted, but the object cannot be read back",
@@ -110,12 +114,12 @@ export class S3Store implements ObjectStore {
   }
 
   async get(key: string, signal: AbortSignal): Promise<Buffer | undefined> {
-    assertKey(key);
+    assertValidObjectKey(key);
     return (await this.#call({ method: "GET", key }, signal))?.body;
   }
 
   async putParts(key: string, parts: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
-    assertKey(key);
+    assertValidObjectKey(key);
     await putParts(
       { send: (call) => this.#call(call, signal), headers: this.#headers },
       key,
@@ -124,17 +128,17 @@ export class S3Store implements ObjectStore {
   }
 
   async discardParts(key: string, signal: AbortSignal): Promise<void> {
-    assertKey(key);
+    assertValidObjectKey(key);
     await discardParts((call) => this.#call(call, signal), key);
   }
 
   async getPart(key: string, from: number, signal: AbortSignal): Promise<Buffer | undefined> {
-    assertKey(key);
+    assertValidObjectKey(key);
     return await getPart((call) => this.#call(call, signal), key, from);
   }
 
   async delete(key: string, signal: AbortSignal): Promise<void> {
-    assertKey(key);
+    assertValidObjectKey(key);
     await this.#call({ method: "DELETE", key }, signal);
   }
 
@@ -233,7 +237,7 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  /** Sends the call and follows redirects within the same service. */
+  /** Sends the S3 request, and follows the redirects that redirectTarget() considers safe. */
   async #follow(call: S3Request, thisTry: Attempt): Promise<ClassifiedResponse> {
     let target = buildRequestTarget(this.#address, call.key);
     for (let redirects = 0;; redirects++) {
@@ -277,7 +281,7 @@ export class S3Store implements ObjectStore {
       origin: `${protocol}//${host}`,
       path: path + (query && `?${query}`),
       method,
-      headers: signedHeaders(unsigned, { keys: await keys(), region, now: clock.now() }),
+      headers: buildSignedHeaders(unsigned, { keys: await keys(), region, now: clock.now() }),
       body: method === "PUT" || method === "POST" ? body.data : undefined,
       idleMs,
     }, signal);

@@ -13,7 +13,10 @@ const CIPHER = "aes-256-gcm";
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 export const MIN_KEY_LENGTH = 32;
-/** On database files, higher zstd levels cost four times the CPU and save no space. */
+/**
+ * Use a low zstd compression level. On database files, higher levels take four times the CPU time
+ * and save no space.
+ */
 const ZSTD_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
 const compress = promisify(zstdCompress) as (
@@ -46,9 +49,10 @@ export async function seal(data: Buffer, name: string, key?: EncryptionKey): Pro
 const ZSTD_MAGIC = 0xfd2fb528;
 
 /**
- * Decrypts and decompresses the data with whichever of the encryption keys fits. Unencrypted data
- * is only decompressed. Returns undefined if the data is damaged or no key fits. Several keys are
- * needed because the key of a binary log archive can be set, changed or removed at any time.
+ * Decrypts the data with whichever of the given keys works, and decompresses it. Unencrypted data
+ * is only decompressed. Returns undefined if the data is damaged or no key works. The files of one
+ * binary log archive can have different keys, because users can add, change or remove the key at
+ * any time.
  */
 export async function unsealWithAnyKey(
   data: Buffer,

@@ -1,6 +1,6 @@
-// The controller loop: store changes → keys → workqueue → workers. It is level-triggered: the
-// reconcile function gets a key and reads the current state from the stores. Workers start when all
-// stores that they need are synced.
+// The controller loop. Each change to a cached object is mapped to keys, which workers take from a
+// workqueue. The loop is level-triggered: the reconcile function gets a key and reads the current
+// state from the stores (caches). Workers start when all stores that they need are synced.
 //
 // classifyReconcile() decides when a key is retried. A reconcile that fails can shorten its backoff
 // with retryWithin().
@@ -11,7 +11,7 @@ import type { Logger } from "../base/log.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { ResourceType } from "../kube/resource.ts";
 import type { StoreChange } from "../kube/store.ts";
-import { type ReconcileEnd, reconcileMetrics } from "./metrics.ts";
+import { reconcileMetrics, type ReconcileResultLabel } from "./metrics.ts";
 import type { Stores } from "./stores.ts";
 import { Workqueue, type WorkqueueOptions } from "./workqueue.ts";
 
@@ -21,7 +21,8 @@ type ReconcileContext = {
   reason: string;
   log: Logger;
   /**
-   * Schedules a retry within `ms`, even if the backoff is longer. Call it before throwing an error.
+   * Limits the delay before the next retry to `ms`, even if the backoff is longer. The reconcile
+   * function calls this before it throws an error.
    */
   retryWithin: (ms: number) => void;
 };
@@ -64,7 +65,7 @@ export type ReconcileAttempt =
  */
 export function classifyReconcile(
   outcome: ReconcileAttempt,
-): { end: ReconcileEnd; again: "no" | "backoff" | number } {
+): { end: ReconcileResultLabel; again: "no" | "backoff" | number } {
   if ("result" in outcome) {
     const { requeueAfterMs } = outcome.result;
     if (requeueAfterMs === undefined) return { end: "success", again: "no" };
@@ -127,7 +128,7 @@ export class Controller {
 
   async #work(signal: AbortSignal): Promise<void> {
     for (let key = await this.#queue.get(); key !== undefined; key = await this.#queue.get()) {
-      // During shutdown, the remaining keys are drained without being reconciled.
+      // During shutdown, the remaining keys are removed from the queue without being reconciled.
       if (!signal.aborted) await this.#reconcile(key, signal);
       this.#queue.done(key);
     }
@@ -151,8 +152,9 @@ export class Controller {
     else log.warn("reconcile failed", errorFields(outcome.error));
   }
 
-  // Runs one reconcile with a timeout. On a timeout its signal is aborted before another worker can
-  // get the key, so the old reconcile can no longer write.
+  // Runs one reconcile with a timeout. On a timeout, the reconcile's signal is aborted before
+  // another worker can take the same key. The timed-out reconcile therefore cannot write
+  // concurrently with the next one.
   async #attempt(
     key: string,
     context: ReconcileContext,

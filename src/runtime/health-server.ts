@@ -6,8 +6,8 @@ import type { AddressInfo } from "node:net";
 import process from "node:process";
 import { describeError } from "../base/errors.ts";
 
-// node:http is not loaded with `import`, which would evaluate all its exports and thereby load a
-// WebSocket client that takes 2 MB of memory.
+// Load node:http with getBuiltinModule() to save memory. An `import` would evaluate all of the
+// module's exports, including a WebSocket client that takes 2 MB.
 const { createServer } = process.getBuiltinModule("node:http");
 
 export type HealthRequest = { path: string; query: URLSearchParams };
@@ -37,7 +37,7 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
     running.add(abortRequest);
     response.once("close", () => {
       running.delete(abortRequest);
-      if (!response.writableEnded) abortRequest.abort(); // abort() builds a stack trace, so skip it after a normal response
+      if (!response.writableEnded) abortRequest.abort(); // only for an unfinished response, because abort() is costly (it builds a stack trace)
     });
     const ready = await answer(request, (parsed) => handle(parsed, abortRequest.signal))
       .catch((error: unknown) => errorResponse(500, describeError(error)));

@@ -3,17 +3,18 @@
 //
 // A Lease does not fence its holder, so the holder must stop by itself before another process may
 // take over. Three rules ensure that:
-// 1. The holder counts its time from just before it sent the last successful renewal.
-// 2. The holder stops after `renewDeadlineMs`. Others wait for the longer `leaseDurationMs`.
+// 1. The holder measures a renewal's age from just before it sent the renewal request.
+// 2. The holder stops when its last successful renewal is `renewDeadlineMs` old. Other processes
+//    wait for the longer `leaseDurationMs` before they take over.
 // 3. The holder stops at once if its machine was suspended.
 //
 // Lease requests use their own connection, and every update is conditional on the resourceVersion.
 // Clocks of different processes are never compared. A holder counts as alive while the Lease's spec
 // keeps changing.
 
-import { type Clock, formatMicroTime, startDeadline, stopwatch } from "../base/clock.ts";
+import { type Clock, formatMicroTime, startDeadline, startStopwatch } from "../base/clock.ts";
 import { abortReason } from "../base/errors.ts";
-import { firstTimeFilter, type Logger } from "../base/log.ts";
+import { createDuplicateFilter, type Logger } from "../base/log.ts";
 import { isAlreadyExists, isConflict } from "../kube/api-error.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Lease } from "../kube/object.ts";
@@ -35,7 +36,7 @@ export type LeaseOptions = Partial<typeof DEFAULTS> & {
   client: KubeClient;
   namespace: string;
   name: string;
-  identity: string; // unique among all candidates
+  identity: string; // unique among the processes that compete for the Lease
   clock: Clock;
   log: Logger;
 };
@@ -60,11 +61,11 @@ export class LeaseLock {
   readonly #options: Required<LeaseOptions>;
   #view: ObservedLease | undefined;
   #sinceSent: (() => number) | undefined; // milliseconds since the last successful renewal was sent
-  #action: string | undefined; // what the Lease is needed for; set while it is held or being acquired
+  #action: string | undefined; // the operation that needs the Lease; unset unless the Lease is held or being acquired
 
   /** @throws if the durations are inconsistent or the identity is empty */
   constructor(options: LeaseOptions) {
-    this.#options = { ...DEFAULTS, ...options, client: options.client.onLane("lease") };
+    this.#options = { ...DEFAULTS, ...options, client: options.client.withPool("lease") };
     const { identity, leaseDurationMs, renewDeadlineMs, retryPeriodMs } = this.#options;
     const longestMs = 1.2 * retryPeriodMs; // the longest interval between two attempts of acquire()
     if (leaseDurationMs <= renewDeadlineMs || renewDeadlineMs <= longestMs || retryPeriodMs <= 0) {
@@ -89,7 +90,7 @@ export class LeaseLock {
   /** Waits for the Lease and keeps renewing it. Returns undefined if aborted. */
   async acquire(signal: AbortSignal): Promise<HeldLease | undefined> {
     const { clock, log, name, retryPeriodMs } = this.#options;
-    const isNewHolder = firstTimeFilter(1);
+    const isNewHolder = createDuplicateFilter(1);
     while (!signal.aborted) {
       const held = await this.tryAcquire("lead", signal).catch((error: unknown) => {
         if (!signal.aborted) log.warn("cannot acquire the lease", { lease: name, err: error });
@@ -97,8 +98,8 @@ export class LeaseLock {
       if (held) return held;
       const { holder } = this;
       if (holder && isNewHolder(holder)) log.info("waiting for the lease", { lease: name, holder });
-      // The jitter keeps candidates from polling at the same moment. It is small, so that failover
-      // stays fast.
+      // The jitter keeps the waiting processes from polling at the same moment. It is small, so
+      // that a new leader still takes over quickly.
       const waitMs = retryPeriodMs * (1 + clock.random() / 5);
       await clock.sleep(waitMs, signal).catch(() => {}); // the loop condition handles the abort
     }
@@ -111,7 +112,7 @@ export class LeaseLock {
    * Throws if a request fails.
    */
   async tryAcquire(action: string, signal: AbortSignal): Promise<HeldLease | undefined> {
-    if (this.#action !== undefined) return undefined; // this process already holds or is acquiring it
+    if (this.#action !== undefined) return undefined; // this process already holds the Lease or is acquiring it
     this.#action = action;
     let taken = false;
     try {
@@ -133,19 +134,19 @@ export class LeaseLock {
     const renewed = this.#renew(ending.signal).then(() => {
       if (!ending.signal.aborted) lost.abort(abortReason(`the lease ${name} was lost`));
     });
-    // Renewal continues until release(), even after `parent` is aborted, so that no other process
-    // starts while this one is still finishing.
+    // The Lease is renewed until release() is called, even after the `parent` signal is aborted.
+    // This keeps other processes from taking the Lease while this process finishes its work.
     const release = async (): Promise<void> => {
       ending.abort();
       await renewed;
       if (this.held) {
-        this.#sinceSent = undefined; // stop counting as the holder first, because another process may take over during the write
+        this.#sinceSent = undefined; // makes `held` false before the write, after which another process can take over at once
         this.#action = "";
         const time = formatMicroTime(clock.now());
-        // Best effort: the Lease expires anyway.
-        await this.#write((before) => renderReleasedLease(before, time)).catch((error: unknown) =>
-          log.debug("lease not released", { lease: name, err: error })
-        );
+        // A failure is only logged, because an unreleased Lease expires by itself.
+        await this.#write((before) => buildReleasedLeaseSpec(before, time)).catch((
+          error: unknown,
+        ) => log.debug("lease not released", { lease: name, err: error }));
       }
       this.#action = undefined;
     };
@@ -170,16 +171,17 @@ export class LeaseLock {
 
   async #takeOrRenew(parent: AbortSignal): Promise<boolean> {
     const { clock, identity, leaseDurationMs: durationMs } = this.#options;
-    const sinceSent = stopwatch(clock);
+    const sinceSent = startStopwatch(clock);
     const renewal = { identity, time: formatMicroTime(clock.now()), durationMs };
-    const wrote = await this.#write((before) => renderHeldLease(before, renewal), parent);
+    const wrote = await this.#write((before) => buildHeldLeaseSpec(before, renewal), parent);
     if (wrote) this.#sinceSent = sinceSent;
     return wrote;
   }
 
-  // Writes the Lease's spec, unless another process holds the Lease. The timeout is half the renew
-  // deadline, which leaves time for a second attempt. It is shorter if this process's hold expires
-  // sooner, so that losing the Lease is noticed in time.
+  // Writes the Lease's spec, unless another process holds the Lease. The request's timeout is half
+  // of `renewDeadlineMs`, which leaves time for a second attempt. The timeout also never extends
+  // past the renew deadline itself, so that this process notices in time that it has lost the
+  // Lease.
   async #write(render: RenderLeaseSpec, parent?: AbortSignal): Promise<boolean> {
     const { clock, identity, renewDeadlineMs } = this.#options;
     const limitMs = Math.min(renewDeadlineMs / 2, this.held ? this.#leftMs : Infinity);
@@ -189,8 +191,10 @@ export class LeaseLock {
       // reading the Lease and trying again.
       if (this.held && await this.#put(render, signal).catch(() => false)) return true;
       const view = await this.#read(signal);
-      if (mayHold(view, identity, clock.monotonic())) return await this.#put(render, signal);
-      this.#sinceSent = undefined; // another process holds it, possibly after taking it over
+      if (canAcquireLease(view, identity, clock.monotonic())) {
+        return await this.#put(render, signal);
+      }
+      this.#sinceSent = undefined; // another process holds the Lease
       return false;
     } finally {
       clear();
@@ -226,7 +230,10 @@ export class LeaseLock {
   }
 }
 
-/** Records a newly read Lease. `unchangedSince` keeps its value if the spec has not changed. */
+/**
+ * Returns the ObservedLease for a Lease that was just read. Its `unchangedSince` is copied from
+ * `before` if the spec is unchanged, and is `now` otherwise.
+ */
 export function observeLease(
   before: ObservedLease | undefined,
   lease: Lease,
@@ -237,17 +244,18 @@ export function observeLease(
 }
 
 /** Whether `identity` may take the Lease: it already holds it, or the Lease is free or expired. */
-export function mayHold(view: ObservedLease, identity: string, now: number): boolean {
+export function canAcquireLease(view: ObservedLease, identity: string, now: number): boolean {
   const { holderIdentity = "", leaseDurationSeconds = 0 } = view.lease.spec ?? {};
   const free = holderIdentity === "" || holderIdentity === identity;
   return free || now >= view.unchangedSince + leaseDurationSeconds * 1000;
 }
 
 /**
- * Returns the spec that takes or renews the Lease. `time` is a MicroTime for `renewTime`; it is
- * never used to decide whether the Lease has expired.
+ * Returns the Lease spec to write in order to acquire or renew the Lease. `time` is the current
+ * time in MicroTime format. It is written to `renewTime`, but expiry is never computed from that
+ * field.
  */
-export function renderHeldLease(
+export function buildHeldLeaseSpec(
   record: LeaseSpec,
   { identity, time, durationMs }: { identity: string; time: string; durationMs: number },
 ): LeaseSpec {
@@ -262,7 +270,10 @@ export function renderHeldLease(
   };
 }
 
-/** The Lease spec for releasing. It has no holder, so another process can take over at once. */
-export function renderReleasedLease(record: LeaseSpec, time: string): LeaseSpec {
+/**
+ * Returns the spec that releases the Lease. It names no holder, so another process can acquire the
+ * Lease at once.
+ */
+export function buildReleasedLeaseSpec(record: LeaseSpec, time: string): LeaseSpec {
   return { ...record, holderIdentity: "", leaseDurationSeconds: 1, renewTime: time };
 }

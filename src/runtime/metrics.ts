@@ -1,18 +1,18 @@
-// Workqueue and controller metrics. They have the names of client-go and controller-runtime, so
-// that existing dashboards work.
+// Workqueue and controller metrics. They have the same names as the metrics of client-go and
+// controller-runtime, so that existing dashboards work.
 
 import type { Clock } from "../base/clock.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 
 export type MetricsOptions = { name: string; clock: Clock; metrics: MetricRegistry };
 /**
- * For each waiting key, the monotonic time when it was queued. For each key in progress
- * ("working"), the time when its processing started.
+ * Monotonic timestamps by workqueue key. `waiting` has the time at which each waiting key was
+ * queued. `working` has the time at which a worker started on each key that is in progress.
  */
-export type KeyTimes = Record<"waiting" | "working", ReadonlyMap<string, number>>;
+export type WorkqueueTimestamps = Record<"waiting" | "working", ReadonlyMap<string, number>>;
 
 /** Registers the workqueue metrics and returns the functions that update them. */
-export function queueMetrics({ name, clock, metrics }: MetricsOptions, keys: KeyTimes) {
+export function queueMetrics({ name, clock, metrics }: MetricsOptions, keys: WorkqueueTimestamps) {
   const { counter, gauge, histogram } = metrics.labelled({ name });
   const waited = histogram(
     "workqueue_queue_duration_seconds",
@@ -43,8 +43,8 @@ export function queueMetrics({ name, clock, metrics }: MetricsOptions, keys: Key
   };
 }
 
-/** How a reconcile ended. */
-export type ReconcileEnd = "success" | "requeue_after" | "aborted" | Failure;
+/** How a reconcile ended, as recorded in the reconcile metrics. */
+export type ReconcileResultLabel = "success" | "requeue_after" | "aborted" | Failure;
 type Failure = "error" | "terminal" | "timeout" | "panic";
 
 /**
@@ -53,7 +53,7 @@ type Failure = "error" | "terminal" | "timeout" | "panic";
  */
 export function reconcileMetrics(
   { name, clock, metrics, workers }: MetricsOptions & { workers: number },
-): () => (end: ReconcileEnd) => void {
+): () => (end: ReconcileResultLabel) => void {
   const { counter, gauge, histogram } = metrics.labelled({ controller: name });
   const labelNames = ["controller", "result"];
   const total = metrics.counter(

@@ -12,7 +12,7 @@ import type { WatcherEvent } from "../kube/watcher.ts";
 import type { MetricsOptions } from "./metrics.ts";
 
 /** A kind to watch. By default all its objects in all namespaces are watched. */
-export interface Watched<T extends KubeObject = KubeObject> {
+export interface WatchedKind<T extends KubeObject = KubeObject> {
   type: ResourceType<T>;
   namespaces?: readonly string[];
   labelSelector?: string;
@@ -22,24 +22,29 @@ export interface Watched<T extends KubeObject = KubeObject> {
    * Index functions and WatchSource.keys() then see only the metadata.
    */
   deferred?: boolean;
-  /** Requests the initial list in gzip. For kinds with thousands of objects. */
+  /**
+   * Requests the initial list with gzip compression. Use it for kinds with thousands of objects.
+   */
   compressed?: boolean;
   /** If true, the process can become ready before this kind's store has synced. */
   isOptional?: boolean;
-  /** Delays the watch until this resolves. For a kind whose CRD may not be installed. */
+  /**
+   * The watch starts only after this promise resolves. Use it for a kind whose CRD may not be
+   * installed yet.
+   */
   after?: Promise<void>;
 }
 
 /** `name` is the value of the label "controller" in the watch metrics. */
 export type StoresOptions = MetricsOptions & {
   client: KubeClient;
-  watched: readonly Watched[];
+  watched: readonly WatchedKind[];
   log: Logger;
 };
 
 type Listener = (change: StoreChange<KubeObject>) => void;
 type Cache = {
-  watched: Watched;
+  watched: WatchedKind;
   writer: StoreWriter<KubeObject>;
   synced: PromiseWithResolvers<void>;
   listeners: Listener[];
@@ -69,7 +74,9 @@ export class Stores {
     return this.#find(type).writer as unknown as Store<T>;
   }
 
-  /** Calls `listener` after each change of the kind's store. It must not throw. */
+  /**
+   * Calls `listener` after each change to a cached object of this kind. `listener` must not throw.
+   */
   follow(type: ResourceType<KubeObject>, listener: Listener): void {
     this.#find(type).listeners.push(listener);
   }
@@ -119,7 +126,7 @@ export class Stores {
   }
 }
 
-/** The namespaces that each get a watch. "" stands for all namespaces. */
-function namespacesOf({ namespaces }: Watched): readonly string[] {
+/** Returns the namespaces to watch, with one watch for each. "" stands for all namespaces. */
+function namespacesOf({ namespaces }: WatchedKind): readonly string[] {
   return namespaces?.length ? namespaces : [""];
 }

@@ -13,8 +13,8 @@ const OVERALL_RATE_LIMIT = { burst: 100, everyMs: 100 };
 
 export type WorkqueueOptions = MetricsOptions & {
   /**
-   * After done(), a key is held back for this long, so that a burst of changes causes one
-   * reconcile.
+   * The minimum delay between the end of a key's reconcile and the start of its next one. A burst
+   * of changes then causes only one more reconcile.
    */
   readonly debounceMs?: number;
 };
@@ -53,7 +53,10 @@ export class Workqueue {
     this.#dispatch();
   }
 
-  /** Queues the key after `ms`. If it is already delayed, the earlier time wins. */
+  /**
+   * Queues the key after `ms`. If the key is already scheduled, the earlier of the two times is
+   * kept.
+   */
   addAfter(key: string, ms: number): void {
     if (this.#shuttingDown) return;
     this.#metrics.retried();
@@ -85,7 +88,10 @@ export class Workqueue {
     this.#failures.delete(key);
   }
 
-  /** Waits for the next key, which the caller must pass to done(). Undefined after shutdown. */
+  /**
+   * Waits for the next key. The caller must call done() after processing it. Resolves to undefined
+   * after the queue has shut down.
+   */
   get(): Promise<string | undefined> {
     return new Promise((resolve) => {
       this.#waiters.push(resolve);
@@ -99,7 +105,7 @@ export class Workqueue {
     this.#processing.delete(key);
     const queuedAt = this.#dirty.get(key);
     if (queuedAt !== undefined) {
-      this.#dirty.delete(key); // move it to the end of the queue
+      this.#dirty.delete(key); // moves the key to the end of the queue
       this.#dirty.set(key, queuedAt);
     }
     if (this.#debounceMs > 0 && !this.#shuttingDown) {
@@ -125,7 +131,8 @@ export class Workqueue {
   // Hands queued keys to waiting workers.
   #dispatch(): void {
     for (const key of this.#dirty.keys()) {
-      // Skip a busy key for now. #dispatch() runs again after done() and after the debounce delay.
+      // Skip a key that is being processed or is waiting out its debounce delay. #dispatch() runs
+      // again when either ends.
       if (this.#processing.has(key) || this.#debouncing.has(key)) continue;
       const waiter = this.#waiters.shift();
       if (!waiter) return;

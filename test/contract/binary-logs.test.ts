@@ -20,7 +20,7 @@ import {
   readLogPosition,
   readPreviousGtids,
 } from "../../src/mysql/binlog/binary-logs.ts";
-import { bodyOf } from "../../src/objectstore/object-store.ts";
+import { toUploadBody } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { deriveEncryptionKey, unseal } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -151,7 +151,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   await stage.shell(4102, "cluster", "set-primary-instance", "127.0.0.1:4101");
   // As release 696730c announces a backup.
   const backup = Buffer.from(JSON.stringify({ until: gap }));
-  await store.put("c/logs/bbbbbbbb-0/backup", bodyOf(backup), signal);
+  await store.put("c/logs/bbbbbbbb-0/backup", toUploadBody(backup), signal);
   const four = archiveOf(first, later);
   await four.until(await write(first, "INSERT INTO app.t VALUES (12)"));
   t.equal(await read("gap"), gap, "it goes on where a log ends that its primary never closed");

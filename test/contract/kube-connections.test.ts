@@ -114,7 +114,7 @@ t.test("watches, requests and the Lease have connections of their own", async (t
     );
   for (let i = 0; i < 3; i++) {
     t.ok(await client.of(configMaps).get(ref, limit()));
-    t.ok(await client.onLane("lease").of(configMaps).get(ref, limit()));
+    t.ok(await client.withPool("lease").of(configMaps).get(ref, limit()));
     await watchMore(3);
   }
   t.equal(server.made, 3);

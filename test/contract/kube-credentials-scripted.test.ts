@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { playScript, type Step } from "../../fixtures/apiserver/scripted-apiserver.ts";
-import { Renewable } from "../../src/access/renewable.ts";
+import { RenewableCredential } from "../../src/access/renewable.ts";
 import { configMaps } from "../../src/api/kinds.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -18,7 +18,7 @@ const POST = `POST ${PATH}`;
 /** The connection with a token that is read as src/access does it. */
 const withToken = (read: () => string) => (connection: Connection): Connection => {
   let last: Credentials | undefined;
-  const source = new Renewable<Credentials>(async () => {
+  const source = new RenewableCredential<Credentials>(async () => {
     const token = read();
     if (token !== last?.token?.reveal()) {
       last = { ...await connection.credentials(), token: new Secret(token) };

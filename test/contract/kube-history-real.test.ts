@@ -11,7 +11,7 @@ import type { ListOptions } from "../../src/kube/objects.ts";
 import type { ResourceType } from "../../src/kube/resource.ts";
 import type { Store } from "../../src/kube/store.ts";
 import { LineDecoder } from "../../src/base/lines.ts";
-import { buildWatch } from "../../src/kube/request.ts";
+import { buildWatchRequest } from "../../src/kube/request.ts";
 import { follow, limit, map, newNamespace } from "./kube-support.ts";
 
 t.setTimeout(800_000);
@@ -159,7 +159,10 @@ t.test("a slow reader slows its server down, loses nothing and holds up nobody",
   await beside.until((store) => store.synced);
   // What a watch reads from: it takes the next portion when everybody has seen the last one.
   const start = { resourceVersion: undefined, timeoutSeconds: 300 };
-  const chunks = await client.openStream(buildWatch(configMaps, { namespace }, start), limit());
+  const chunks = await client.openStream(
+    buildWatchRequest(configMaps, { namespace }, start),
+    limit(),
+  );
   const decoder = new LineDecoder();
   const lines: string[] = [];
   const read = async (until: RegExp) => {

@@ -159,7 +159,7 @@ t.test("a warning is logged once", async (t) => {
   const log = createLogger({ level: "warn", format: "text", write, clock: systemClock });
   const client = server.client({ log });
   await client.of(configMaps).get(one, limit());
-  await client.onLane("lease").of(configMaps).get(one, limit());
+  await client.withPool("lease").of(configMaps).get(one, limit());
   t.equal(lines.length, 2);
   t.match(lines[0], /request="get ConfigMap db\/a" warning="v1beta1 Thing is deprecated"/);
   t.match(lines[1], 'warning="has \\"quotes\\", and a comma"');

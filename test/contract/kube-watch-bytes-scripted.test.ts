@@ -6,7 +6,7 @@ import { playScript, type Reply } from "../../fixtures/apiserver/scripted-apiser
 import { systemClock } from "../../src/base/clock.ts";
 import { configMaps } from "../../src/api/kinds.ts";
 import { LineDecoder } from "../../src/base/lines.ts";
-import { buildWatch } from "../../src/kube/request.ts";
+import { buildWatchRequest } from "../../src/kube/request.ts";
 import {
   added,
   answer,
@@ -169,7 +169,7 @@ t.test("a reader that is slow holds the server up, and gets everything", async (
     }),
   ]);
   // What a watch reads from: it takes the next portion when everybody has seen the last one.
-  const request = buildWatch(configMaps, { namespace }, {
+  const request = buildWatchRequest(configMaps, { namespace }, {
     resourceVersion: undefined,
     timeoutSeconds: 300,
   });

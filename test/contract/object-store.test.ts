@@ -7,7 +7,7 @@ import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstor
 import { checkStorage } from "../../src/backup/create/create.ts";
 import { openStore, type StorageOptions } from "../../src/backup/storage.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
-import { bodyOf, listKeys } from "../../src/objectstore/object-store.ts";
+import { listKeys, toUploadBody } from "../../src/objectstore/object-store.ts";
 
 t.setTimeout(400_000);
 const signal = AbortSignal.timeout(350_000);
@@ -37,7 +37,7 @@ async function storesObjects(t: Test, options: StorageOptions): Promise<void> {
     "a/large": randomBytes(3_000_001),
   };
   for (const [key, data] of Object.entries(objects)) {
-    await store.put(key, bodyOf(data), signal);
+    await store.put(key, toUploadBody(data), signal);
     t.ok((await store.get(key, signal))?.equals(data), key);
     t.ok((await store.getPart(key, 0, signal))?.equals(data), `${key} as a part`);
   }
@@ -45,7 +45,7 @@ async function storesObjects(t: Test, options: StorageOptions): Promise<void> {
   for await (const { bytes, key } of store.list("a/", signal)) sizes[key] = bytes;
   t.strictSame(sizes, { "a/empty": 0, "a/error.xml": 37, "a/large": 3_000_001 });
   for (const key of ["f/x.1/a/b", "f/x.1/c", "f/x.2/a", "f/x.3", "f/y.1/a"]) {
-    await store.put(key, bodyOf(Buffer.from(key)), signal);
+    await store.put(key, toUploadBody(Buffer.from(key)), signal);
   }
   t.strictSame((await store.folders("f/x.", signal)).sort(), ["f/x.1", "f/x.2"]);
   t.strictSame(await store.folders("f/x.1/", signal), ["f/x.1/a"]);

@@ -2,7 +2,7 @@
 // a process that is dead hears no timer, one that is stopped hears it later, and each machine has a wall
 // clock of its own, which may be wrong.
 
-import { type Clock, sleepWith } from "../../src/base/clock.ts";
+import { type Clock, sleepUsingTimer } from "../../src/base/clock.ts";
 import { FakeClock } from "../unit/base/fake-clock.ts";
 import type { Chance } from "../model/chance.ts";
 
@@ -143,7 +143,7 @@ export class ProcessClock implements Clock {
   /** On a busy machine a short sleep takes longer. */
   sleep(ms: number, signal: AbortSignal): Promise<void> {
     const late = ms < 1_000 ? ms * this.#machine.slowness : ms;
-    return sleepWith((after, run) => this.setTimer(after, run), late, signal);
+    return sleepUsingTimer((after, run) => this.setTimer(after, run), late, signal);
   }
 
   setTimer(ms: number, run: () => void): () => void {

@@ -5,7 +5,7 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
-import type { Rounds } from "../../base/rounds.ts";
+import type { PeriodicRunner } from "../../base/rounds.ts";
 import { readJoinProgress } from "../../mysql/replication/applier.ts";
 import { type DataFacts, type MetadataFacts, readData } from "../../mysql/queries.ts";
 import type { Uses } from "../context.ts";
@@ -35,7 +35,7 @@ export class MetadataObserver {
    * Starts a background check if the metadata looks damaged. The metadata cached by the agent's
    * main loop may be 30 s old, so damage is reported only after two new reads have confirmed it.
    */
-  poll(input: MetadataCheckInput, rounds: Pick<Rounds, "startIfDue">): void {
+  poll(input: MetadataCheckInput, rounds: Pick<PeriodicRunner, "startIfDue">): void {
     const { local } = input;
     if (local.server !== "up" || local.data === undefined) return;
     if (

@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { Rounds } from "../../base/rounds.ts";
+import { PeriodicRunner } from "../../base/rounds.ts";
 import { readGroupRebootBlockers } from "../../mysql/shell/reboot-check.ts";
 import { readUpgradeObstacles } from "../../mysql/upgrade-check.ts";
 import type { LocalObserver } from "./local.ts";
@@ -32,12 +32,12 @@ const CHECK_DELAY_FACTOR = 100;
 
 export class RebootAndUpgradeChecker {
   readonly #options: ObstacleOptions;
-  readonly #rounds: Rounds;
+  readonly #rounds: PeriodicRunner;
   #lastResult: Obstacles = NO_OBSTACLES;
 
   constructor(options: ObstacleOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
+    this.#rounds = new PeriodicRunner(options.clock);
   }
 
   /**

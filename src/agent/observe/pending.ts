@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { Rounds } from "../../base/rounds.ts";
+import { PeriodicRunner } from "../../base/rounds.ts";
 import { withoutFenceMarker } from "../../mysql/client-fencing.ts";
 import type { UserSettings } from "../../mysql/config/my-cnf.ts";
 import { parseOptionFile } from "../../mysql/config/option-file.ts";
@@ -34,7 +34,7 @@ const CHECK_INTERVAL_MS = 15_000;
 export class PendingRestartChecker {
   readonly #files: ServerFiles;
   readonly #log: Logger;
-  readonly #rounds: Rounds;
+  readonly #rounds: PeriodicRunner;
   #names: readonly string[] = [];
   #inputHash = "";
 
@@ -43,7 +43,7 @@ export class PendingRestartChecker {
   ) {
     this.#files = serverFiles;
     this.#log = log;
-    this.#rounds = new Rounds(clock);
+    this.#rounds = new PeriodicRunner(clock);
   }
 
   /**

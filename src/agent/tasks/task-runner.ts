@@ -4,7 +4,7 @@
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { describeError } from "../../base/errors.ts";
-import { Rounds } from "../../base/rounds.ts";
+import { PeriodicRunner } from "../../base/rounds.ts";
 import type { Uses } from "../context.ts";
 import type { TaskReport } from "../publish/report.ts";
 import type { EarlyTaskInput, Task, TaskInput, TaskRounds } from "./task.ts";
@@ -49,7 +49,7 @@ export class TaskRunner {
     return this.#all.flatMap(({ findings = [] }) => findings).sort((a, b) => rank(a) - rank(b));
   }
 
-  /** The other fields of the instance report that the tasks provide. */
+  /** The instance report fields that the tasks provide, apart from warnings. */
   get report(): TaskReport {
     return Object.assign({}, ...this.#all.map(({ report }) => report));
   }
@@ -60,7 +60,7 @@ export function createTaskRounds(
   { name, retryMs = DEFAULT_RETRY_DELAY_MS }: Pick<Task, "name" | "retryMs">,
   { clock, log }: Uses<"clock" | "log">,
 ): TaskRounds {
-  const rounds = new Rounds(clock);
+  const rounds = new PeriodicRunner(clock);
   let lastError: string | undefined;
   const runAndLog = async (round: () => Promise<number>): Promise<number> => {
     try {

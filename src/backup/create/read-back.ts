@@ -2,10 +2,10 @@
 // object. A Backup is reported as complete only after these checks.
 
 import {
-  bodyOf,
   type ObjectStore,
   type StoredObject,
   StoreError,
+  toUploadBody,
 } from "../../objectstore/object-store.ts";
 import { chunkName, type Manifest } from "../manifest.ts";
 
@@ -15,7 +15,7 @@ export async function putAndReadBack(
   { data, key }: { readonly key: string; readonly data: Buffer },
   signal: AbortSignal,
 ): Promise<void> {
-  await store.put(key, bodyOf(data), signal);
+  await store.put(key, toUploadBody(data), signal);
   const stored = await store.get(key, signal);
   if (stored?.equals(data)) return;
   const seen = stored === undefined ? "does not have it" : "returns different content";

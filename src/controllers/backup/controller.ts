@@ -8,7 +8,7 @@ import { CLUSTER_LABEL, SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
-import type { Watched } from "../../runtime/stores.ts";
+import type { WatchedKind } from "../../runtime/stores.ts";
 import {
   createJobController,
   JOBS_BY_OWNER_INDEX,
@@ -21,8 +21,11 @@ import { podsOf } from "../jobs/storage-job.ts";
 import { findArchiveMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
-/** The watches are optional, so that the operator also runs with older CRDs or RBAC rules. */
-export function backupWatches(namespaces: readonly string[], served: Promise<void>): Watched[] {
+/**
+ * The watches of the Backup controller. The operator starts even if they fail, because the
+ * installed CRDs or RBAC rules may be older than the operator.
+ */
+export function backupWatches(namespaces: readonly string[], served: Promise<void>): WatchedKind[] {
   const watched = { namespaces, isOptional: true };
   return [
     { ...watched, type: backups, after: served },
@@ -79,9 +82,9 @@ export function createBackupController(options: ControllerOptions): Controller {
 }
 
 /**
- * Wraps the Event recorder. After a Backup's "Stored" Event, it emits a Warning if the backup's
- * storage or encryption does not match the binary log archive. Scheduled Backups are skipped,
- * because their BackupSchedule warns once for all of them.
+ * Wraps the Event recorder so that it also warns when a completed Backup's storage or encryption
+ * does not match the binary log archive. The Warning follows the Backup's "Stored" Event. Scheduled
+ * Backups get no such Warning, because their BackupSchedule emits one for all of them.
  */
 export function withArchiveWarnings(
   { recorder, stores }: Pick<ControllerOptions, "recorder" | "stores">,

@@ -17,7 +17,7 @@ import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { Controller, type WatchSource } from "../../runtime/controller.ts";
-import type { Watched } from "../../runtime/stores.ts";
+import type { WatchedKind } from "../../runtime/stores.ts";
 import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { SecretKeysCache } from "../seen-secrets.ts";
@@ -91,7 +91,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
  * The watches for Clusters and for all objects with the Cluster label. An empty `namespaces` list
  * means all namespaces.
  */
-export function clusterWatches(namespaces: readonly string[]): Watched[] {
+export function clusterWatches(namespaces: readonly string[]): WatchedKind[] {
   const labelled = { namespaces, labelSelector: CLUSTER_LABEL, deferred: true, compressed: true };
   return [
     { namespaces, type: clusters, compressed: true },

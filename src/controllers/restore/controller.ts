@@ -10,7 +10,7 @@ import { isControlledBy } from "../../api/owner.ts";
 import { parseRestoreSpec } from "../../api/backup/restore.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { Controller } from "../../runtime/controller.ts";
-import type { Watched } from "../../runtime/stores.ts";
+import type { WatchedKind } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
 import { createJobController, lookUpClusterObjects } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
@@ -19,8 +19,11 @@ import { podsOf } from "../jobs/storage-job.ts";
 import { recoveryTargetWithDefaults } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
 
-/** The watch is optional, so that the operator also runs with older CRDs or RBAC rules. */
-export function restoreWatches(namespaces: readonly string[]): Watched[] {
+/**
+ * The watch of the Restore controller. The operator starts even if it fails, because the installed
+ * CRDs or RBAC rules may be older than the operator.
+ */
+export function restoreWatches(namespaces: readonly string[]): WatchedKind[] {
   return [{ namespaces, isOptional: true, type: restores }];
 }
 
@@ -51,8 +54,9 @@ export function createRestoreController(options: ControllerOptions): Controller 
       if (!parsed.ok) return none;
       const { spec } = parsed;
       const of = (name: string) => ({ namespace, name });
-      // Read from the API server, because the watch cache may be stale. Overlooking an existing Job
-      // would load a dump twice. Overlooking a running member would replace its data while it runs.
+      // Read the Job and the member Pods from the API server, because the watch cache may be stale.
+      // With a stale cache, the operator could load a dump twice, or replace the data of a running
+      // member.
       const [cluster, job, { areBackupsDisabled, backup }, members] = await Promise.all([
         client.of(clusters).get(of(spec.cluster.name), signal),
         client.of(jobs).get(of(restoreResourceJobName(metadata)), signal),

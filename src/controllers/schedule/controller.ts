@@ -18,7 +18,7 @@ import { sameJson } from "../../base/json.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
-import type { Watched } from "../../runtime/stores.ts";
+import type { WatchedKind } from "../../runtime/stores.ts";
 import { perform, type WriteContext } from "../write/apply.ts";
 import { JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
@@ -41,7 +41,7 @@ import { deriveScheduleStatus } from "./status.ts";
 const MAX_REQUEUE_DELAY_MS = 30_000;
 const CACHE_SYNC_POLL_INTERVAL_MS = 500;
 
-export function scheduleWatches(namespaces: readonly string[]): Watched[] {
+export function scheduleWatches(namespaces: readonly string[]): WatchedKind[] {
   return [{ namespaces, isOptional: true, type: backupSchedules }];
 }
 
@@ -54,8 +54,8 @@ export function createScheduleController(options: ControllerOptions): Controller
     sources: [
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
       { type: jobs, keys: schedulesOf },
-      // These two kinds trigger no reconcile. They are listed so that the controller waits for
-      // their caches to sync, because retention reads them.
+      // Changes to Clusters and StatefulSets trigger no reconcile. They are listed only so that the
+      // controller waits for their caches, which it reads before it deletes expired backups.
       { type: clusters, keys: () => [] },
       { type: statefulSets, keys: () => [] },
     ],
@@ -68,13 +68,14 @@ export function createScheduleController(options: ControllerOptions): Controller
         await publish(reconciler, schedule, deriveDisabledStatus(schedule, clock.now()), signal);
         return { requeueAfterMs: MAX_REQUEUE_DELAY_MS };
       }
-      // Retention must not run on an incomplete list of Backups.
+      // Wait until all Backups are listed. With an incomplete list, the wrong ones could be
+      // deleted.
       if (!stores.of(backups).synced) return { requeueAfterMs: CACHE_SYNC_POLL_INTERVAL_MS };
       return await reconcileSchedule(reconciler, schedule, signal);
     },
   });
-  // Backups are watched here instead of in `sources`. Otherwise the controller would wait for their
-  // cache, and never start while the Backup CRD is not installed.
+  // Subscribe to Backup changes separately from the controller's `sources`. The controller waits
+  // for the cache of every source, so it would never start without the Backup CRD.
   stores.follow(backups, ({ after, before }) => {
     for (const key of [before, after].flatMap((backup) => backup ? schedulesOf(backup) : [])) {
       controller.enqueue(key, "Backup changed");
@@ -109,7 +110,8 @@ async function reconcileSchedule(
   const snapshot = await observe(reconciler, schedule, signal);
   const planned = planSchedule(snapshot, now);
   const { failure } = await perform(planned.actions, reconciler, signal);
-  // After a failed write, do not advance `lastBackup` and `lastDrill`, so that the work is retried.
+  // After a failed write, keep the times of the last backup and restore test unchanged in the
+  // status. Both then stay due, and the next reconcile retries them.
   const plan = failure === undefined
     ? planned
     : { ...planned, handled: handledTimesFromStatus(schedule), late: describeError(failure.error) };
@@ -131,8 +133,8 @@ async function publish(
 }
 
 /**
- * How many of the newest unsuccessful backup removal Jobs have their Pods read for an error
- * message. A few are enough, because removals usually fail for the same cause.
+ * To report why deleting expired backups fails, the controller reads the Pods of at most this many
+ * Jobs, newest first. A few are enough, because these Jobs usually fail for the same cause.
  */
 const MAX_INSPECTED_REMOVAL_JOBS = 3;
 

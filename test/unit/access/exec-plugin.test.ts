@@ -34,7 +34,7 @@ for (
     {
       name: "a certificate without its key",
       stdout: credential({ token: "tok-secret", clientCertificateData: "C" }),
-      says: /without the other/,
+      says: /only one of clientCertificateData and clientKeyData/,
     },
     {
       name: "an end that is no time",

@@ -1,6 +1,6 @@
 import t from "tap";
 import { Secret } from "../../../src/base/secret.ts";
-import { parseKubeconfig, type ServerAccess } from "../../../src/access/kubeconfig.ts";
+import { parseKubeconfig, type ServerAccessSettings } from "../../../src/access/kubeconfig.ts";
 
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 
@@ -28,7 +28,7 @@ const token = { token: { inline: new Secret("abc") } };
 const EXEC_V1 = "client.authentication.k8s.io/v1";
 const exec = { apiVersion: EXEC_V1, command: "get-token", interactiveMode: "Never" };
 
-const GOOD: { name: string; text: string; want: ServerAccess }[] = [
+const GOOD: { name: string; text: string; want: ServerAccessSettings }[] = [
   { name: "a token", text: config(), want: { ...access, ...token } },
   {
     name: "a separator at the end, and a key twice: the last counts",
@@ -203,17 +203,17 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
   {
     name: "a context that is missing",
     text: config({ current: "there" }),
-    says: /no entry there in contexts/,
+    says: /no entry named "there" in its list of contexts/,
   },
   {
     name: "a cluster that is missing",
     text: config({ context: { cluster: "x" } }),
-    says: /no entry x in clusters/,
+    says: /no entry named "x" in its list of clusters/,
   },
   {
     name: "a user that is missing",
     text: config({ context: { user: "x" } }),
-    says: /no entry x in users/,
+    says: /no entry named "x" in its list of users/,
   },
   {
     name: "a cluster without a server",
@@ -243,7 +243,7 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
   {
     name: "a plugin without a command",
     text: config({ user: { exec: { apiVersion: EXEC_V1 } } }),
-    says: /exec of user u of the kubeconfig has no command/,
+    says: /the exec plugin of kubeconfig user u has no command/,
   },
   {
     name: "a plugin of another protocol",
@@ -260,7 +260,7 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
   {
     name: "groups to act for without a user",
     text: config({ user: { token: "abc", "as-groups": ["g"] } }),
-    says: /as-groups or as-user-extra without as/,
+    says: /"as-groups" or "as-user-extra", which also require the field "as"/,
   },
 ];
 

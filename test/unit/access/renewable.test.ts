@@ -1,5 +1,5 @@
 import t from "tap";
-import { type Expiring, Renewable } from "../../../src/access/renewable.ts";
+import { RenewableCredential, type ValueWithLifetime } from "../../../src/access/renewable.ts";
 import { createLogger } from "../../../src/base/log.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
@@ -11,10 +11,10 @@ function setUp(minIntervalMs?: number) {
   const write = (line: string) => lines.push(line);
   const log = createLogger({ level: "debug", format: "text", write, clock });
   const made: boolean[] = [];
-  const next: { make: () => Promise<Expiring<Value>> } = {
+  const next: { make: () => Promise<ValueWithLifetime<Value>> } = {
     make: () => Promise.resolve({ value: { name: "one" }, validMs: 1000 }),
   };
-  const source = new Renewable<Value>(
+  const source = new RenewableCredential<Value>(
     (refused) => {
       made.push(refused);
       return next.make();
@@ -31,7 +31,7 @@ function setUp(minIntervalMs?: number) {
   return { clock, lines, made, source, gives, fails };
 }
 
-t.test("Renewable makes one value for all who ask, and again when it is old", async (t) => {
+t.test("RenewableCredential makes one value for all who ask, and again when it is old", async (t) => {
   const { clock, made, source, gives } = setUp();
   const all = await Promise.all(Array.from({ length: 50 }, () => source.current()));
   t.equal(new Set(all).size, 1);
@@ -43,7 +43,7 @@ t.test("Renewable makes one value for all who ask, and again when it is old", as
   t.same(made, [false, false]);
 });
 
-t.test("Renewable keeps the old value when a new one cannot be made, and says so once", async (t) => {
+t.test("RenewableCredential keeps the old value when a new one cannot be made, and says so once", async (t) => {
   const { clock, lines, made, source, gives, fails } = setUp();
   const old = await source.current();
   fails("no file");
@@ -65,7 +65,7 @@ t.test("Renewable keeps the old value when a new one cannot be made, and says so
   t.equal(lines.length, 2, "after a success it is news again");
 });
 
-t.test("Renewable fails while there has never been a value", async (t) => {
+t.test("RenewableCredential fails while there has never been a value", async (t) => {
   const { source, fails, gives } = setUp();
   fails("no file");
   await t.rejects(source.current(), /no file/);
@@ -74,7 +74,7 @@ t.test("Renewable fails while there has never been a value", async (t) => {
   t.equal((await source.current()).name, "one");
 });
 
-t.test("Renewable makes a successor of a refused value, once", async (t) => {
+t.test("RenewableCredential makes a successor of a refused value, once", async (t) => {
   const { clock, made, source, gives } = setUp(500);
   const old = await source.current();
   gives("two");

@@ -5,7 +5,11 @@ import { LogArchive } from "../../../src/agent/tasks/archive/archive.ts";
 import { parseCheckpoint } from "../../../src/api/backup/log-archive.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import type { Session } from "../../../src/mysql/session.ts";
-import { type Body, type ObjectStore, StoreError } from "../../../src/objectstore/object-store.ts";
+import {
+  type ObjectStore,
+  StoreError,
+  type UploadBody,
+} from "../../../src/objectstore/object-store.ts";
 import { UUID } from "../backup/binlog-builder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { pollTask } from "./poll-task.ts";
@@ -23,7 +27,7 @@ function start(t: Test) {
   };
   const objects = new Map<string, Buffer>();
   const store = {
-    async put(key: string, { data }: Body) {
+    async put(key: string, { data }: UploadBody) {
       if (world.hangs) await new Promise(() => {});
       if (world.fails) throw new StoreError("503");
       objects.set(key, data);

@@ -7,8 +7,8 @@ import { registerBackup } from "../../../src/backup/catalog.ts";
 import { pruneLogs } from "../../../src/backup/prune.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { bodyOf, listKeys } from "../../../src/objectstore/object-store.ts";
-import { putRecord } from "../../../src/objectstore/records.ts";
+import { listKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
+import { putJson } from "../../../src/objectstore/records.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { UUID } from "./binlog-builder.ts";
@@ -21,7 +21,7 @@ const timeOf = (minute: number) => `2026-01-01T00:${minute}:00Z`;
 /** Transaction N is committed at minute N. */
 function storage(t: Test) {
   const store = new FolderStore(t.testdir({}));
-  const put = (key: string, record: object) => putRecord(store, { key, record }, signal);
+  const put = (key: string, record: object) => putJson(store, { key, record }, signal);
   return {
     put,
     remove: (at: number) => store.delete(`c/backups/${at}/manifest.json`),
@@ -39,7 +39,7 @@ function storage(t: Test) {
         ...{ chunkBytes: 1, folders: [], files: [], chunks: [] },
       };
       const folder = `c/backups/${at}`;
-      const body = bodyOf(await encodeManifest(manifest, how.key));
+      const body = toUploadBody(await encodeManifest(manifest, how.key));
       await store.put(`${folder}/manifest.json`, body, signal);
       if (how.isOld) await put(`c/logs/${epoch}/backup`, { until: timeOf(at) });
       else await registerBackup({ store, key: how.key }, { folder, manifest }, signal);

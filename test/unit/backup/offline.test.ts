@@ -11,7 +11,7 @@ import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { type OfflineCommand, parseCommandLine } from "../../../src/cli/config.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { bodyOf } from "../../../src/objectstore/object-store.ts";
+import { toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
 import { runOffline } from "../../../src/run-offline.ts";
 import { UUID } from "./binlog-builder.ts";
@@ -40,7 +40,7 @@ async function stage(t: Test) {
   const put = (key: string, data: Buffer | object) =>
     store.put(
       key,
-      bodyOf(Buffer.isBuffer(data) ? data : Buffer.from(JSON.stringify(data))),
+      toUploadBody(Buffer.isBuffer(data) ? data : Buffer.from(JSON.stringify(data))),
       signal,
     );
   const gtids = `${UUID}:1-10`;

@@ -4,7 +4,7 @@ import t from "tap";
 import { removeBackup } from "../../../src/backup/remove.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { bodyOf, listKeys } from "../../../src/objectstore/object-store.ts";
+import { listKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 const signal = new AbortController().signal;
@@ -16,7 +16,9 @@ t.test("removeBackup()", async (t) => {
   const keys = ["a/begun", "b/data/000000", "b/manifest.json"]
     .map((name) => `c/backups/2026-11111111-${name}`);
   const dump = "main-b.20260102030405.sql.gz";
-  for (const key of [...keys, other, dump]) await store.put(key, bodyOf(Buffer.from("x")), signal);
+  for (const key of [...keys, other, dump]) {
+    await store.put(key, toUploadBody(Buffer.from("x")), signal);
+  }
   const options = {
     ...{ log, clock: new FakeClock(), env: {}, path: "c/backups/2026-11111111" },
     storage: { persistentVolumeClaim: { claimName: "backups" } },
@@ -37,7 +39,7 @@ t.test("a prefix that contains backups/ is not taken for a Cluster's folder", as
   const dump = "mysql/backups/main-b.20260102030405.sql.gz";
   const own = [dump, `${cluster}/backups/2026-1-a/manifest.json`, `${cluster}/catalog/2026-1-a`];
   const foreign = "mysql/catalog/of-the-user";
-  for (const key of [...own, foreign]) await store.put(key, bodyOf(Buffer.from("x")), signal);
+  for (const key of [...own, foreign]) await store.put(key, toUploadBody(Buffer.from("x")), signal);
   const options = {
     ...{ log, clock: new FakeClock(), env: {} },
     storage: { persistentVolumeClaim: { claimName: "backups" } },

@@ -10,7 +10,7 @@ import { restoreBackup, type RestoreOptions } from "../../../src/backup/restore.
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { bodyOf } from "../../../src/objectstore/object-store.ts";
+import { toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
 
 const signal = new AbortController().signal;
@@ -42,7 +42,7 @@ async function stage(t: Test) {
     completedAt: TIME,
     ...await pack(`${root}/source`, { store, folder: PATH }, signal),
   };
-  await store.put(manifestKey(PATH), bodyOf(await encodeManifest(manifest)), signal);
+  await store.put(manifestKey(PATH), toUploadBody(await encodeManifest(manifest)), signal);
   const reports: boolean[] = [];
   let free = (): number => Infinity;
   const limitFreeSpace = (limit: () => number) => free = limit;
@@ -188,7 +188,7 @@ t.test("a backup is read with a former key of its Secret", async (t) => {
     ...plain,
     ...await pack(`${root}/source`, { store, folder: PATH, key }, signal),
   };
-  await store.put(manifestKey(PATH), bodyOf(await encodeManifest(manifest, key)), signal);
+  await store.put(manifestKey(PATH), toUploadBody(await encodeManifest(manifest, key)), signal);
   const encryptionDirectory = `${root}/secret`;
   mkdirSync(encryptionDirectory);
   writeFileSync(`${encryptionDirectory}/key`, current);

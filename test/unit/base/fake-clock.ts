@@ -1,7 +1,7 @@
 // A clock that stands still until a test moves it. Timers fire in the order of their times, with every
 // consequence of one carried out before the next.
 
-import { type Clock, sleepWith } from "../../../src/base/clock.ts";
+import { type Clock, sleepUsingTimer } from "../../../src/base/clock.ts";
 
 export class FakeClock implements Clock {
   #now: number;
@@ -34,7 +34,7 @@ export class FakeClock implements Clock {
   }
 
   sleep(ms: number, signal: AbortSignal): Promise<void> {
-    return sleepWith((after, run) => this.setTimer(after, run), ms, signal);
+    return sleepUsingTimer((after, run) => this.setTimer(after, run), ms, signal);
   }
 
   setTimer(ms: number, run: () => void): () => void {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { parseDeferred, parseEventLazily } from "../../../src/kube/lazy-json.ts";
+import { parseEventLazily, parseSpecAndStatus } from "../../../src/kube/lazy-json.ts";
 
 const FIELDS = {
   "f:metadata": { "f:labels": { ".": {}, "f:app": {} } },
@@ -72,7 +72,7 @@ for (const [name, object] of Object.entries(SITUATIONS)) {
     const { rest, ...event } = parseEventLazily(Buffer.from(text)) ?? {};
     t.equal(rest !== undefined, DEFERRED.has(name));
     if (rest === undefined) return;
-    Object.assign(event.object ?? {}, parseDeferred(rest));
+    Object.assign(event.object ?? {}, parseSpecAndStatus(rest));
     t.equal(JSON.stringify(event), JSON.stringify(expected));
   });
 }

@@ -141,8 +141,8 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "buildWatch() streams a list when no version is known",
-    got: build.buildWatch(pods, { namespace: "db" }, {
+    name: "buildWatchRequest() streams a list when no version is known",
+    got: build.buildWatchRequest(pods, { namespace: "db" }, {
       resourceVersion: undefined,
       timeoutSeconds: 300,
     }),
@@ -161,8 +161,8 @@ const ROWS: Row[] = [
     },
   },
   {
-    name: "buildWatch() goes on from a version without initial events",
-    got: build.buildWatch(ours, {}, { resourceVersion: "42", timeoutSeconds: 300 }),
+    name: "buildWatchRequest() goes on from a version without initial events",
+    got: build.buildWatchRequest(ours, {}, { resourceVersion: "42", timeoutSeconds: 300 }),
     want: {
       what: "watch /apis/mysql.oracle.com/v1alpha1/mysqlclusters",
       method: "GET",

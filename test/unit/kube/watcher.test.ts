@@ -1,6 +1,6 @@
 import t from "tap";
 import {
-  type EndReason,
+  type RequestEndReason,
   startStreamingList,
   stepWatcher,
   type WatcherCommand,
@@ -25,7 +25,7 @@ const changed = (type: "apply" | "delete", version = "9"): WatcherInput<string> 
   resourceVersion: version,
 });
 
-const ended = (how: EndReason): WatcherInput<string> => ({ type: "ended", how, why: "" });
+const ended = (how: RequestEndReason): WatcherInput<string> => ({ type: "ended", how, why: "" });
 const bookmark = (initialEventsEnd: boolean, version = "9"): WatcherInput<string> => ({
   type: "bookmark",
   resourceVersion: version,

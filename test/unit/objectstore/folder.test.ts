@@ -3,7 +3,7 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import t from "tap";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { bodyOf } from "../../../src/objectstore/object-store.ts";
+import { toUploadBody } from "../../../src/objectstore/object-store.ts";
 
 const signal = new AbortController().signal;
 
@@ -17,10 +17,10 @@ t.test("objects are whole, listed by the beginning of their keys, and gone when 
   };
   t.strictSame(await listed("a/"), [], "nothing there yet");
   for (const key of ["a/one-1/x", "a/one-2/y/z", "b/x"]) {
-    await store.put(key, bodyOf(Buffer.from(key)), signal);
+    await store.put(key, toUploadBody(Buffer.from(key)), signal);
   }
   t.equal(String(await store.get("a/one-1/x", signal)), "a/one-1/x");
-  await store.put("a/one-1/x", bodyOf(Buffer.from("new")), signal);
+  await store.put("a/one-1/x", toUploadBody(Buffer.from("new")), signal);
   t.strictSame(await listed("a/one-"), ["a/one-1/x 3", "a/one-2/y/z 11"]);
   t.strictSame(await listed("a/one-1"), ["a/one-1/x 3"]);
   writeFileSync(`${root}/a/half.unfinished`, "");
@@ -34,7 +34,7 @@ t.test("objects are whole, listed by the beginning of their keys, and gone when 
 t.test("an error of the volume says what to do", async (t) => {
   const root = t.testdir({ a: "a file" });
   const store = new FolderStore(root);
-  await t.rejects(store.put("a/b", bodyOf(Buffer.from("")), signal), {
+  await t.rejects(store.put("a/b", toUploadBody(Buffer.from("")), signal), {
     code: "OBJECT_STORE",
     message: /cannot write a\/b on the backup volume: (EEXIST|ENOTDIR); check the volume/,
   });

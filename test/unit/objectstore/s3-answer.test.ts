@@ -2,12 +2,12 @@
 
 import type { ServerResponse } from "node:http";
 import t from "tap";
-import { bodyOf, listKeys, PART_BYTES } from "../../../src/objectstore/object-store.ts";
+import { listKeys, PART_BYTES, toUploadBody } from "../../../src/objectstore/object-store.ts";
 import type { S3Store } from "../../../src/objectstore/s3.ts";
 import { error, listing, type Scripted, serve } from "./scripted-s3.ts";
 
 const { signal } = new AbortController();
-const TEXT = bodyOf(Buffer.from("text"));
+const TEXT = toUploadBody(Buffer.from("text"));
 
 async function* onePart(): AsyncGenerator<Buffer> {
   yield TEXT.data;

@@ -3,7 +3,7 @@
 import t from "tap";
 import { sha256 } from "../../../src/base/hash.ts";
 import { Secret } from "../../../src/base/secret.ts";
-import { encodeQuery, signedHeaders } from "../../../src/objectstore/s3-signature.ts";
+import { buildSignedHeaders, encodeQuery } from "../../../src/objectstore/s3-signature.ts";
 
 const with_ = {
   keys: {
@@ -22,7 +22,7 @@ const request = {
   bodyHash: sha256(""),
 };
 
-t.test("signedHeaders() gives the documented signatures", async (t) => {
+t.test("buildSignedHeaders() gives the documented signatures", async (t) => {
   const rows: [string, Partial<typeof request>, string][] = [
     [
       "an object with a header",
@@ -36,14 +36,14 @@ t.test("signedHeaders() gives the documented signatures", async (t) => {
     ],
   ];
   for (const [name, changes, signature] of rows) {
-    const { authorization } = signedHeaders({ ...request, ...changes }, with_);
+    const { authorization } = buildSignedHeaders({ ...request, ...changes }, with_);
     t.equal(authorization?.split("Signature=")[1], signature, name);
   }
 });
 
-t.test("signedHeaders() signs the token of keys that end", async (t) => {
+t.test("buildSignedHeaders() signs the token of keys that end", async (t) => {
   const keys = { ...with_.keys, sessionToken: new Secret("a token") };
-  const headers = signedHeaders(request, { ...with_, keys });
+  const headers = buildSignedHeaders(request, { ...with_, keys });
   t.equal(headers["x-amz-security-token"], "a token");
   t.match(headers["authorization"], /SignedHeaders=host;.*;x-amz-security-token,/);
 });

@@ -4,13 +4,13 @@ import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import t from "tap";
 import { type Fields, silentLogger } from "../../../src/base/log.ts";
-import { bodyOf } from "../../../src/objectstore/object-store.ts";
+import { toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { credentialsProvider } from "../../../src/objectstore/s3-keys.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { error, listing, type Scripted, serve, serveScript } from "./scripted-s3.ts";
 
 const { signal } = new AbortController();
-const TEXT = bodyOf(Buffer.from("text"));
+const TEXT = toUploadBody(Buffer.from("text"));
 const OK = { status: 200 };
 const UPLOAD_BEGUN: readonly Scripted[] = [
   { status: 404, body: error("NoSuchKey") },
@@ -34,7 +34,7 @@ t.test("what passes is tried again until it is done", async (t) => {
   const busy = [{ status: 503 }, { status: 500 }, { status: 429 }, drop];
   const headers = { "x-amz-server-side-encryption": "AES256" };
   const { asked, store } = await serve(t, [...busy, { status: 200 }], { place: { headers } });
-  await store.put("a/b", bodyOf(Buffer.from("text")), signal);
+  await store.put("a/b", toUploadBody(Buffer.from("text")), signal);
   t.equal(asked.length, 5);
   t.equal(asked[4]?.url, "/base/b/a/b");
   t.match(asked[4]?.headers, { "content-length": "4", "x-amz-server-side-encryption": "AES256" });
@@ -50,7 +50,7 @@ t.test("a refusal is told at once, with what to do", async (t) => {
   ];
   for (const [status, code, message] of rows) {
     const { asked, store } = await serve(t, [{ status, body: error(code) }]);
-    await t.rejects(store.put("a", bodyOf(Buffer.from("")), signal), { message }, code);
+    await t.rejects(store.put("a", toUploadBody(Buffer.from("")), signal), { message }, code);
     t.equal(asked.length, 1, "asked once");
   }
 });

@@ -7,14 +7,15 @@ import { createLogger } from "../../../src/base/log.ts";
 import { MetricRegistry } from "../../../src/base/metrics.ts";
 import { keyOf } from "../../../src/kube/store.ts";
 import { Controller, type ControllerOptions } from "../../../src/runtime/controller.ts";
-import { Stores, type Watched } from "../../../src/runtime/stores.ts";
+import { Stores, type WatchedKind } from "../../../src/runtime/stores.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import { Streams } from "./streams.ts";
 
 function start(
   t: { teardown(run: () => unknown): void },
   reconcile: ControllerOptions["reconcile"],
-  more: Partial<Pick<ControllerOptions, "startWhen" | "sources">> & { watched?: Watched[] } = {},
+  more: Partial<Pick<ControllerOptions, "startWhen" | "sources">> & { watched?: WatchedKind[] } =
+    {},
 ) {
   const clock = new FakeClock();
   const streams = new Streams();

@@ -1,10 +1,10 @@
 import t from "tap";
 import {
-  mayHold,
+  buildHeldLeaseSpec,
+  buildReleasedLeaseSpec,
+  canAcquireLease,
   type ObservedLease,
   observeLease,
-  renderHeldLease,
-  renderReleasedLease,
 } from "../../../src/runtime/lease.ts";
 
 const record = {
@@ -57,7 +57,8 @@ const rows: { name: string; view: ObservedLease; now: number; want: boolean }[] 
 ];
 
 for (const row of rows) {
-  t.test(`mayHold() ${row.name}`, async (t) => t.equal(mayHold(row.view, "me", row.now), row.want));
+  t.test(`canAcquireLease() ${row.name}`, async (t) =>
+    t.equal(canAcquireLease(row.view, "me", row.now), row.want));
 }
 
 t.test("observeLease() counts from when a record last changed", async (t) => {
@@ -82,27 +83,27 @@ t.test("observeLease() counts from when a record last changed", async (t) => {
 
 const how = { identity: "me", time: "t9", durationMs: 15_000 };
 
-t.test("renderHeldLease() takes over and renews", async (t) => {
-  t.same(renderHeldLease(record, how), {
+t.test("buildHeldLeaseSpec() takes over and renews", async (t) => {
+  t.same(buildHeldLeaseSpec(record, how), {
     holderIdentity: "me",
     leaseDurationSeconds: 15,
     acquireTime: "t9",
     renewTime: "t9",
     leaseTransitions: 4,
   });
-  t.same(renderHeldLease({ ...record, holderIdentity: "me" }, how), {
+  t.same(buildHeldLeaseSpec({ ...record, holderIdentity: "me" }, how), {
     ...record,
     holderIdentity: "me",
     renewTime: "t9",
   });
-  t.equal(renderHeldLease({}, how).leaseTransitions, 0, "the first holder is no transition");
-  t.equal(renderHeldLease({ holderIdentity: "me" }, how).leaseTransitions, 0);
+  t.equal(buildHeldLeaseSpec({}, how).leaseTransitions, 0, "the first holder is no transition");
+  t.equal(buildHeldLeaseSpec({ holderIdentity: "me" }, how).leaseTransitions, 0);
 });
 
-t.test("renderHeldLease() and renderReleasedLease() keep fields they do not know", async (t) => {
+t.test("buildHeldLeaseSpec() and buildReleasedLeaseSpec() keep fields they do not know", async (t) => {
   const strange = { ...record, strategy: "OldestEmulationVersion" };
-  t.match(renderHeldLease(strange, how), { strategy: "OldestEmulationVersion" });
-  t.match(renderReleasedLease(strange, "t9"), {
+  t.match(buildHeldLeaseSpec(strange, how), { strategy: "OldestEmulationVersion" });
+  t.match(buildReleasedLeaseSpec(strange, "t9"), {
     strategy: "OldestEmulationVersion",
     holderIdentity: "",
     leaseDurationSeconds: 1,

@@ -23,7 +23,7 @@ class OneLease {
   slow: Promise<void> | undefined;
   #version = 0;
 
-  onLane(lane: string): this {
+  withPool(lane: string): this {
     this.lanes.push(lane);
     return this;
   }

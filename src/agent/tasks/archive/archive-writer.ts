@@ -27,8 +27,8 @@ import { MAGIC } from "../../../mysql/binlog/file.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
-import { bodyOf, listKeys, type ObjectStore } from "../../../objectstore/object-store.ts";
-import { getText, putRecord } from "../../../objectstore/records.ts";
+import { listKeys, type ObjectStore, toUploadBody } from "../../../objectstore/object-store.ts";
+import { getText, putJson } from "../../../objectstore/records.ts";
 import { type EncryptionKey, seal } from "../../../objectstore/seal.ts";
 import type { Uses } from "../../context.ts";
 
@@ -41,7 +41,7 @@ export type ArchiveLocation = {
 };
 
 /** The server's binary log position and executed GTID set at one point in time. */
-export type PositionSample = {
+export type BinlogPositionSample = {
   /** The time in milliseconds since 1970, taken before the other fields were read. */
   readonly at: number;
   /** The executed GTID set; undefined if the server still had transactions to apply. */
@@ -91,7 +91,13 @@ export class ArchiveWriter {
     return this.#gtidsBeforeCurrentLog;
   }
 
-  /** Chooses the binary log at which uploading starts. There are three cases: */
+  /**
+   * Chooses the binary log at which uploading starts. If the archive's last log came from this
+   * server, the upload of that log resumes.
+   *
+   * Otherwise, as after a failover, uploading starts at the newest local log whose Previous_gtids
+   * are all archived. If there is no such log, this method records a gap in the archive.
+   */
   async start(session: Session): Promise<void> {
     const { clock, log, location: { store }, signal } = this.#options;
     this.#checkpoint = parseCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
@@ -143,7 +149,7 @@ export class ArchiveWriter {
    * that was read from the server. It is stored as the archive's checkpoint, unless a new primary
    * has already stored a later checkpoint.
    */
-  async finish(sample: PositionSample | undefined): Promise<void> {
+  async finish(sample: BinlogPositionSample | undefined): Promise<void> {
     await this.#sendRest();
     const newest = parseMarker(await this.#read(`${this.#epochFolder}/alive`));
     if (sample === undefined || newest && Date.parse(newest.until) >= sample.at) return;
@@ -156,7 +162,7 @@ export class ArchiveWriter {
    * and GTID set. Checkpoints are also stored while the server is idle, so that the latest
    * restorable time keeps advancing.
    */
-  async store({ at, gtids, number, position }: PositionSample): Promise<void> {
+  async store({ at, gtids, number, position }: BinlogPositionSample): Promise<void> {
     const isCurrent = number === this.#log.number;
     if (isCurrent) await this.#send(position);
     if (gtids === undefined) return;
@@ -214,7 +220,7 @@ export class ArchiveWriter {
         );
       }
       const name = chunkName(log.stored, to);
-      await store.put(`${log.folder}/${name}`, bodyOf(await seal(data, name, key)), signal);
+      await store.put(`${log.folder}/${name}`, toUploadBody(await seal(data, name, key)), signal);
       log.stored = to;
     }
   }
@@ -228,7 +234,7 @@ export class ArchiveWriter {
   }
 
   #write(key: string, record: ArchiveRecord): Promise<void> {
-    return putRecord(this.#options.location.store, { key, record }, this.#options.signal);
+    return putJson(this.#options.location.store, { key, record }, this.#options.signal);
   }
 }
 

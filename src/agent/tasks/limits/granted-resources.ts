@@ -1,13 +1,13 @@
-// Reads the resources that Kubernetes has granted to this member: the memory of mysqld's container
-// and the size of the volume claim. They come from the Pod and the claim, because a LimitRange, a
-// webhook or a resize can make them differ from the Cluster's spec, and the agent's container
-// cannot see mysqld's cgroup.
+// Reads the memory limit and request of mysqld's container, and the size of the member's
+// PersistentVolumeClaim. The values are read from the Pod and the claim, because a LimitRange, a
+// webhook or a resize can make them differ from the Cluster's spec. Reading mysqld's cgroup is not
+// possible from the agent's container.
 
 import { persistentVolumeClaims, type Pod, pods } from "../../../api/kinds.ts";
 import { dataClaimName } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { describeError } from "../../../base/errors.ts";
-import { Rounds } from "../../../base/rounds.ts";
+import { PeriodicRunner } from "../../../base/rounds.ts";
 import type { Memory } from "../../../mysql/config/cache-sizes.ts";
 import type { Uses } from "../../context.ts";
 
@@ -18,26 +18,28 @@ export type GrantedResources = { readonly memory: Memory; readonly volumeBytes: 
 const READ_INTERVAL_MS = 60_000;
 const RETRY_DELAY_MS = 10_000;
 /**
- * The size assumed for an emptyDir, so that log retention is not based on the node's whole disk.
+ * The size assumed for an emptyDir data volume. Without it, the size limit for binary logs would be
+ * based on the node's entire disk.
  */
 const ASSUMED_EMPTY_DIR_BYTES = 10 * 2 ** 30;
 /**
- * The resources assumed until the API server answers. These values select the smallest cache sizes,
- * and prevent binary logs from being purged because of a guessed claim size.
+ * The memory limit and volume size assumed until the API server answers. A memory limit of 0
+ * selects the smallest cache sizes. An infinite volume size ensures that no binary logs are purged
+ * because of a wrong guess.
  */
 const FALLBACK_RESOURCES: GrantedResources = { memory: { limit: 0 }, volumeBytes: Infinity };
 
 export class GrantedResourcesObserver {
   readonly #options: GrantedResourcesOptions;
-  readonly #rounds: Rounds;
+  readonly #rounds: PeriodicRunner;
   #granted = FALLBACK_RESOURCES;
 
   constructor(options: GrantedResourcesOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock);
+    this.#rounds = new PeriodicRunner(options.clock);
   }
 
-  /** Returns the latest result, and starts the next read if one is due. */
+  /** Returns the last known memory and volume size. Starts a background refresh if one is due. */
   poll(): GrantedResources {
     this.#rounds.startIfDue(() => this.#read());
     return this.#granted;
@@ -50,7 +52,10 @@ export class GrantedResourcesObserver {
       const { signal } = new AbortController();
       const pod = await client.of(pods).get({ namespace, name }, signal);
       if (pod === undefined) return RETRY_DELAY_MS;
-      this.#granted = { memory: memoryOf(pod), volumeBytes: await this.#volumeBytes(signal) };
+      this.#granted = {
+        memory: mysqldMemoryResources(pod),
+        volumeBytes: await this.#volumeBytes(signal),
+      };
       return READ_INTERVAL_MS;
     } catch (error) {
       log.debug("cannot read the memory limit and the claim size", { err: describeError(error) });
@@ -73,7 +78,7 @@ export class GrantedResourcesObserver {
  * Returns the memory limit and request of mysqld's container. During an in-place resize the Pod's
  * spec and status differ, and the smaller value is used.
  */
-export function memoryOf({ spec, status }: Pod): Memory {
+export function mysqldMemoryResources({ spec, status }: Pod): Memory {
   const containers = [...spec.containers, ...status?.containerStatuses ?? []]
     .filter(({ name }) => name === "mysql");
   const least = (kind: "limits" | "requests"): number | undefined => {
