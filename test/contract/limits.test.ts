@@ -4,11 +4,11 @@
 import t, { type Test } from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
-import { LogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
-import { ServerSizes } from "../../src/agent/tasks/limits/server-sizes.ts";
+import { BinaryLogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
+import { CacheAndBinlogSizer } from "../../src/agent/tasks/limits/server-sizes.ts";
 import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
 import { LocalObserver } from "../../src/agent/observe/local.ts";
-import { LogReaders } from "../../src/agent/tasks/limits/log-readers.ts";
+import { BinlogReaderTracker } from "../../src/agent/tasks/limits/log-readers.ts";
 import { Volume } from "../../src/agent/observe/volume.ts";
 import type { Identity } from "../../src/agent/settings.ts";
 import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
@@ -92,9 +92,13 @@ function agentOf(server: Mysqld, ordinal: number) {
   const volume = new Volume(server.directory);
   const resources = { poll: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
   const parts = { ...base, resources, archive, local, volume };
-  const sizes = new ServerSizes(parts);
+  const sizes = new CacheAndBinlogSizer(parts);
   const rootLogin = () => Promise.resolve(root);
-  const purger = new LogPurger({ ...parts, readers: new LogReaders(base), rootLogin });
+  const purger = new BinaryLogPurger({
+    ...parts,
+    readers: new BinlogReaderTracker(base),
+    rootLogin,
+  });
   t.teardown(async () => {
     await archive.close();
     local.close();

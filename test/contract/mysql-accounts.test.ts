@@ -13,7 +13,7 @@ import {
   ROOT_PASSWORD,
 } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { AccountKeeper } from "../../src/agent/tasks/accounts/account-keeper.ts";
+import { AccountRepairTask } from "../../src/agent/tasks/accounts/account-keeper.ts";
 import type { Identity } from "../../src/agent/settings.ts";
 import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
@@ -50,7 +50,7 @@ const letsIn = (server: Mysqld, login: Login) =>
 class Member {
   /** Every message that it has had, by reason. */
   readonly reported = new Set<string>();
-  readonly keeper: AccountKeeper;
+  readonly keeper: AccountRepairTask;
   paused = false;
   rounds = 0;
   #now = 0;
@@ -59,7 +59,7 @@ class Member {
   constructor(servers: readonly Mysqld[], ordinal: number) {
     const endpointOf = (at: number) => ({ host: "127.0.0.1", port: servers[at]?.port ?? 0 });
     const identity: Identity = { ...a.identity(ordinal), local: endpointOf(ordinal), endpointOf };
-    this.keeper = new AccountKeeper({
+    this.keeper = new AccountRepairTask({
       identity,
       clock: this.#clock,
       log: silentLogger,

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { Certificates } from "../../src/agent/tasks/certificates.ts";
+import { CertificateReloader } from "../../src/agent/tasks/certificates.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -56,7 +56,7 @@ t.test("a renewed certificate", async (t) => {
     });
   const authorities = at("authorities.crt");
   writeFileSync(authorities, readFileSync(at("tls", "ca.crt"))); // as `agent init` does
-  const certificates = new Certificates({
+  const certificates = new CertificateReloader({
     directory: at("tls"),
     caFile: authorities,
     clock,

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { eventually } from "../../fixtures/mysqld/server.ts";
-import { ExporterAccount } from "../../src/agent/tasks/accounts/exporter-account.ts";
+import { ExporterAccountSync } from "../../src/agent/tasks/accounts/exporter-account.ts";
 import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -37,7 +37,7 @@ t.test("a metrics exporter's account", async (t) => {
   /** The primary's agent with this in the exporter's Secret, until the server lets in whom it should. */
   const keep = async (password: Secret | undefined, wanted: readonly unknown[]) => {
     const readExporterPassword = () => Promise.resolve(password);
-    const account = new ExporterAccount({
+    const account = new ExporterAccountSync({
       local: { open, withSession },
       readExporterPassword,
       log,

@@ -21,7 +21,7 @@ import {
   ownMemberRow,
   primariesOf,
 } from "../decide/facts.ts";
-import type { Roles } from "../publish/roles.ts";
+import type { RoleLabelWriter } from "../publish/roles.ts";
 import { ownEndpoint, podOfMember } from "../settings.ts";
 import type { SwitchoverBlockers } from "./blockers.ts";
 import { ActionError, SwitchoverPostponed, type SwitchoverRequest } from "./call.ts";
@@ -29,7 +29,7 @@ import { DrainRefusals } from "./drain-refusals.ts";
 
 type Dependencies = "identity" | "multiPrimary" | "lease" | "shell" | "client" | "clock" | "log";
 export type DrainOptions = Uses<Dependencies> & {
-  readonly roles: Roles;
+  readonly roles: RoleLabelWriter;
   readonly observe: (signal: AbortSignal) => Promise<LocalState>;
   readonly blockersOf: (primary: ViewMember) => SwitchoverBlockers;
   /** Kills the application connections on the local server. */

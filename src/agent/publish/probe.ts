@@ -1,12 +1,13 @@
-// Computes the responses to the HTTP probes. Pure. A 200 is never based on a stale observation, so
-// the Pod becomes unready if mysqld or the agent freezes.
+// Computes the responses to the agent's HTTP probes, without any I/O. The readiness probe fails if
+// the last poll of mysqld is too old, so the Pod becomes unready if mysqld or the agent freezes.
+// Each probe returns 200 under this condition:
 //
-//   /live     the agent's main loop runs; an outage of MySQL or the API server causes no restart
+//   /live     the agent's main loop is running, even if MySQL or the API server is down
 //   /startup  mysqld has answered since the Pod started
 //   /ready    the member is ONLINE, has quorum and accepts clients
 //
-// The body is `{}`. With ?full=1 it maps each check to "OK" or to the problem, as in
-// oracle/mysql-operator.
+// The response body is `{}`. With ?full=1, the body maps each check to "OK" or to a description of
+// the problem, as in oracle/mysql-operator.
 
 import { instanceState } from "./report.ts";
 import { isOnline, type LocalState, MAX_AGE_MS, rejectsClients } from "../decide/facts.ts";
@@ -27,12 +28,12 @@ export type ProbeState = {
   readonly answered: boolean;
 };
 
-export type ProbeAnswer = { readonly status: number; readonly body: string };
+export type ProbeResponse = { readonly status: number; readonly body: string };
 
 const OK = "OK";
 
 /** Returns the response to a probe; undefined if `path` is not a probe. */
-export function probe(path: string, state: ProbeState, full = false): ProbeAnswer | undefined {
+export function probe(path: string, state: ProbeState, full = false): ProbeResponse | undefined {
   const checks = runChecks(path, state);
   if (checks === undefined) return undefined;
   const status = Object.values(checks).every((text) => text === OK) ? 200 : 503;

@@ -1,6 +1,6 @@
-// Writes the instance report to an annotation of the agent's Pod. It writes in the background, one
-// request at a time, and only when the report has changed in more than its timestamp. The patch
-// includes the Pod's UID, so it never changes a replacement Pod with the same name.
+// Writes the instance report (the member's status) to an annotation on the agent's Pod. Writes run
+// in the background, one at a time. A write is skipped if only the report's timestamp has changed.
+// The patch includes the Pod's UID, so it never changes a replacement Pod with the same name.
 
 import { INSTANCE_ANNOTATION } from "../../api/labels.ts";
 import {
@@ -12,20 +12,23 @@ import { describeError, isAbort } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
 import type { Uses } from "../context.ts";
 
-export type PublisherOptions = Uses<"client" | "identity" | "clock" | "log">;
+export type ReportPublisherOptions = Uses<"client" | "identity" | "clock" | "log">;
 
 const WRITE_RETRY_DELAY_MS = 2_000;
 
-export class Publisher {
-  readonly #options: PublisherOptions;
+export class ReportPublisher {
+  readonly #options: ReportPublisherOptions;
   #published: InstanceReport | undefined;
-  /** True after a failed write, which the API server may have applied nevertheless. */
+  /**
+   * True after a write has failed. The annotation's value is then unknown, because the API server
+   * may have applied the write anyway.
+   */
   #uncertain = false;
   #writing = false;
   #notBefore = -Infinity;
   #failing = false;
 
-  constructor(options: PublisherOptions) {
+  constructor(options: ReportPublisherOptions) {
     this.#options = options;
   }
 

@@ -1,15 +1,17 @@
-// Writes the Pods' role labels and the primary Service's selector, as planned by decide/role.ts.
-// Writes run in the background, one update at a time. They happen when the plan changes, and
-// periodically to correct drift.
+// Writes the Pods' role labels (primary or secondary) and the primary Service's selector.
+// decide/role.ts computes the wanted values. Writes run in the background, one update at a time.
+// They happen when the wanted values change, and periodically to correct drift.
 //
-// A Service that points to a demoted server fails every client write. So the agent changes the
-// selector in three steps:
+// If the primary Service pointed to a former primary, every client write would fail. To prevent
+// that, the agent changes the selector in three steps:
 //   1. Read the Service. To save time, this is done while the election is still running.
 //   2. Confirm that the local server is still the primary.
 //   3. Patch the Service with the resourceVersion from step 1.
-// Another member can take over only after step 2. Its agent's patch therefore either comes after
-// this agent's patch or makes that patch fail with a conflict. The Service also has an annotation
-// with the Group Replication view ID, which stops an agent that was paused and has an older view.
+// If another member becomes the primary after step 2, its agent also patches the Service. That
+// patch either overwrites this agent's patch or makes it fail with a conflict.
+//
+// An annotation on the Service also records the Group Replication view ID. An agent with an older
+// view ID, such as one that was frozen for a while, does not change the selector.
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
@@ -30,19 +32,21 @@ const WRITE_RETRY_DELAY_MS = 1_000;
 const MAX_SUSPENSION_MS = 5_000;
 const RESYNC_INTERVAL_MS = 30_000;
 /**
- * How often the agent rechecks its own Pod's role label while the member has no role, and for a
- * while after each role change. Other agents may still have an older view of the group and
- * overwrite the label.
+ * How often the agent rechecks its own Pod's role label. It does so while the member is neither a
+ * primary nor a secondary, and for a while after each role change. At those times, an agent with
+ * outdated membership information may overwrite the label.
  */
 const OWN_LABEL_CHECK_INTERVAL_MS = 5_000;
 
-export type RolesOptions = Uses<"client" | "identity" | "primaryService" | "clock" | "log"> & {
-  /** Queries the local server. True if it is the primary of a group that has quorum. */
-  readonly confirmPrimary: (signal: AbortSignal) => Promise<boolean>;
-};
+export type RoleLabelWriterOptions =
+  & Uses<"client" | "identity" | "primaryService" | "clock" | "log">
+  & {
+    /** Queries the local server. True if it is the primary of a group that has quorum. */
+    readonly confirmPrimary: (signal: AbortSignal) => Promise<boolean>;
+  };
 
-export class Roles {
-  readonly #options: RolesOptions;
+export class RoleLabelWriter {
+  readonly #options: RoleLabelWriterOptions;
   #appliedPlan: RolePlan | undefined;
   #appliedAt = -Infinity;
   #changedAt = -Infinity;
@@ -55,7 +59,7 @@ export class Roles {
   /** The primary Service, read during an election to save a request afterwards. */
   #prefetchedService: Promise<Service | undefined> | undefined;
 
-  constructor(options: RolesOptions) {
+  constructor(options: RoleLabelWriterOptions) {
     this.#options = options;
   }
 
@@ -75,7 +79,8 @@ export class Roles {
     const isOwnLabelDue = (outside || now - this.#changedAt < RESYNC_INTERVAL_MS) &&
       now - this.#ownLabelCheckedAt >= OWN_LABEL_CHECK_INTERVAL_MS;
     const isDue = isNew || now - this.#appliedAt >= RESYNC_INTERVAL_MS;
-    // A member outside the group removes its own label even while writes are suspended.
+    // A member that has left the group removes its Pod's role label at once, even while hold() has
+    // suspended label updates.
     const held = now < this.#heldUntil && !outside;
     if (!(isDue || isOwnLabelDue) || held || this.#working || now < this.#notBefore) return;
     this.#working = true;
@@ -87,7 +92,7 @@ export class Roles {
       this.#failing = false;
     }, (error: unknown) => {
       this.#appliedPlan = undefined; // the plan may be partly applied
-      if (isAbort(error) || isConflict(error)) return; // the next call brings a new plan
+      if (isAbort(error) || isConflict(error)) return; // the next call retries with a new plan
       this.#notBefore = now + WRITE_RETRY_DELAY_MS;
       if (!this.#failing) {
         this.#options.log.warn("cannot update the role labels or the primary Service", {
@@ -114,7 +119,8 @@ export class Roles {
   /** Points the primary Service to a Pod that was just made primary. @throws ApiError */
   async pointPrimary(pod: string, viewId: string, signal: AbortSignal): Promise<void> {
     const move = () => this.#moveService({ pod, viewId }, () => Promise.resolve(true), signal);
-    // A conflict usually means that the new primary's agent has already changed the selector.
+    // Retry once after a conflict, which usually means that the new primary's agent has already
+    // changed the Service's selector.
     await move().catch((error: unknown) => isConflict(error) ? move() : Promise.reject(error));
   }
 
@@ -140,14 +146,18 @@ export class Roles {
     const { client, log } = this.#options;
     const prefetched = await this.#prefetchedService;
     this.#prefetchedService = undefined;
-    // A prefetched copy may be stale, so it cannot prove that the Service is already correct.
+    // If the prefetched Service already selects the wanted Pod, read the Service again. The
+    // prefetched copy may be stale, so it is not a safe reason to skip the patch.
     const isUsable = prefetched !== undefined && selectedPod(prefetched) !== to.pod;
     const service = isUsable ? prefetched : await this.#readService(signal);
     if (service === undefined || selectedPod(service) === to.pod) return;
     const seen = service.metadata.annotations?.[PRIMARY_VIEW_ANNOTATION] ?? "";
-    // This server's view of the group is outdated. Throwing also skips the role labels.
-    if (isOlderView(to.viewId, seen)) throw abortReason("a newer view is known");
-    if (!await confirm(signal)) throw abortReason("no longer the primary");
+    // Abort if the Service records a newer Group Replication view than this server knows. The
+    // exception also prevents this agent from writing outdated role labels.
+    if (isOlderView(to.viewId, seen)) {
+      throw abortReason("the Service was updated for a newer Group Replication view");
+    }
+    if (!await confirm(signal)) throw abortReason("this member is no longer the primary");
     const body = {
       metadata: {
         resourceVersion: service.metadata.resourceVersion,
@@ -174,14 +184,14 @@ export class Roles {
       if (live === undefined || (live.metadata.labels?.[ROLE_LABEL] ?? null) === role) return;
       const own = pod === identity.podName && identity.podUid !== "";
       if (own && live.metadata.uid !== identity.podUid) return;
-      // The read may have been slow, so skip the write if the plan has changed meanwhile.
+      // Skip the write if the wanted label changed while the Pod was being read.
       if (this.#wanted?.labels.get(pod) !== wanted) return;
       const body = { metadata: { uid: live.metadata.uid, labels: { [ROLE_LABEL]: role } } };
       await client.of(pods).patch(ref, { body }, signal);
       log.info("role label written", { pod, role });
     } catch (error) {
-      // Ignore "403 Forbidden" for other Pods. The agents' RBAC Role covers only the Pods whose
-      // ordinal is below spec.members.
+      // Ignore "403 Forbidden" for other Pods. It is expected during scaling, because the agents'
+      // RBAC Role allows access only to Pods whose ordinal is below spec.members.
       if (!isForbidden(error) || pod === identity.podName) throw error;
     }
   }

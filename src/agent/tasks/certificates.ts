@@ -15,7 +15,7 @@ import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
-export type CertificateOptions = {
+export type CertificateReloaderOptions = {
   /**
    * The directory with the files ca.crt, tls.crt and tls.key. Undefined if mysqld generates its own
    * certificates.
@@ -36,20 +36,20 @@ const CHECK_INTERVAL_MS = 5_000;
 const OLD_CA_TRUST_DURATION_MS = 60 * 60_000;
 const PEM_CERTIFICATE_PATTERN = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
-export class Certificates implements Task<EarlyTaskInput> {
+export class CertificateReloader implements Task<EarlyTaskInput> {
   readonly name = "certificates";
   readonly retryMs = CHECK_INTERVAL_MS;
-  readonly #options: CertificateOptions;
+  readonly #options: CertificateReloaderOptions;
   /** The contents of ca.crt, tls.crt and tls.key at the last successful reload. */
   #loaded: string | undefined;
   readonly #failure = new RepeatedFailure(
     "reloading the TLS certificates",
-    "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret of spec.sslSecret",
+    "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret",
   );
   /** For each trusted CA certificate, when it was last seen in ca.crt. */
   readonly #trusted = new Map<string, number>();
 
-  constructor(options: CertificateOptions) {
+  constructor(options: CertificateReloaderOptions) {
     this.#options = options;
   }
 

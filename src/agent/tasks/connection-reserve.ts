@@ -18,7 +18,7 @@ import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
-export type ConnectionReserveOptions = Uses<"identity" | "open" | "login" | "clock" | "log"> & {
+export type ConnectionLimitRaiserOptions = Uses<"identity" | "open" | "login" | "clock" | "log"> & {
   readonly runDirectory: string;
   readonly local: Pick<LocalObserver, "anySession">;
 };
@@ -31,9 +31,9 @@ const ADMIN_SESSION_TIMEOUT_MS = 3_000;
  */
 const WARNING_DURATION_MS = 30_000;
 
-export class ConnectionReserve implements Task {
+export class ConnectionLimitRaiser implements Task {
   readonly name = "connection-reserve";
-  readonly #options: ConnectionReserveOptions;
+  readonly #options: ConnectionLimitRaiserOptions;
   readonly #file: string;
   readonly #failure = new RepeatedFailure(
     "reserving connections for the agents",
@@ -48,7 +48,7 @@ export class ConnectionReserve implements Task {
   #fullAt = -Infinity;
   #limit = 0;
 
-  constructor(options: ConnectionReserveOptions) {
+  constructor(options: ConnectionLimitRaiserOptions) {
     this.#options = options;
     this.#file = `${options.runDirectory}/connection-limits.json`;
   }
@@ -131,14 +131,17 @@ export class ConnectionReserve implements Task {
     renameSync(`${this.#file}.new`, this.#file);
     this.#original = original;
     await changeConnectionLimits(session, { from: original, to: withConnectionReserve(original) });
-    this.#options.log.warn("max_connections reached; opened the connection reserve", original);
+    this.#options.log.warn(
+      "max_connections reached; raised the connection limits temporarily",
+      original,
+    );
   }
 
   async #closeReserve(session: Session, original: ConnectionLimits): Promise<void> {
     await changeConnectionLimits(session, { from: withConnectionReserve(original), to: original });
     rmSync(this.#file, { force: true });
     this.#original = undefined;
-    this.#options.log.info("closed the connection reserve", original);
+    this.#options.log.info("restored the original connection limits", original);
   }
 
   #readOriginal(): ConnectionLimits | undefined {

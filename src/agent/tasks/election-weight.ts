@@ -1,6 +1,7 @@
-// Lowers the local member's election weight while its disk is full or stalled, because as the
-// primary it would block every commit. The weight stays low for a while afterwards, because mysqld
-// checks for free space only once a minute.
+// Lowers group_replication_member_weight while the local disk is full or stalled, so that another
+// member is preferred in a primary election. A primary with such a disk would block every commit.
+// The weight stays low for a while after the disk recovers, because mysqld checks for free space
+// only once a minute.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -9,19 +10,19 @@ import { RepeatedFailure } from "../observe/failures.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
-type ElectionWeightOptions = {
+type ElectionWeightAdjusterOptions = {
   readonly local: Pick<LocalObserver, "withSession">;
   readonly clock: Clock;
 };
 
 const UPDATE_INTERVAL_MS = 5_000;
-/** How long mysqld can take to resume after disk space has been freed. */
+/** The longest time that mysqld takes to resume writing after disk space has been freed. */
 const MAX_DISK_RECOVERY_TIME_MS = 70_000;
 
-export class ElectionWeight implements Task<EarlyTaskInput> {
+export class ElectionWeightAdjuster implements Task<EarlyTaskInput> {
   readonly name = "election-weight";
   readonly retryMs = UPDATE_INTERVAL_MS;
-  readonly #options: ElectionWeightOptions;
+  readonly #options: ElectionWeightAdjusterOptions;
   readonly #failure = new RepeatedFailure(
     "setting the member's election weight",
     "Until this succeeds, this member can be elected primary despite its disk problem. See its agent's log",
@@ -33,7 +34,7 @@ export class ElectionWeight implements Task<EarlyTaskInput> {
    */
   #isRestored = false;
 
-  constructor(options: ElectionWeightOptions) {
+  constructor(options: ElectionWeightAdjusterOptions) {
     this.#options = options;
   }
 

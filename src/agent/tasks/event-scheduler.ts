@@ -1,7 +1,8 @@
-// Keeps MySQL's event scheduler off while the server is outside the group. During a join, another
-// member's MySQL Shell can make the server writable, and an event could then write errant
-// transactions. The server records which account turned the scheduler off, so a restarted agent can
-// resume a scheduler that it suspended earlier.
+// Keeps MySQL's event scheduler off while the server is outside the group. While the server joins,
+// MySQL Shell can make it writable, and a scheduled event could then write errant transactions.
+//
+// MySQL records which account last set event_scheduler. A restarted agent uses this to recognise
+// that it turned the scheduler off itself, and may turn it on again.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { resumeEventScheduler, suspendEventScheduler } from "../../mysql/event-scheduler.ts";
@@ -14,8 +15,8 @@ type SchedulerOptions = { readonly local: Pick<LocalObserver, "withSession"> };
 
 const RETRY_DELAY_MS = 2_000;
 /**
- * How often the event scheduler is checked although the member's state seems unchanged. The state
- * may have changed and changed back between two polls.
+ * How often the event scheduler is rechecked when the member's state has not changed. The recheck
+ * is needed because the member may have left and rejoined the group between two polls.
  */
 const RECHECK_INTERVAL_MS = 60_000;
 

@@ -1,6 +1,6 @@
-// Applies spec.groupReplication to the running local server. Each member does this on its own. One
-// field, unreachableMajorityTimeoutSeconds, is not applied here. It is written to the option file
-// and takes effect after a restart.
+// Applies spec.groupReplication to the local server without a restart. The exception is the field
+// unreachableMajorityTimeoutSeconds, which is written to the option file and takes effect after a
+// restart.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Logger } from "../../base/log.ts";
@@ -27,9 +27,12 @@ export class GroupSettingsSync implements Task<EarlyTaskInput> {
   readonly #options: GroupSettingsOptions;
   readonly #failure = new RepeatedFailure(
     "applying spec.groupReplication",
-    "Correct that value, or see the agent's log on this member",
+    "Correct the rejected value in spec.groupReplication, or see the agent's log on this member",
   );
-  /** spec.groupReplication as last seen, in JSON; "" while this task is not applying it. */
+  /**
+   * The last seen value of spec.groupReplication, as JSON. Empty while this task is inactive, for
+   * example because the member is not ONLINE.
+   */
   #wanted = "";
 
   constructor(options: GroupSettingsOptions) {
@@ -58,8 +61,8 @@ export class GroupSettingsSync implements Task<EarlyTaskInput> {
   async #apply(wanted: GroupSettings): Promise<number> {
     const { local, log } = this.#options;
     try {
-      // Read the variables on the agent's shared session, because a new login costs more than ten
-      // statements. Write them on a separate session, because a write may block on the disk.
+      // Read the variables on the agent's shared MySQL session, which is much cheaper than a new
+      // login. Set them on a separate session, because a SET statement may block on disk I/O.
       const differing = local.session && await readDifferingSettings(local.session, wanted);
       const names = differing?.length === 0
         ? []

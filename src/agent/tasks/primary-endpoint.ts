@@ -1,10 +1,10 @@
-// Keeps the primary among the endpoints of the Service NAME-primary when its Pod is unready only
-// because of a sidecar. For this it sets publishNotReadyAddresses on the Service, which the code
-// calls the readiness override (see api/cluster/sidecars.ts).
+// Keeps the primary reachable through the Service NAME-primary when its Pod is unready only because
+// of a sidecar. To do so, the agent sets publishNotReadyAddresses on the Service. The code calls
+// this setting the readiness override (see api/cluster/sidecars.ts).
 //
-// Only the agent of a writable primary turns the override on. Any agent can turn it off, so that a
-// primary whose agent or node has failed leaves the Service even without the operator. Each patch
-// carries the resourceVersion of the Service on which the decision was based.
+// Only the agent of a writable primary turns the override on. Any agent can turn it off. A failed
+// primary is therefore removed from the Service even while the operator is down. Each patch
+// includes the Service's resourceVersion, so it fails if the Service has changed since it was read.
 
 import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
 import { HEARTBEAT_ANNOTATION } from "../../api/labels.ts";
@@ -27,8 +27,8 @@ import { POD_NAME_LABEL } from "../publish/roles.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
 /**
- * The poll interval on a primary that has sidecars. Every member uses it while the primary Service
- * has publishNotReadyAddresses set.
+ * The shortest poll interval. It applies on a primary whose Pod has sidecars, and on every member
+ * while the primary Service has publishNotReadyAddresses set.
  */
 const FAST_POLL_INTERVAL_MS = 1_000;
 const POLL_INTERVAL_WITH_SIDECARS_MS = 5_000;
@@ -36,11 +36,13 @@ const POLL_INTERVAL_WITHOUT_SIDECARS_MS = 30_000;
 const HEARTBEAT_INTERVAL_MS = 5_000;
 const CHECK_TIMEOUT_MS = 10_000;
 
-export type PrimaryEndpointOptions = Uses<"client" | "identity" | "multiPrimary" | "clock" | "log">;
+export type ServiceReadinessOverrideOptions = Uses<
+  "client" | "identity" | "multiPrimary" | "clock" | "log"
+>;
 
-export class PrimaryEndpoint implements Task {
+export class ServiceReadinessOverride implements Task {
   readonly name = "primary-endpoint";
-  readonly #options: PrimaryEndpointOptions;
+  readonly #options: ServiceReadinessOverrideOptions;
   readonly #failure = new RepeatedFailure(
     "keeping the primary in its Service despite an unready sidecar",
     "Apply the manifests of this operator version, which include the agents' admission policies",
@@ -48,15 +50,15 @@ export class PrimaryEndpoint implements Task {
   #isWritablePrimary = false;
   #members = 0;
   /**
-   * Whether this agent's Pod has sidecars. Once that is known to be false, the Pod is not read
-   * again, because its containers never change.
+   * Whether this agent's Pod has sidecars; assumed true until the Pod is read. A Pod without
+   * sidecars is read only once, because its list of containers never changes.
    */
   #hasSidecars = true;
   #isOverrideOn = false;
   #serviceReadAt = -Infinity;
   #heartbeatAt = -Infinity;
 
-  constructor(options: PrimaryEndpointOptions) {
+  constructor(options: ServiceReadinessOverrideOptions) {
     this.#options = options;
   }
 
@@ -76,8 +78,9 @@ export class PrimaryEndpoint implements Task {
         await this.#check(deadline.signal);
         this.#failure.succeeded();
       } catch (error) {
-        // Report only requests that the API server has rejected. The next check retries after a
-        // conflict or rate limiting, and the agent's main loop reports an unreachable API server.
+        // Warn only if the API server has rejected the request. Conflicts and rate limiting are
+        // temporary, so the next check just retries. The agent's main loop already reports an
+        // unreachable API server.
         const isRefused = error instanceof ApiError && error.httpStatus < 500;
         if (isRefused && !isConflict(error) && !isTooManyRequests(error)) {
           this.#failure.failed(error);
@@ -127,8 +130,8 @@ export class PrimaryEndpoint implements Task {
   }
 
   /**
-   * Whether this is the Pod that the agent runs in. False if the agent's Pod was force-deleted and
-   * this is its replacement with the same name.
+   * Whether the given Pod is the one in which this agent runs. Returns false for a replacement Pod
+   * with the same name, which can exist after a force deletion.
    */
   #isOwnPod({ metadata }: Pod): boolean {
     const { podUid } = this.#options.identity;

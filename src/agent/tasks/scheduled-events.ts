@@ -40,8 +40,8 @@ export class ScheduledEventSync implements Task {
   }
 
   poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
-    // Wait for root's password rotation to start. Until that task has run, the server may not
-    // accept the password in root's Secret.
+    // Wait until the root password rotation task has started on this primary. Before that, the
+    // server may not accept the password in root's Secret.
     if (actsForGroup && !this.#options.root.hasStartedRotation) return;
     if (actsForGroup && !this.#wasPrimary) rounds.hurry();
     this.#wasPrimary = actsForGroup;
@@ -61,7 +61,7 @@ export class ScheduledEventSync implements Task {
       if (enabled.length > 0) log.info("enabled events on the new primary", { events: enabled });
       this.#failure.succeeded();
     } catch (error) {
-      // If root's login is refused, accounts/account-keeper.ts reports the cause and the remedy.
+      // Do not warn about a refused root login here, because account-keeper.ts already does.
       if (isAccessError(error)) this.#failure.succeeded();
       else this.#failure.failed(error);
       throw error;

@@ -13,26 +13,26 @@ import { RebootAndUpgradeChecker } from "../observe/obstacles.ts";
 import { PendingRestartChecker, type ServerFiles } from "../observe/pending.ts";
 import type { Volume } from "../observe/volume.ts";
 import type { TaskReport } from "../publish/report.ts";
-import { AccountKeeper } from "./accounts/account-keeper.ts";
+import { AccountRepairTask } from "./accounts/account-keeper.ts";
 import { AgentPasswordRotation } from "./accounts/agent-password.ts";
-import { ExporterAccount } from "./accounts/exporter-account.ts";
+import { ExporterAccountSync } from "./accounts/exporter-account.ts";
 import { RootPasswordRotation } from "./accounts/password-rotation.ts";
 import { type Account, SecretLogin } from "./accounts/secret-login.ts";
 import type { LogArchive } from "./archive/archive.ts";
-import { Certificates } from "./certificates.ts";
-import { ConnectionReserve } from "./connection-reserve.ts";
-import { ErrantObserver } from "./drift/errant-transactions.ts";
-import { OverrideObserver } from "./drift/overrides.ts";
+import { CertificateReloader } from "./certificates.ts";
+import { ConnectionLimitRaiser } from "./connection-reserve.ts";
+import { ErrantTransactionObserver } from "./drift/errant-transactions.ts";
+import { VariableOverrideObserver } from "./drift/overrides.ts";
 import { SchemaObserver } from "./drift/schemas.ts";
-import { ElectionWeight } from "./election-weight.ts";
+import { ElectionWeightAdjuster } from "./election-weight.ts";
 import { EventSchedulerSwitch } from "./event-scheduler.ts";
 import { GroupSettingsSync } from "./group-settings.ts";
 import { GrantedResourcesObserver } from "./limits/granted-resources.ts";
-import { LogPurger } from "./limits/log-purger.ts";
-import { LogReaders } from "./limits/log-readers.ts";
+import { BinaryLogPurger } from "./limits/log-purger.ts";
+import { BinlogReaderTracker } from "./limits/log-readers.ts";
 import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
-import { ServerSizes } from "./limits/server-sizes.ts";
-import { PrimaryEndpoint } from "./primary-endpoint.ts";
+import { CacheAndBinlogSizer } from "./limits/server-sizes.ts";
+import { ServiceReadinessOverride } from "./primary-endpoint.ts";
 import { ScheduledEventSync } from "./scheduled-events.ts";
 import { SwitchoverCheck } from "./switchover-check.ts";
 import type { TaskList } from "./task-runner.ts";
@@ -68,15 +68,20 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
   const root = new SecretLogin({ ...context, ...rootAccount, open: openAs });
   const agent = new SecretLogin({ ...context, ...deps.agentAccount, open: openAs });
   const rootRotation = new RootPasswordRotation({ ...context, root, openAs });
-  const exporter = new ExporterAccount({ ...context, local, readExporterPassword });
+  const exporter = new ExporterAccountSync({ ...context, local, readExporterPassword });
   const accountKeeper = readAccounts &&
-    new AccountKeeper({ ...context, rootAccount, rootRotation, exporter, readAccounts });
+    new AccountRepairTask({ ...context, rootAccount, rootRotation, exporter, readAccounts });
   const pending = new PendingRestartChecker({ ...context, serverFiles });
   const obstacles = new RebootAndUpgradeChecker({ ...context, local });
   return {
     early: [
-      new Certificates({ ...context, local, directory: deps.tlsDirectory, caFile: deps.caFile }),
-      new ElectionWeight({ ...context, local }),
+      new CertificateReloader({
+        ...context,
+        local,
+        directory: deps.tlsDirectory,
+        caFile: deps.caFile,
+      }),
+      new ElectionWeightAdjuster({ ...context, local }),
       new GroupSettingsSync({ ...context, local }),
     ],
     regular: [
@@ -94,14 +99,14 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
       new AgentPasswordRotation({ account: agent, openAs, adoptPassword }),
       ...createResourceLimitTasks(context, deps),
       new SwitchoverCheck({ ...context, rootAccount, observer, actor, drainer }),
-      new ConnectionReserve({ ...context, local, runDirectory }),
+      new ConnectionLimitRaiser({ ...context, local, runDirectory }),
       actionFindingsTask(actor, drainer),
       new MetadataObserver({ ...context, local }),
-      new OverrideObserver({ ...context, local, serverFiles }),
+      new VariableOverrideObserver({ ...context, local, serverFiles }),
       new SchemaObserver({ ...context, local }),
-      new ErrantObserver({ ...context, local }),
+      new ErrantTransactionObserver({ ...context, local }),
       ...accountKeeper === undefined ? [] : [accountKeeper],
-      new PrimaryEndpoint(context),
+      new ServiceReadinessOverride(context),
       new EventSchedulerSwitch({ local }),
     ],
   };
@@ -113,13 +118,13 @@ function createResourceLimitTasks(context: BaseContext, deps: TaskDependencies):
   if (volume === undefined) return [];
   const resources = new GrantedResourcesObserver(context);
   return [
-    new ServerSizes({ ...context, local, resources, volume }),
-    new LogPurger({
+    new CacheAndBinlogSizer({ ...context, local, resources, volume }),
+    new BinaryLogPurger({
       ...context,
       local,
       resources,
       volume,
-      readers: new LogReaders(context),
+      readers: new BinlogReaderTracker(context),
       archive: context.archive === undefined ? undefined : deps.archive,
       rootLogin: rootAccount.login,
     }),

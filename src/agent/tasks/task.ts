@@ -7,22 +7,26 @@ import type { Role } from "../../api/labels.ts";
 import type { ClusterFacts, DiskProblem, LocalState } from "../decide/facts.ts";
 import type { TaskReport } from "../publish/report.ts";
 
-/** The input of an early task: what the agent's main loop knows before it contacts any peer. */
+/**
+ * The input of the tasks that run early in each iteration of the agent's main loop, before the
+ * agent contacts other members.
+ */
 export type EarlyTaskInput = {
   readonly local: LocalState;
   /** Undefined until the Cluster has been read. */
   readonly cluster: ClusterFacts | undefined;
-  /** Undefined while the data volume accepts writes. */
+  /** Why the data volume does not accept writes; undefined while it is healthy. */
   readonly disk: DiskProblem | undefined;
 };
 
-/** The input of a regular task: what the agent's main loop knows after choosing its next action. */
+/** The input of the tasks that run after the agent's main loop has chosen its next action. */
 export type TaskInput = Omit<EarlyTaskInput, "disk"> & {
-  /** True if the agent has no action to run and is not blocked. */
+  /** True if the agent has no action to run, such as a rejoin, and is not waiting for anything. */
   readonly isSteady: boolean;
   /**
-   * True if this agent should do the work that only one member may do. That is the primary's agent,
-   * while `isSteady` is true. In a multi-primary group it is the first primary by host name.
+   * True if this agent should do the work that only one member of the group may do. It is true on
+   * the primary while `isSteady` is true. In a multi-primary group, only the primary whose host
+   * name sorts first qualifies.
    */
   readonly actsForGroup: boolean;
   /** "primary" if this member must archive its binary logs; see decideArchiveRole. */
@@ -34,9 +38,9 @@ export type TaskInput = Omit<EarlyTaskInput, "disk"> & {
 /** The schedule of one task. A round is one run of the task's work. */
 export type TaskRounds = {
   /**
-   * Starts the function `round` if a run is due and none is in progress. `round` resolves to the
-   * delay before the next run, in milliseconds. If it rejects, the error is logged and the delay is
-   * the task's `retryMs`.
+   * Calls `round` if the task is due and is not already running. `round` resolves to the delay
+   * before the next run, in milliseconds. If `round` rejects, the error is logged and the task runs
+   * again after its `retryMs`.
    */
   startIfDue(round: () => Promise<number>): void;
   /** Makes the task's next run due now or, if a run is in progress, as soon as that run ends. */
@@ -50,7 +54,7 @@ export type Task<Input = TaskInput> = {
   readonly retryMs?: number;
   /** Warnings to publish in the instance report. */
   readonly findings?: readonly Finding[];
-  /** Other fields of the instance report that this task provides. */
+  /** The instance report fields that this task provides, apart from warnings. */
   readonly report?: TaskReport;
   /**
    * Called in every iteration of the agent's main loop. Starts the task's work through `rounds` if

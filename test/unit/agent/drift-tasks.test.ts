@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { MembersOnlyShell } from "../../../src/agent/observe/confine.ts";
-import { ErrantObserver } from "../../../src/agent/tasks/drift/errant-transactions.ts";
+import { ErrantTransactionObserver } from "../../../src/agent/tasks/drift/errant-transactions.ts";
 import { MetadataObserver } from "../../../src/agent/observe/metadata.ts";
 import { SchemaObserver } from "../../../src/agent/tasks/drift/schemas.ts";
 import type { Task } from "../../../src/agent/tasks/task.ts";
@@ -141,7 +141,7 @@ t.test("only transactions that the primary keeps lacking are errant", async (t) 
   let number = 1;
   const primary: Server = { lacks: () => `${GROUP}:${number++}` };
   const { after, parts } = world(primary, {});
-  const task = new ErrantObserver(parts);
+  const task = new ErrantTransactionObserver(parts);
   const secondary = up(member(1, { members: TWO }));
   t.strictSame(await after(120, task, secondary), [], "the secondary commits first each time");
   primary.lacks = () => `${GROUP}:${number}`;

@@ -5,10 +5,13 @@ import t from "tap";
 import { waitForDisk } from "../../../src/agent/decide/disk.ts";
 import {
   GrantedResourcesObserver,
-  memoryOf,
+  mysqldMemoryResources,
 } from "../../../src/agent/tasks/limits/granted-resources.ts";
-import { ARCHIVE_READER_NAME, LogReaders } from "../../../src/agent/tasks/limits/log-readers.ts";
-import { outOfMemoryFindings } from "../../../src/agent/tasks/limits/out-of-memory.ts";
+import {
+  ARCHIVE_READER_NAME,
+  BinlogReaderTracker,
+} from "../../../src/agent/tasks/limits/log-readers.ts";
+import { outOfMemoryWarnings } from "../../../src/agent/tasks/limits/out-of-memory.ts";
 import { describeContents, Volume } from "../../../src/agent/observe/volume.ts";
 import { identityOf } from "../../../src/agent/settings.ts";
 import type { Pod } from "../../../src/api/kinds.ts";
@@ -37,10 +40,10 @@ function pod(wanted: string, granted?: string): Pod {
 }
 
 t.test("the memory limit is that of mysqld's container, and the smaller one during a resize", (t) => {
-  t.strictSame(memoryOf(pod("1Gi")), { limit: GIB, request: undefined });
-  t.equal(memoryOf(pod("2Gi", "1Gi")).limit, GIB);
-  t.equal(memoryOf(pod("1Gi", "2Gi")).limit, GIB);
-  t.equal(memoryOf(pod("0")).limit, undefined);
+  t.strictSame(mysqldMemoryResources(pod("1Gi")), { limit: GIB, request: undefined });
+  t.equal(mysqldMemoryResources(pod("2Gi", "1Gi")).limit, GIB);
+  t.equal(mysqldMemoryResources(pod("1Gi", "2Gi")).limit, GIB);
+  t.equal(mysqldMemoryResources(pod("0")).limit, undefined);
   t.end();
 });
 
@@ -77,7 +80,7 @@ t.test("the allowance follows the Pod and the claim, and outlasts the API server
 t.test("a reader that does not answer keeps its last position", async (t) => {
   const clock = new FakeClock();
   const asked: string[] = [];
-  const readers = new LogReaders({
+  const readers = new BinlogReaderTracker({
     clock,
     identity,
     log,
@@ -106,13 +109,13 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
 
 t.test("an OOM kill is reported for an hour, and no other restart is", (t) => {
   const restarts = "1700000000 out-of-memory\n1700000060 signal-9\n1700000090 exit-16\n";
-  t.match(outOfMemoryFindings(restarts, 1_700_000_100_000), [{
+  t.match(outOfMemoryWarnings(restarts, 1_700_000_100_000), [{
     reason: "OutOfMemory",
     message: /at 2023-11-14T22:13:20Z .*spec\.resources\.server\.limits\.memory/,
   }]);
-  t.strictSame(outOfMemoryFindings(restarts, 1_700_003_600_000), []);
-  t.strictSame(outOfMemoryFindings("1700000060 signal-9\n", 1_700_000_100_000), []);
-  t.strictSame(outOfMemoryFindings("", 0), []);
+  t.strictSame(outOfMemoryWarnings(restarts, 1_700_003_600_000), []);
+  t.strictSame(outOfMemoryWarnings("1700000060 signal-9\n", 1_700_000_100_000), []);
+  t.strictSame(outOfMemoryWarnings("", 0), []);
   t.end();
 });
 

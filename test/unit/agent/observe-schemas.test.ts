@@ -2,8 +2,8 @@ import t from "tap";
 import {
   type ComparedMember,
   describeDifferences,
-  type Difference,
   findDifferences,
+  type SchemaDifference,
 } from "../../../src/agent/tasks/drift/schema-difference.ts";
 import { type Checksums, keyOf } from "../../../src/mysql/schemas.ts";
 import { Chance } from "../../model/chance.ts";
@@ -79,9 +79,12 @@ t.test("which objects are named", async (t) => {
 });
 
 t.test("the message says which member has what", async (t) => {
-  const shop: Difference[] = [{ ...database("shop"), on: "own" }];
-  const many = [..."abcdef"].map((name): Difference => ({ ...table("app", name), on: "peer" }));
-  const describe = (byPeer: Record<string, Difference[]>) =>
+  const shop: SchemaDifference[] = [{ ...database("shop"), on: "own" }];
+  const many = [..."abcdef"].map((name): SchemaDifference => ({
+    ...table("app", name),
+    on: "peer",
+  }));
+  const describe = (byPeer: Record<string, SchemaDifference[]>) =>
     describeDifferences("main-0", new Map(Object.entries(byPeer)));
   t.equal(describe({ "main-1": [] }), undefined);
   t.match(

@@ -2,8 +2,8 @@
 
 import t from "tap";
 import {
-  PrimaryEndpoint,
-  type PrimaryEndpointOptions,
+  ServiceReadinessOverride,
+  type ServiceReadinessOverrideOptions,
 } from "../../../src/agent/tasks/primary-endpoint.ts";
 import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { formatTime } from "../../../src/base/clock.ts";
@@ -52,13 +52,13 @@ function start(multiPrimary = false) {
     };
   };
   const agents = [0, 1, 2].map((ordinal) =>
-    new PrimaryEndpoint({
+    new ServiceReadinessOverride({
       client: { of: () => ({ get, patch }) },
       identity: a.identity(ordinal),
       multiPrimary,
       clock,
       log: silentLogger,
-    } as unknown as PrimaryEndpointOptions)
+    } as unknown as ServiceReadinessOverrideOptions)
   );
   /** As the kubelet, or with `isLost` the node controller, writes the status. */
   const setUnready = (ordinal: number, unready: readonly string[], isLost = false) => {

@@ -1,5 +1,8 @@
 import t from "tap";
-import { Publisher, type PublisherOptions } from "../../../src/agent/publish/publish.ts";
+import {
+  ReportPublisher,
+  type ReportPublisherOptions,
+} from "../../../src/agent/publish/publish.ts";
 import { renderReport } from "../../../src/agent/publish/report.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
@@ -25,12 +28,12 @@ function publishing() {
     written.push((JSON.parse(text) as { mysqldRestarts: number }).mysqldRestarts);
     return network.losesAnswers ? Promise.reject(new Error("no answer")) : Promise.resolve({});
   };
-  const publisher = new Publisher({
+  const publisher = new ReportPublisher({
     clock,
     log: silentLogger,
     identity: a.identity(0),
     client: { of: () => ({ patch }) },
-  } as unknown as PublisherOptions);
+  } as unknown as ReportPublisherOptions);
   const publish = async (restarts: number): Promise<void> => {
     publisher.publish(report(restarts), NEVER);
     await settle();

@@ -2,7 +2,7 @@ import t from "tap";
 import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { RolePlan } from "../../../src/agent/decide/role.ts";
-import { Roles, type RolesOptions } from "../../../src/agent/publish/roles.ts";
+import { RoleLabelWriter, type RoleLabelWriterOptions } from "../../../src/agent/publish/roles.ts";
 import { ApiError } from "../../../src/kube/api-error.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
@@ -16,14 +16,14 @@ t.test("labels are held back while the primary Service is moved, and written aft
     Promise.resolve({ metadata: { name, uid: "uid-0", labels }, spec: {} });
   const patch = ({ name }: { name: string }) => Promise.resolve(void written.push(name));
   const clock = new FakeClock();
-  const roles = new Roles({
+  const roles = new RoleLabelWriter({
     client: { of: () => ({ get, patch }) },
     identity: a.identity(0),
     primaryService: "main-primary",
     confirmPrimary: () => Promise.resolve(true),
     clock,
     log: silentLogger,
-  } as unknown as RolesOptions);
+  } as unknown as RoleLabelWriterOptions);
   const demoted = { labels: new Map([["main-0", "secondary" as const]]) };
   roles.hold();
   roles.want(demoted, NEVER);
@@ -70,14 +70,14 @@ t.test("the primary Service is read before an election, and only written after i
     done.push("look");
     return Promise.resolve(isPrimary);
   };
-  const roles = new Roles({
+  const roles = new RoleLabelWriter({
     client: { of: () => ({ get, patch }) },
     identity: a.identity(1),
     primaryService: "main-primary",
     confirmPrimary,
     clock: new FakeClock(),
     log: silentLogger,
-  } as unknown as RolesOptions);
+  } as unknown as RoleLabelWriterOptions);
   const want = async (plan: Omit<RolePlan, "labels">): Promise<string[]> => {
     roles.want({ labels: new Map(), ...plan }, NEVER);
     await settle();
@@ -117,13 +117,13 @@ t.test("a Pod of the own name that came after gets no label", async (t) => {
     let patches = 0;
     const get = () => Promise.resolve({ metadata: { name: "main-0", uid } });
     const patch = () => Promise.resolve(void patches++);
-    const roles = new Roles({
+    const roles = new RoleLabelWriter({
       client: { of: () => ({ get, patch }) },
       identity: a.identity(0),
       primaryService: null,
       clock: new FakeClock(),
       log: silentLogger,
-    } as unknown as RolesOptions);
+    } as unknown as RoleLabelWriterOptions);
     roles.want({ labels: new Map([["main-0", "secondary" as const]]) }, NEVER);
     await settle();
     t.equal(patches, written, uid);
@@ -137,13 +137,13 @@ t.test("a label that another agent took away by an older view is soon back", asy
   const patch = (_: unknown, { body }: { body: typeof live }) =>
     Promise.resolve(void Object.assign(live.metadata.labels, body.metadata.labels));
   const clock = new FakeClock();
-  const roles = new Roles({
+  const roles = new RoleLabelWriter({
     client: { of: () => ({ get: () => Promise.resolve(live), patch }) },
     identity: a.identity(0),
     primaryService: null,
     clock,
     log: silentLogger,
-  } as unknown as RolesOptions);
+  } as unknown as RoleLabelWriterOptions);
   const want = async () => {
     roles.want({ labels: new Map([["main-0", "primary" as const]]) }, NEVER);
     await settle();
@@ -175,13 +175,13 @@ t.test("a Pod gets no role for a member that still runs in the Pod before it", a
     };
     const patch = (_: unknown, { body }: { body: typeof live }) =>
       Promise.resolve(void Object.assign(live.metadata.labels, body.metadata.labels));
-    const roles = new Roles({
+    const roles = new RoleLabelWriter({
       client: { of: () => ({ get: () => Promise.resolve(live), patch }) },
       identity: a.identity(0),
       primaryService: null,
       clock: new FakeClock(),
       log: silentLogger,
-    } as unknown as RolesOptions);
+    } as unknown as RoleLabelWriterOptions);
     const labels = new Map([["main-1", "secondary" as const]]);
     roles.want({ labels, servers: new Map([["main-1", "uuid-1"]]) }, NEVER);
     await settle();
@@ -205,13 +205,13 @@ t.test("who hands over finds that the new primary's agent has moved the Service 
       }),
     );
   };
-  const roles = new Roles({
+  const roles = new RoleLabelWriter({
     client: { of: () => ({ get: () => Promise.resolve(structuredClone(live)), patch }) },
     identity: a.identity(0),
     primaryService: "main-primary",
     clock: new FakeClock(),
     log: silentLogger,
-  } as unknown as RolesOptions);
+  } as unknown as RoleLabelWriterOptions);
   await roles.pointPrimary("main-1", "1:6", NEVER);
   t.equal(tries, 1);
 });

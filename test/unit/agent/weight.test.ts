@@ -1,7 +1,7 @@
 // When a member gives up its weight in elections, and when it takes it back.
 
 import t from "tap";
-import { ElectionWeight } from "../../../src/agent/tasks/election-weight.ts";
+import { ElectionWeightAdjuster } from "../../../src/agent/tasks/election-weight.ts";
 import type { DiskProblem } from "../../../src/agent/decide/facts.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
@@ -22,7 +22,7 @@ function start(weight: number) {
   };
   const withSession = <T>(use: (session: Session) => Promise<T>) =>
     use({ query } as unknown as Session);
-  const keeper = new ElectionWeight({ local: { withSession }, clock });
+  const keeper = new ElectionWeightAdjuster({ local: { withSession }, clock });
   /** The agent's loop for some seconds. */
   const pass = async (seconds: number, disk?: DiskProblem) => {
     for (let second = 0; second < seconds; second++) {

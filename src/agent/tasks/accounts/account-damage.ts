@@ -15,7 +15,7 @@ import type { StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
  * How a MySQL account differs from its definition. "outdated" means that the account works, but an
  * older operator or server created it. Such an account is updated without a warning.
  */
-export type Damage = "missing" | "locked" | "password" | "privileges" | "outdated";
+export type AccountDamage = "missing" | "locked" | "password" | "privileges" | "outdated";
 
 /** The privileges that root needs for scheduled events, backups and account repair. */
 const REQUIRED_ROOT_PRIVILEGES = ["SELECT", "EVENT", "CREATE USER", "BACKUP_ADMIN"];
@@ -28,11 +28,11 @@ export function findAccount(
 }
 
 /** Returns the most serious difference from the wanted account; undefined if there is none. */
-export function damageOf(
+export function findAccountDamage(
   wanted: AccountDefinition,
   stored: StoredAccount | undefined,
   hasPassword: (stored: StoredAccount) => boolean,
-): Damage | undefined {
+): AccountDamage | undefined {
   if (stored === undefined) return "missing";
   if (stored.isLocked) return "locked";
   if (!hasPassword(stored)) return "password";
@@ -59,7 +59,7 @@ function missingPrivileges(wanted: AccountDefinition, stored: StoredAccount): st
   });
 }
 
-const DAMAGE_DESCRIPTIONS: Readonly<Record<Damage | "refused", string>> = {
+const DAMAGE_DESCRIPTIONS: Readonly<Record<AccountDamage | "refused", string>> = {
   missing: "is missing from mysql.user",
   locked: "is locked or has an expired password",
   password: "has an unexpected password",
@@ -68,10 +68,16 @@ const DAMAGE_DESCRIPTIONS: Readonly<Record<Damage | "refused", string>> = {
   refused: "is refused by the server",
 };
 
-export type DamagedAccount = { readonly account: AccountName; readonly damage: Damage | "refused" };
+export type DamagedAccount = {
+  readonly account: AccountName;
+  readonly damage: AccountDamage | "refused";
+};
 
 /** Builds one warning that lists all of a member's damaged accounts. */
-export function damageFinding(damaged: readonly DamagedAccount[], isPaused: boolean): Finding {
+export function damagedAccountsWarning(
+  damaged: readonly DamagedAccount[],
+  isPaused: boolean,
+): Finding {
   const facts = damaged.map(({ account, damage }) =>
     `${quoteAccount(account)} ${DAMAGE_DESCRIPTIONS[damage]}`
   );
@@ -90,7 +96,7 @@ const ROOT = "'root'@'%'";
 const PASSWORD = "IDENTIFIED BY 'the password in the Secret'";
 const GRANT_ALL = `GRANT ALL ON *.* TO ${ROOT} WITH GRANT OPTION`;
 
-const ROOT_REPAIR_STATEMENTS: Readonly<Record<Damage, string>> = {
+const ROOT_REPAIR_STATEMENTS: Readonly<Record<AccountDamage, string>> = {
   missing: `CREATE USER ${ROOT} ${PASSWORD}; ${GRANT_ALL}`,
   locked: `ALTER USER ${ROOT} ${PASSWORD} ACCOUNT UNLOCK`,
   password: `ALTER USER ${ROOT} ${PASSWORD}`,
@@ -98,8 +104,11 @@ const ROOT_REPAIR_STATEMENTS: Readonly<Record<Damage, string>> = {
   outdated: GRANT_ALL,
 };
 
-/** Builds the warning for an administrator's change to root, which the agents do not undo. */
-export function rootFinding(damage: Damage): Finding {
+/**
+ * Builds the warning that an administrator has changed the MySQL root account. The agents do not
+ * undo such a change.
+ */
+export function rootAccountWarning(damage: AccountDamage): Finding {
   const remedy = `run on the primary, as an administrator: ${ROOT_REPAIR_STATEMENTS[damage]}`;
   if (damage === "password") {
     const message = `${ROOT} does not have the password of its Secret, and no restart changes ` +

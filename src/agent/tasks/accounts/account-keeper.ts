@@ -23,10 +23,10 @@ import type { Uses } from "../../context.ts";
 import { isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
 import {
   type DamagedAccount,
-  damageFinding,
+  damagedAccountsWarning,
   findAccount,
   needsAuthPluginChange,
-  rootFinding,
+  rootAccountWarning,
 } from "./account-damage.ts";
 import {
   AccountObserver,
@@ -37,7 +37,7 @@ import { RepeatedFailure } from "../../observe/failures.ts";
 import { podOfMember } from "../../settings.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type AccountKeeperOptions =
+export type AccountRepairTaskOptions =
   & Uses<"clock" | "identity" | "log" | "open">
   & AccountObserverOptions
   & {
@@ -47,29 +47,17 @@ export type AccountKeeperOptions =
 
 const CHECK_INTERVAL_MS = 20_000;
 const RECHECK_DELAY_MS = 5_000;
-/**
- * The minimum delay before the same account repair runs again. The delay gives a lagging secondary
- * time to apply the previous repair.
- */
+/** The delay before a repair is repeated, so that a lagging secondary can apply it first. */
 const REPAIR_RETRY_DELAY_MS = 60_000;
-/**
- * The delay before a refused root password is tried again. It is long because repeated failed
- * logins can lock the account.
- */
+/** The delay before a refused root password is retried. Failed logins can lock the account. */
 const ROOT_RETRY_DELAY_MS = 10 * 60_000;
-/**
- * The shorter delay between root login attempts that applies while the agent's own account cannot
- * log in or needs repair.
- */
+/** The delay between root login attempts while the agent's own account is unusable. */
 const URGENT_RETRY_DELAY_MS = 30_000;
 const TIMEOUTS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
 /** MySQL error numbers for access denied, password expired, offline mode and account locked. */
 const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
-/**
- * MySQL error numbers for "unknown column" and "unknown table". Here they mean that the grant
- * tables come from another MySQL version.
- */
+/** "Unknown column" and "unknown table" errors, caused by another version's grant tables. */
 const GRANT_TABLE_ERRORS = [1054, 1146];
 
 export const isAccessError = (error: unknown): boolean =>
@@ -84,9 +72,9 @@ type Observation = {
   readonly problems: readonly AccountProblem[];
 };
 
-export class AccountKeeper implements Task {
+export class AccountRepairTask implements Task {
   readonly name = "account-repair";
-  readonly #options: AccountKeeperOptions;
+  readonly #options: AccountRepairTaskOptions;
   readonly #observer: AccountObserver;
   readonly #failure = new RepeatedFailure(
     "checking or repairing the Cluster's accounts",
@@ -99,7 +87,7 @@ export class AccountKeeper implements Task {
   #repaired = { state: "", at: -Infinity };
   #rootRefused = { state: "", at: -Infinity };
 
-  constructor(options: AccountKeeperOptions) {
+  constructor(options: AccountRepairTaskOptions) {
     this.#options = options;
     this.#observer = new AccountObserver(options);
   }
@@ -144,8 +132,8 @@ export class AccountKeeper implements Task {
     const isPaused = round.view.cluster?.paused === true;
     const reported = damaged.filter(({ damage }) => damage !== "outdated");
     this.#findings = [
-      ...reported.length > 0 ? [damageFinding(reported, isPaused)] : [],
-      ...root === undefined ? [] : [rootFinding(root)],
+      ...reported.length > 0 ? [damagedAccountsWarning(reported, isPaused)] : [],
+      ...root === undefined ? [] : [rootAccountWarning(root)],
     ];
     if (damaged.length === 0) this.#repaired = { state: "", at: -Infinity };
     if (damaged.length === 0 || isPaused) this.#failure.succeeded();
@@ -156,10 +144,7 @@ export class AccountKeeper implements Task {
     return damaged.length > 0 ? RECHECK_DELAY_MS : CHECK_INTERVAL_MS;
   }
 
-  /**
-   * Reads the MySQL accounts. Logs in with the agent's account, and falls back to root. Returns
-   * undefined if the server refuses both accounts.
-   */
+  /** Reads the MySQL accounts as the agent, or else as root. Undefined if neither can log in. */
   async #observe(round: CheckRun): Promise<Observation | undefined> {
     const { identity, login } = this.#options;
     const { cluster, isSteady } = round.view;
@@ -233,17 +218,14 @@ export class AccountKeeper implements Task {
       if (repaired.length === 0) return;
       this.#repaired = { state, at: now };
       const accounts = repaired.map(({ account, damage }) => `${quoteAccount(account)} ${damage}`);
-      log.info("account repair has run; the next check verifies it", { accounts });
+      log.info("ran the account repair; the next check verifies the result", { accounts });
     } catch (error) {
       this.#failure.failed(error);
       log.warn("cannot repair the accounts", { err: describeError(error) });
     }
   }
 
-  /**
-   * Repairs the accounts when the local server is the primary. The agent's account is repaired
-   * first, because it is needed to repair root.
-   */
+  /** Repairs the primary's accounts. Fixes the agent's account first, as it is used to fix root. */
   async #repairLocally(round: CheckRun, seen: Observation): Promise<readonly AccountProblem[]> {
     const { identity, login, readAccounts } = this.#options;
     // Log in as root before running any repair. A failed statement makes the server reload the
@@ -319,10 +301,7 @@ export class AccountKeeper implements Task {
     return hashPassword(password.reveal(), seed);
   }
 
-  /**
-   * Opens a session on the primary. Returns undefined if there is no primary or if the login is
-   * refused.
-   */
+  /** Opens a session on the primary. Undefined if there is no primary or the login is refused. */
   async #openPrimary(round: CheckRun, member: MemberFacts): Promise<Session | undefined> {
     const { identity, login } = this.#options;
     const [primary] = primariesOf(member);

@@ -1,10 +1,10 @@
-// Rotates the password of the agents' account when its Secret changes. The new Secret reaches the
-// Pods at different times, so agents also try previous passwords. The primary's agent sets the new
-// password, which replicates. Each other agent starts using it for MySQL Shell once its local
-// server accepts it.
+// Rotates the password of the agents' MySQL account when its Secret changes. The updated Secret
+// reaches the Pods at different times, so agents also try previous passwords. The primary's agent
+// sets the new password, and the change replicates. Each other agent passes the new password to
+// MySQL Shell once its local server accepts that password.
 //
-// The previous password is discarded after ten minutes, but not while a member is missing, because
-// that member's server knows only the previous password.
+// The previous password is discarded after ten minutes. It is kept longer while a member is outside
+// the group, because that member's server knows only the previous password.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import type { Secret } from "../../../base/secret.ts";
@@ -16,7 +16,7 @@ import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 type RotationOptions = {
   readonly account: Pick<SecretLogin, "open" | "recordPassword">;
-  /** Opens a session on the local server with exactly this login. @throws SqlError */
+  /** Opens a session on the local server, without trying fallback passwords. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;
   /** Passes the new password on to MySQL Shell. Called once the local server accepts it. */
   readonly adoptPassword: (password: Secret) => Promise<void>;
@@ -28,11 +28,14 @@ export class AgentPasswordRotation implements Task {
   readonly name = "agent-password-rotation";
   readonly retryMs = CHECK_INTERVAL_MS;
   readonly #options: RotationOptions;
-  /** Whether the member was the primary, and its password, when a rotation last completed. */
+  /**
+   * The member's role and the Secret's password at the last completed rotation. The task has
+   * nothing to do until one of them changes.
+   */
   #completedState = "";
   readonly #failure = new RepeatedFailure(
     "rotating the password of the agents' account",
-    "If a password policy refuses it, put another password, or the previous one, into the Secret",
+    "If the password policy rejects the new password, put a compliant password or the previous password into the Secret",
   );
 
   constructor(options: RotationOptions) {

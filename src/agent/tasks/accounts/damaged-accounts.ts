@@ -1,6 +1,7 @@
-// Finds the damaged accounts on one server. Every member checks the agents' account and its own
-// recovery account, whose password no other member has. The primary also checks root and the
-// exporter's account.
+// Finds MySQL accounts that are missing, are locked, or have the wrong password or privileges.
+// Every member checks the agents' account. It also checks its own Group Replication recovery
+// account, because no other member knows that password. The primary also checks root and the
+// metrics exporter's account.
 
 import { AGENT_USER, EXPORTER_USER } from "../../../api/names.ts";
 import type { Secret } from "../../../base/secret.ts";
@@ -16,17 +17,22 @@ import { type MemberFacts, readRecoveryLogin } from "../../../mysql/queries.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
 import type { readAccounts, StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
-import { type Damage, damageOf, findAccount, needsAuthPluginChange } from "./account-damage.ts";
+import {
+  type AccountDamage,
+  findAccount,
+  findAccountDamage,
+  needsAuthPluginChange,
+} from "./account-damage.ts";
 
-export type AccountCheck = {
+export type ExpectedAccount = {
   readonly role: "agent" | "root" | "recovery" | "exporter";
   readonly account: AccountDefinition;
   /** The current password, followed by previous ones that are acceptable during a rotation. */
   readonly passwords: readonly [Secret, ...Secret[]];
 };
 
-export type AccountProblem = AccountCheck & {
-  readonly damage: Damage;
+export type AccountProblem = ExpectedAccount & {
+  readonly damage: AccountDamage;
   readonly stored: StoredAccount | undefined;
 };
 
@@ -62,14 +68,14 @@ export class AccountObserver {
     session: Session,
     member: MemberFacts,
     isStaying: boolean,
-  ): Promise<AccountCheck[]> {
+  ): Promise<ExpectedAccount[]> {
     const { exporter, login, rootAccount } = this.#options;
     const { others = [], password } = await login();
     // Require the privilege for GTID tags only if every member runs MySQL 8.3 or later. The GRANT
     // is replicated, and would stop the applier of an older member.
     const gtidTags = (await session.query(MEMBERS_BEFORE_8_3_SQL)).length === 0;
     const agent = agentAccount(AGENT_USER, gtidTags);
-    const checks: AccountCheck[] = [
+    const checks: ExpectedAccount[] = [
       { role: "agent", account: agent, passwords: [password, ...others] },
     ];
     if (isCoordinatingPrimary(member)) {
@@ -79,7 +85,8 @@ export class AccountObserver {
       const account = exporterAccount(EXPORTER_USER);
       if (known !== undefined) checks.push({ role: "exporter", account, passwords: [known] });
     }
-    // While a member joins, MySQL Shell replaces the recovery accounts and their passwords.
+    // Skip the recovery account unless the group is stable. MySQL Shell replaces the recovery
+    // accounts and their passwords while a member joins.
     if (!isStaying || member.members.some(({ state }) => state !== "ONLINE")) return checks;
     const account = recoveryAccount(member.serverId);
     const used = await readRecoveryLogin(session);
@@ -88,14 +95,21 @@ export class AccountObserver {
   }
 
   /** Checks the accounts on the server of `session`, which may be a peer. @throws SqlError */
-  async problemsOf(session: Session, checks: readonly AccountCheck[]): Promise<AccountProblem[]> {
+  async problemsOf(
+    session: Session,
+    checks: readonly ExpectedAccount[],
+  ): Promise<AccountProblem[]> {
     const all = await this.#options.readAccounts(
       session,
       checks.map(({ account }) => account.user),
     );
     return checks.flatMap((check) => {
       const stored = findAccount(all, check.account);
-      const found = damageOf(check.account, stored, (one) => this.#hasPassword(one, check));
+      const found = findAccountDamage(
+        check.account,
+        stored,
+        (one) => this.#hasPassword(one, check),
+      );
       // Only the agent's and the exporter's accounts are switched to another authentication plugin.
       // The user may have chosen root's plugin for old clients, and MySQL Shell chooses the plugin
       // of a recovery account.
@@ -106,13 +120,13 @@ export class AccountObserver {
     });
   }
 
-  #hasPassword({ hashes, plugin }: StoredAccount, { passwords }: AccountCheck): boolean {
+  #hasPassword({ hashes, plugin }: StoredAccount, { passwords }: ExpectedAccount): boolean {
     if (this.#matches.size > MAX_CACHED_HASHES) this.#matches.clear();
     return passwords.some((password) =>
       hashes.some((hash) => {
         const key = JSON.stringify([plugin, hash, password.reveal()]);
         const matches = this.#matches.get(key) ?? matchesHash(plugin, hash, password.reveal());
-        // Treat a password hash of an unknown format as a match, because it does not prove damage.
+        // If the hash has an unknown format, assume that the password is correct.
         this.#matches.set(key, matches ?? true);
         return matches ?? true;
       })

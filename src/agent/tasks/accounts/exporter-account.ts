@@ -15,7 +15,7 @@ import { RepeatedFailure } from "../../observe/failures.ts";
 import type { LocalObserver } from "../../observe/local.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-type ExporterAccountOptions = {
+type ExporterAccountSyncOptions = {
   readonly local: Pick<LocalObserver, "open" | "withSession">;
   /** Resolves to undefined if the Cluster has no metrics exporter. */
   readonly readExporterPassword: () => Promise<Secret | undefined>;
@@ -25,18 +25,18 @@ type ExporterAccountOptions = {
 const SYNC_INTERVAL_MS = 10_000;
 const drop = (session: Session) => dropExporterAccount(session, EXPORTER_USER);
 
-export class ExporterAccount implements Task {
+export class ExporterAccountSync implements Task {
   readonly name = "exporter-account";
   readonly retryMs = SYNC_INTERVAL_MS;
-  readonly #options: ExporterAccountOptions;
+  readonly #options: ExporterAccountSyncOptions;
   /** The password that the account is known to have; "" once the account has been dropped. */
   #appliedPassword: string | undefined;
   readonly #failure = new RepeatedFailure(
     "setting up the metrics exporter's account",
-    "If a password policy refuses it, put a password that meets the policy into the exporter's Secret",
+    "If the password policy rejects the password, put a compliant password into the exporter's Secret",
   );
 
-  constructor(options: ExporterAccountOptions) {
+  constructor(options: ExporterAccountSyncOptions) {
     this.#options = options;
   }
 
@@ -45,8 +45,8 @@ export class ExporterAccount implements Task {
   }
 
   /**
-   * Returns the password in the exporter's Secret, or undefined until this task has set it on the
-   * account. account-keeper.ts checks the account only when this returns a password.
+   * Returns the password in the exporter's Secret once this task has set it in MySQL, and undefined
+   * before that. account-keeper.ts skips the exporter's account while the result is undefined.
    */
   async readAppliedPassword(): Promise<Secret | undefined> {
     const password = await this.#options.readExporterPassword();

@@ -1,6 +1,7 @@
-// Stores an account's password history on the data volume, for the member's next Pod. That Pod may
-// start with a different password, because the Secret was changed while the Cluster was stopped or
-// the spec names another Secret. It then needs the previous password to log in and set the new one.
+// Stores a MySQL account's recent passwords on the data volume, so that they survive the
+// replacement of the Pod. The new Pod's Secret may hold a password that MySQL does not know yet,
+// for example if the Secret was changed while the Cluster was stopped. The agent then needs the
+// previous password to log in and set the new one.
 //
 // The file is encrypted with the agents' password, so the volume alone does not reveal any
 // password.
@@ -15,7 +16,10 @@ import { replaceFile } from "../../init/init.ts";
 import type { Account, PasswordHistory } from "./secret-login.ts";
 
 type PasswordHistoryOptions = {
-  /** The account. Its `history` is the unencrypted copy on this Pod's memory-backed volume. */
+  /**
+   * The MySQL account whose passwords are stored. `account.history` is an unencrypted copy of the
+   * password history on this Pod's memory-backed volume.
+   */
   readonly account: Account;
   readonly agents: Pick<Account, "login">;
   readonly file: string;
@@ -25,14 +29,15 @@ type PasswordHistoryOptions = {
 const ENCRYPTION_LABEL = "passwords";
 const SALT_BYTES = 16;
 /**
- * Chosen so that guessing the agents' password from the encrypted history file is slower than
- * guessing it from the hash in mysql.user, which is on the same volume.
+ * The iteration count for deriving the file's encryption key from the agents' password. It is high
+ * enough that brute-forcing this file is slower than brute-forcing the password hash in mysql.user,
+ * which is on the same volume.
  */
 const PBKDF2_ITERATIONS = 50_000;
 
 export class EncryptedPasswordHistory implements PasswordHistory {
   readonly #options: PasswordHistoryOptions;
-  /** The password history and encryption password of the last write, to skip identical writes. */
+  /** The last saved history and the password that encrypted it. Used to skip identical writes. */
   #lastWritten = "";
   #lastError = "";
 
@@ -62,9 +67,10 @@ export class EncryptedPasswordHistory implements PasswordHistory {
       return JSON.parse(String(await unseal(bytes.subarray(SALT_BYTES), ENCRYPTION_LABEL, key)));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      // The file cannot be decrypted, so the agents' password has changed since the previous Pod
-      // wrote it. Return the account's current password twice, which tells the primary to set that
-      // password again (see PasswordHistory in secret-login.ts).
+      // The file cannot be decrypted, so the agents' password has changed since the file was
+      // written. Return a history that lists the account's current password twice. The duplicate is
+      // a marker that makes the primary's agent set that password again (see PasswordHistory in
+      // secret-login.ts).
       const password = (await account.login()).password.reveal();
       return [password, password];
     }

@@ -1,8 +1,9 @@
-// Rotates root's password when the password in root's Secret changes. The primary's agent logs in
-// with a previous password and sets the new one, which replicates to the group. The other agents
-// only record the Secret's password, because any of them can be the primary at the next change.
+// Rotates the MySQL root password when its Secret changes. The primary's agent logs in with a
+// previous password and sets the new one, which replicates to the group. The other agents only add
+// the Secret's password to their password history. They need that history if their member is the
+// primary when the Secret next changes.
 //
-// secret-login.ts implements the steps. agent-password.ts uses them for the agents' own account.
+// secret-login.ts implements the rotation. agent-password.ts uses it for the agents' own account.
 
 import { describeError } from "../../../base/errors.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
@@ -12,7 +13,7 @@ import type { SecretLogin } from "./secret-login.ts";
 
 type RotationOptions = Uses<"log"> & {
   readonly root: Pick<SecretLogin, "open" | "recordPassword">;
-  /** Opens a session on the local server with exactly this login. @throws SqlError */
+  /** Opens a session on the local server, without trying fallback passwords. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;
 };
 
@@ -24,7 +25,10 @@ export class RootPasswordRotation implements Task {
   readonly #options: RotationOptions;
   #wasPrimary = false;
   #isLockedOut = false;
-  /** The root login that worked in this task's latest run on the primary. Rejects if it failed. */
+  /**
+   * The result of the latest root password check on the primary. The promise resolves to the
+   * working credentials, or rejects if the check failed.
+   */
   #verifiedLogin: Promise<Login> | undefined;
 
   constructor(options: RotationOptions) {
@@ -36,7 +40,7 @@ export class RootPasswordRotation implements Task {
     return this.#isLockedOut;
   }
 
-  /** False on a new primary until this task has started to check root's password on it. */
+  /** True once this task has started to check root's password since the member became primary. */
   get hasStartedRotation(): boolean {
     return this.#verifiedLogin !== undefined;
   }

@@ -21,6 +21,8 @@ import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysq
  *
  * Listing the current password twice is a marker. It makes the primary's agent set that password
  * again, even if a login with it succeeds. This is needed in two cases:
+ * 1. MySQL has the password only as the account's secondary password, which will be discarded.
+ * 2. The password was set without binary logging, so a joining member would not receive it.
  */
 export type PasswordHistory = {
   readonly read: () => Promise<readonly string[]>;

@@ -2,11 +2,11 @@
 // binary log archive has no gap.
 
 import {
+  type ArchivePosition,
   backupFolderOf,
   type CatalogEntry,
   catalogFolder,
   logsFolder,
-  type Marker,
   parseCatalogEntry,
   parseMarker,
 } from "../../../api/backup/log-archive.ts";
@@ -16,11 +16,14 @@ import { getText } from "../../../objectstore/records.ts";
 import type { ArchiveLocation } from "./archive-writer.ts";
 
 /**
- * True if the backup contains all transactions up to the gap in the binary log archive. The two
- * arguments are small records in the storage. Records that release 696730c wrote have no GTID set,
- * so their times are compared instead.
+ * True if the backup contains every transaction that is missing from the binary log archive.
+ * `backup` and `gap` each give a time and a GTID set. Older operator releases (such as 696730c)
+ * recorded no GTID set, and in that case the times are compared instead.
  */
-export function isBackupAfterGap(backup: Marker, gap: Marker | undefined): boolean {
+export function isBackupAfterGap(
+  backup: ArchivePosition,
+  gap: ArchivePosition | undefined,
+): boolean {
   if (gap === undefined) return true;
   if (gap.gtids === undefined || backup.gtids === undefined) {
     return Date.parse(backup.until) >= Date.parse(gap.until);
@@ -55,9 +58,9 @@ export class BackupFinder {
       const manifests = await listKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
       if (manifests.length > 0) return until;
     }
-    // A backup that release 696730c took has no catalog entry until the next backup adds the
-    // missing entries. Until then, only the storage object named "backup" shows that such a backup
-    // exists.
+    // Fall back to the storage object named "backup", which describes the newest backup. This finds
+    // backups from older operator releases (such as 696730c). They are missing from the backup
+    // catalog until the next backup adds them.
     const newest = parseMarker(await getText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     return isOld && isBackupAfterGap(newest, gap) ? newest.until : undefined;

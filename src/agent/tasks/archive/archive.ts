@@ -5,8 +5,8 @@
 // may not be synced to disk yet, and could be lost in a crash.
 
 import {
+  type EpochInputs,
   epochOf,
-  type History,
   logsFolder,
   parseCheckpoint,
 } from "../../../api/backup/log-archive.ts";
@@ -21,7 +21,11 @@ import { getText } from "../../../objectstore/records.ts";
 import type { Uses } from "../../context.ts";
 import type { TaskReport } from "../../publish/report.ts";
 import { BackupFinder } from "./archive-window.ts";
-import { type ArchiveLocation, ArchiveWriter, type PositionSample } from "./archive-writer.ts";
+import {
+  type ArchiveLocation,
+  ArchiveWriter,
+  type BinlogPositionSample,
+} from "./archive-writer.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 export type { ArchiveLocation } from "./archive-writer.ts";
@@ -47,11 +51,11 @@ const IDLE_POLL_INTERVAL_MS = 500;
  * change causes a write to the API server.
  */
 const WINDOW_PUBLISH_INTERVAL_MS = 60_000;
-/** The archive is reported as lagging when its next checkpoint is overdue by this much. */
+/** Archiving is reported as lagging once an upload is overdue by this long. */
 const MAX_CHECKPOINT_LAG_MS = 30_000;
 /**
- * The timeout of the last binary log upload at shutdown. It is short because the agent is killed a
- * few seconds after mysqld.
+ * The timeout of the last binary log upload at shutdown. It is short because the agent's container
+ * is killed a few seconds after mysqld stops.
  */
 const FINAL_UPLOAD_TIMEOUT_MS = 5_000;
 
@@ -65,21 +69,22 @@ export class LogArchive implements Task {
   #session: Session | undefined;
   #writer: ArchiveWriter | undefined;
   /**
-   * True if the ArchiveWriter must be replaced. Either it has failed, or the server has lost the
-   * primary role since the writer started, and may have been cloned meanwhile.
+   * True if the ArchiveWriter must be replaced because its upload position may be wrong. This
+   * happens after an error. It also happens when the server stops being the primary, because a
+   * clone may then replace its binary logs.
    */
   #isWriterStale = false;
-  #sample: PositionSample | undefined;
+  #sample: BinlogPositionSample | undefined;
   #error = "";
   #hasStorageError = false;
-  /** Monotonic time by which the next checkpoint must be stored. */
+  /** The monotonic time after which archiving is reported as lagging, unless it makes progress. */
   #checkpointDeadline = Infinity;
   #archivedUntil: number | undefined;
   #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
   /**
-   * The GTID set that this agent had uploaded when it last stopped archiving. If the agent was
-   * working through a backlog, this set is ahead of the checkpoint in the storage.
+   * The GTID set that this agent had uploaded when it last stopped archiving. It can contain more
+   * transactions than the archive's stored checkpoint, which is not updated during a backlog.
    */
   #uploaded: { readonly epoch: string; readonly gtids: string } | undefined;
 
@@ -87,7 +92,7 @@ export class LogArchive implements Task {
     this.#options = options;
   }
 
-  /** Why archiving fails or lags; "" while it works, or is not this agent's job. */
+  /** Why archiving fails or lags. Empty if archiving works or this member is not the primary. */
   get failure(): string {
     if (!this.#isPrimary) return "";
     const lags = this.#options.clock.monotonic() > this.#checkpointDeadline;
@@ -107,11 +112,12 @@ export class LogArchive implements Task {
   }
 
   /**
-   * Returns the GTID set that is safely in the archive, or undefined if that is unknown. The
-   * archive does not need this server's binary logs for these transactions, even after a failover.
+   * Returns the GTID set of the transactions that are already archived, or undefined if that set is
+   * unknown. Binary logs that contain only these transactions can be purged without causing a gap
+   * in the archive.
    * @throws if the storage cannot be read
    */
-  async readArchived(history: History | undefined): Promise<string | undefined> {
+  async readArchived(history: EpochInputs | undefined): Promise<string | undefined> {
     if (this.#writer !== undefined && !this.#isWriterStale) {
       return this.#writer.gtidsBeforeCurrentLog;
     }
@@ -139,7 +145,8 @@ export class LogArchive implements Task {
     this.#isWriterStale ||= !this.#isPrimary;
     rounds.startIfDue(() => {
       if (role === "primary") return this.#round(cluster);
-      // A secondary needs no final upload, because the new primary has all of its transactions.
+      // If this member has become a secondary, just stop archiving. The new primary has all of this
+      // member's transactions and archives them.
       return role === undefined ? this.#finalUpload() : this.#release();
     });
   }
@@ -167,8 +174,8 @@ export class LogArchive implements Task {
   }
 
   /**
-   * Uploads the rest of the binary log after mysqld has exited. A primary's last writes may exist
-   * on no other member.
+   * Uploads the rest of the binary log after mysqld has exited. This matters because the primary's
+   * last transactions may not exist on any other member.
    */
   async #finalUpload(): Promise<number> {
     const { isRunning, log } = this.#options;
@@ -177,7 +184,9 @@ export class LogArchive implements Task {
     try {
       await writer.finish(this.#sample);
     } catch (error) {
-      log.warn("cannot archive the last writes", { err: describeError(error) });
+      log.warn("cannot archive the end of the binary log after mysqld exited", {
+        err: describeError(error),
+      });
     }
     return await this.#release();
   }
@@ -195,13 +204,14 @@ export class LogArchive implements Task {
     return IDLE_POLL_INTERVAL_MS;
   }
 
-  async #round(history: History | undefined): Promise<number> {
+  async #round(history: EpochInputs | undefined): Promise<number> {
     const { clock, log, openSession, place: openLocation } = this.#options;
     const epoch = epochOf(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
-      // Discard a failed ArchiveWriter here and not at the time of the failure, because
-      // #finalUpload may need it in between. Reopening the storage also rereads its credentials.
+      // Discard a failed ArchiveWriter only now, at the start of the next run. If mysqld had exited
+      // since the failure, #finalUpload would still have needed that writer. Discarding it also
+      // closes the storage client, so the storage credentials are read again.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
       this.#isWriterStale = false;
       this.#location ??= await openLocation();
@@ -212,12 +222,12 @@ export class LogArchive implements Task {
       );
       if (this.#session?.broken !== false) this.#session = await openSession();
       await this.#archive(this.#location, this.#session, epoch);
-      return this.#location.intervalMs * 0.4; // two uploads fit into one archive interval
+      return this.#location.intervalMs * 0.4; // run at least twice per archive interval
     } catch (error) {
       this.#isWriterStale = true;
-      // Keep reporting the first error. Later errors differ in detail, and each change of the
-      // message causes a write to the API server. The exception is the first storage error, which
-      // replaces another kind of error because the user has to fix it.
+      // Keep reporting the first error, because each change of the message causes a write to the
+      // API server. As an exception, an object storage error replaces an earlier error of another
+      // kind, because the user has to fix the storage.
       const isStorageError = error instanceof StoreError;
       if (this.#error !== "" && (this.#hasStorageError || !isStorageError)) return RETRY_DELAY_MS;
       this.#hasStorageError = isStorageError;

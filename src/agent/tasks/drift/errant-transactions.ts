@@ -13,29 +13,30 @@ import type { LocalObserver } from "../../observe/local.ts";
 import { openPeer, type PeerOptions } from "../../observe/peers.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type ErrantObserverOptions = PeerOptions & Uses<"identity" | "log"> & {
+export type ErrantTransactionObserverOptions = PeerOptions & Uses<"identity" | "log"> & {
   readonly local: Pick<LocalObserver, "session">;
 };
 
 const CHECK_INTERVAL_MS = 30_000;
 /**
- * The delay before a suspected errant transaction is checked again. A secondary can commit a normal
- * transaction slightly before the primary does, but not this much earlier.
+ * The delay before a suspected errant transaction is checked again. A replicated transaction can
+ * briefly look errant, because a secondary may commit it just before the primary does. After this
+ * delay, the primary has committed it too.
  */
 const RECHECK_DELAY_MS = 10_000;
 
-export class ErrantObserver implements Task {
+export class ErrantTransactionObserver implements Task {
   readonly name = "errant-transactions";
-  readonly #options: ErrantObserverOptions;
+  readonly #options: ErrantTransactionObserverOptions;
   readonly #failure = new RepeatedFailure(
     "comparing the GTID set with the primary's",
-    "Until it succeeds, errant transactions go unnoticed",
+    "Errant transactions are not detected until the comparison succeeds",
   );
   #isConfirmed = false;
   /** The local transactions that the primary lacked at the previous check. */
   #suspects = "";
 
-  constructor(options: ErrantObserverOptions) {
+  constructor(options: ErrantTransactionObserverOptions) {
     this.#options = options;
   }
 

@@ -13,7 +13,7 @@ import type { LocalObserver } from "../../observe/local.ts";
 import type { ServerFiles } from "../../observe/pending.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type OverrideOptions = Uses<"clock" | "log"> & {
+export type VariableOverrideObserverOptions = Uses<"clock" | "log"> & {
   readonly local: Pick<LocalObserver, "session">;
   readonly serverFiles: ServerFiles;
 };
@@ -26,9 +26,9 @@ const CHECK_INTERVAL_MS = 15_000;
 const RECHECK_DELAY_MS = 2_000;
 const MAX_REPORTED_VARIABLES = 10;
 
-export class OverrideObserver implements Task {
+export class VariableOverrideObserver implements Task {
   readonly name = "setting-overrides";
-  readonly #options: OverrideOptions;
+  readonly #options: VariableOverrideObserverOptions;
   readonly #failure = new RepeatedFailure(
     "comparing the server's variables with the spec",
     "Check the privileges of the agent's account",
@@ -36,7 +36,7 @@ export class OverrideObserver implements Task {
   #overrides: readonly Finding[] = [];
   #previousMessages: readonly string[] = [];
 
-  constructor(options: OverrideOptions) {
+  constructor(options: VariableOverrideObserverOptions) {
     this.#options = options;
   }
 

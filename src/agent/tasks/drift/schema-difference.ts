@@ -1,9 +1,9 @@
 // Finds the schema objects that differ between two members that have applied the same transactions.
 //
-// On a busy Cluster two members are never read at the same GTID set, so a differing object is only
-// a suspect at first. To confirm it, the suspects are reread on each member alternately, each time
-// after that member has caught up with the other. Replicated DDL then shows up as a change on one
-// of the members, whereas a real difference stays the same.
+// On a busy Cluster, two members cannot be read at exactly the same GTID set. An object may
+// therefore seem to differ only because a DDL statement is still replicating. To rule that out, the
+// object is reread several times on both members. Before each read, the member catches up with the
+// other member. The difference is real only if the object's checksums never change.
 
 import {
   type Checksums,
@@ -23,7 +23,7 @@ export type ComparedMember = {
  * A schema object that exists only locally ("own"), only on the peer ("peer"), or on both members
  * with different definitions ("both").
  */
-export type Difference = SchemaObject & { readonly on: "own" | "peer" | "both" };
+export type SchemaDifference = SchemaObject & { readonly on: "own" | "peer" | "both" };
 
 /**
  * The maximum number of schema objects named in the warning. findDifferences returns one extra
@@ -32,30 +32,32 @@ export type Difference = SchemaObject & { readonly on: "own" | "peer" | "both" }
 const MAX_OBJECTS_IN_MESSAGE = 5;
 const MAX_OBJECTS_TO_CONFIRM = 50;
 /**
- * How many times an object that seems to differ is reread before it is reported. An object that an
- * application keeps creating and dropping passes one reread with a probability of at most 1 in 4.
+ * How many times a schema object that seems to differ is reread before it is reported. This filters
+ * out objects that an application keeps creating and dropping. Such an object looks unchanged in
+ * one reread with a probability of at most 25%.
  */
 const CONFIRMATION_READS = 12;
 
 /**
- * Returns the first few schema objects that are confirmed to differ, sorted. `known` is the result
- * of the previous comparison. Its objects stay confirmed until they are equal on both members.
- * `pause` is awaited before each reread.
+ * Returns a sorted list of the first few schema objects that are confirmed to differ. `known` holds
+ * the differences from the previous comparison. If those objects still differ, they are reported
+ * without being confirmed again. `pause` is awaited before each reread.
  * @throws if reading from either member fails
  */
 export async function findDifferences(
   { own, peer }: { own: ComparedMember; peer: ComparedMember },
-  known: readonly Difference[],
+  known: readonly SchemaDifference[],
   pause: () => Promise<void>,
-): Promise<Difference[]> {
+): Promise<SchemaDifference[]> {
   const localChecksums = await own.read();
   await peer.catchUp();
   const peerChecksums = await peer.read();
   const differing = [...new Set([...localChecksums.keys(), ...peerChecksums.keys()])]
     .filter((key) => localChecksums.get(key) !== peerChecksums.get(key)).sort();
   const kept = known.map(keyOf).filter((key) => differing.includes(key));
-  // If many objects differ, read all checksums again and drop the objects that a running migration
-  // has changed meanwhile. Otherwise those objects could push a real difference off the list.
+  // Only MAX_OBJECTS_TO_CONFIRM objects are checked further. If more differ, first reread the local
+  // checksums and ignore the objects that have changed meanwhile. Otherwise a running schema
+  // migration could fill the list and hide a real difference.
   let suspects = differing.filter((key) => !kept.includes(key));
   if (suspects.length > MAX_OBJECTS_TO_CONFIRM) {
     await own.catchUp();
@@ -85,7 +87,10 @@ function unchanged(keys: readonly string[], before: Checksums, now: Checksums): 
   return keys.filter((key) => before.get(key) === now.get(key));
 }
 
-/** Removes the objects whose database is itself listed in `keys` or `others`. */
+/**
+ * Returns `keys` without the tables and other objects whose entire database is already listed as a
+ * difference in `keys` or `others`.
+ */
 function withoutNestedObjects(keys: readonly string[], others: readonly string[]): string[] {
   const databases = new Set(
     [...keys, ...others].map(parseObjectKey).filter(({ kind }) => kind === "database")
@@ -103,7 +108,7 @@ function withoutNestedObjects(keys: readonly string[], others: readonly string[]
  */
 export function describeDifferences(
   own: string,
-  byPeer: ReadonlyMap<string, readonly Difference[]>,
+  byPeer: ReadonlyMap<string, readonly SchemaDifference[]>,
 ): string | undefined {
   const groups = Map.groupBy(
     [...byPeer.keys()].sort().filter((peer) => byPeer.get(peer)?.length !== 0),

@@ -1,5 +1,6 @@
-// Reports members whose schemas differ from the primary's. The primary's agent compares them on
-// dedicated sessions: after DDL, after a membership change, and otherwise every few minutes.
+// Reports members whose schemas differ from the primary's. The primary's agent compares the schemas
+// after DDL, after a membership change, and otherwise every few minutes. It opens separate MySQL
+// sessions for the comparison.
 
 import { describeError } from "../../../base/errors.ts";
 import type { Finding } from "../../../api/agent/findings.ts";
@@ -23,12 +24,12 @@ import { openPeer, type PeerOptions } from "../../observe/peers.ts";
 import {
   type ComparedMember,
   describeDifferences,
-  type Difference,
   findDifferences,
+  type SchemaDifference,
 } from "./schema-difference.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type SchemaOptions = PeerOptions & Uses<"identity" | "log"> & {
+export type SchemaObserverOptions = PeerOptions & Uses<"identity" | "log"> & {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
 };
 
@@ -53,30 +54,33 @@ const LONG_COMPARE_INTERVAL_MS = 300_000;
  */
 const SHORT_COMPARE_INTERVAL_MS = 30_000;
 /**
- * To limit the load on the server, the delay after a schema comparison is at least this many times
- * as long as reading the local schemas took.
+ * Limits the load that schema comparisons put on the server. The time taken to read the local
+ * schemas, multiplied by this factor, is the minimum delay before the next comparison.
  */
 const MIN_DELAY_TO_READ_TIME_RATIO = 50;
 const AVERAGE_REREAD_DELAY_MS = 100;
 
 export class SchemaObserver implements Task {
   readonly name = "schema-comparison";
-  readonly #options: SchemaOptions;
+  readonly #options: SchemaObserverOptions;
   readonly #failure = new RepeatedFailure(
     "comparing the members' schemas",
-    "Until it succeeds, a difference between them goes unnoticed",
+    "Schema differences between members are not detected until the comparison succeeds",
   );
   /**
    * The schema differences from each peer, by Pod name. A peer that has left the group keeps its
    * entry until it returns and is compared again.
    */
-  #differences = new Map<string, readonly Difference[]>();
+  #differences = new Map<string, readonly SchemaDifference[]>();
   #compared = { state: "", until: -Infinity };
-  /** The ID of the group view in which the last comparison covered every member. */
+  /**
+   * The Group Replication view ID at the last schema comparison. Undefined if that comparison did
+   * not include every member.
+   */
   #comparedView: string | undefined;
   #canClearWarning = false;
 
-  constructor(options: SchemaOptions) {
+  constructor(options: SchemaObserverOptions) {
     this.#options = options;
   }
 
@@ -157,7 +161,8 @@ export class SchemaObserver implements Task {
       this.#compared.until = clock.monotonic() +
         (isQuiet ? LONG_COMPARE_INTERVAL_MS : SHORT_COMPARE_INTERVAL_MS);
     } catch (error) {
-      // Only SQL errors count as failures. Lag, a lost connection or a leaving member do not.
+      // Warn only about SQL errors. Replication lag, a lost connection and a member that leaves the
+      // group are temporary, and the comparison is retried later.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
       this.#options.log.debug("cannot compare the members' schemas", { err: describeError(error) });
     }
@@ -170,7 +175,7 @@ export class SchemaObserver implements Task {
    */
   async #compareAll(own: LocalSchemaReader, peers: readonly Peer[]): Promise<unknown[]> {
     const published = this.#differences;
-    const results = new Map<string, readonly Difference[]>();
+    const results = new Map<string, readonly SchemaDifference[]>();
     const errors: unknown[] = [];
     for (const peer of peers) {
       try {
@@ -179,8 +184,9 @@ export class SchemaObserver implements Task {
         errors.push(error);
       }
     }
-    // Store all results together, so that the warning changes only once. If a switchover happened
-    // meanwhile, poll() has replaced `#differences`, so these results go into a map that is unused.
+    // Store the results for all peers together, so that the SchemasDiffer warning changes only
+    // once. If this member is no longer the primary, the results have no effect, because poll() has
+    // replaced `#differences` with a new map.
     for (const [pod, differences] of results) published.set(pod, differences);
     return errors;
   }
@@ -188,7 +194,7 @@ export class SchemaObserver implements Task {
   async #compare(
     { digests, session: own, version }: LocalSchemaReader,
     peer: Peer,
-  ): Promise<Difference[]> {
+  ): Promise<SchemaDifference[]> {
     const { clock } = this.#options;
     const other = await openPeer(peer.address, this.#options);
     try {
@@ -207,7 +213,8 @@ export class SchemaObserver implements Task {
       return await findDifferences(
         { own: asComparedMember(own, other), peer: asComparedMember(other, own) },
         this.#differences.get(peer.pod) ?? [],
-        // A random pause, so that the rereads cannot synchronise with a periodic job.
+        // Pause for a random time, so that the rereads do not coincide with an application's
+        // periodic DDL.
         () =>
           new Promise((resume) =>
             clock.setTimer(AVERAGE_REREAD_DELAY_MS * (0.5 + clock.random()), resume)

@@ -13,10 +13,13 @@ const MISSING_PRIVILEGE_MESSAGE =
 const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
   [1045, MISSING_PRIVILEGE_MESSAGE],
   [1227, MISSING_PRIVILEGE_MESSAGE],
-  [4085, "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait for it, or end its connection"],
+  [
+    4085,
+    "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait until that operation finishes, or end its connection",
+  ],
 ]);
 
-export function neededLogsPurgedFinding(reader: string): Finding {
+export function neededLogsPurgedWarning(reader: string): Finding {
   const consequence = reader === ARCHIVE_READER_NAME
     ? "If the condition Archiving has the reason NoBackup, the archive has a gap: create a Backup"
     : `If no other member has those logs, ${reader} rejoins by cloning`;
@@ -25,18 +28,18 @@ export function neededLogsPurgedFinding(reader: string): Finding {
   return { reason: "BinaryLogsPurged", message };
 }
 
-export function retainedForReaderFinding(reader: string): Finding {
+export function logsStillNeededWarning(reader: string): Finding {
   const remedy = reader === ARCHIVE_READER_NAME
     ? "See the condition Archiving"
     : `Bring ${reader} back`;
-  return logsRetainedFinding(
+  return logsRetainedWarning(
     `binary logs exceed their share of the volume because ${reader} still needs them. They are ` +
       `purged when the volume is almost full. ${remedy}, or ${EXPAND_VOLUME_ADVICE}`,
   );
 }
 
-export function retainedBySettingFinding(variable: string): Finding {
-  return logsRetainedFinding(
+export function logsKeptByUserSettingWarning(variable: string): Finding {
+  return logsRetainedWarning(
     `the volume is almost full, and the agent purges no binary logs because ${variable} is set. ` +
       `Run PURGE BINARY LOGS on this member and remove that setting, or ${EXPAND_VOLUME_ADVICE}`,
   );
@@ -46,13 +49,13 @@ export function retainedBySettingFinding(variable: string): Finding {
  * Builds the warning that binary logs cannot be purged. `error` is undefined if PURGE BINARY LOGS
  * succeeded but the server kept some of the logs.
  */
-export function purgeBlockedFinding(error: unknown): Finding {
+export function purgeBlockedWarning(error: unknown): Finding {
   const cause = error === undefined
-    ? "a replica or another client is reading the oldest one. Let it catch up, or end its connection"
+    ? "a replica or another client is reading the oldest binary log. Let that client catch up, or end its connection"
     : PURGE_ERRORS.get(sqlErrno(error) ?? 0) ?? "see the agent's log on this member";
-  return logsRetainedFinding(`binary logs cannot be purged: ${cause}`);
+  return logsRetainedWarning(`binary logs cannot be purged: ${cause}`);
 }
 
-function logsRetainedFinding(message: string): Finding {
+function logsRetainedWarning(message: string): Finding {
   return { reason: "BinaryLogsRetained", message };
 }

@@ -33,13 +33,13 @@ import {
 import type { GrantedResourcesObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
 import type { LocalObserver } from "../../observe/local.ts";
-import type { GtidSetsByReader, LogReaders } from "./log-readers.ts";
+import type { BinlogReaderTracker, GtidSetsByReader } from "./log-readers.ts";
 import type { Volume } from "../../observe/volume.ts";
 import {
-  neededLogsPurgedFinding,
-  purgeBlockedFinding,
-  retainedBySettingFinding,
-  retainedForReaderFinding,
+  logsKeptByUserSettingWarning,
+  logsStillNeededWarning,
+  neededLogsPurgedWarning,
+  purgeBlockedWarning,
 } from "./log-findings.ts";
 import type { LogArchive } from "../archive/archive.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
@@ -48,7 +48,7 @@ type PurgerOptions = Uses<"clock" | "log"> & {
   readonly local: Pick<LocalObserver, "open" | "withSession">;
   readonly resources: Pick<GrantedResourcesObserver, "poll">;
   readonly volume: Pick<Volume, "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog">;
-  readonly readers: Pick<LogReaders, "read">;
+  readonly readers: Pick<BinlogReaderTracker, "read">;
   readonly archive: Pick<LogArchive, "readArchived"> | undefined;
   readonly rootLogin: () => Promise<Login>;
 };
@@ -75,7 +75,7 @@ export const PURGE_WARNING_DURATION_MS = 3_600_000;
 const ROOT_LOGIN_RETRY_DELAY_MS = 600_000;
 const MISSING_PRIVILEGE_ERRNO = 1227;
 
-export class LogPurger implements Task {
+export class BinaryLogPurger implements Task {
   readonly name = "binary-log-purge";
   readonly #options: PurgerOptions;
   #newest: LogFile | undefined;
@@ -100,7 +100,7 @@ export class LogPurger implements Task {
       now - at < PURGE_WARNING_DURATION_MS
     );
     return [
-      ...givenUp.map(([name]) => neededLogsPurgedFinding(name)),
+      ...givenUp.map(([name]) => neededLogsPurgedWarning(name)),
       ...now - since >= RETENTION_WARNING_DELAY_MS ? findings : [],
     ];
   }
@@ -115,7 +115,7 @@ export class LogPurger implements Task {
     const findings = await this.#enforceRetention(local, cluster).catch((error: unknown) => {
       const err = describeError(error);
       if (this.#retained === undefined) log.warn("cannot purge binary logs", { err });
-      return [purgeBlockedFinding(error)];
+      return [purgeBlockedWarning(error)];
     });
     const since = this.#retained?.since ?? clock.monotonic();
     this.#retained = findings.length === 0 ? undefined : { since, findings };
@@ -153,7 +153,7 @@ export class LogPurger implements Task {
       if (setting === undefined) return await this.#purge(session, view, positions);
       const everything = [{ name: setting, needsFrom: 0 }];
       const { givenUp } = decideRetention({ ...facts, readers: everything });
-      return givenUp.map(retainedBySettingFinding);
+      return givenUp.map(logsKeptByUserSettingWarning);
     });
   }
 
@@ -192,10 +192,10 @@ export class LogPurger implements Task {
       ).map(({ name }) => name);
       for (const name of lost) this.#neededLogPurgedAt.set(name, clock.monotonic());
       if (lost.length > 0) log.warn("purged binary logs that were still needed", { by: lost });
-      if (oldest < keepFrom) return [purgeBlockedFinding(undefined)];
+      if (oldest < keepFrom) return [purgeBlockedWarning(undefined)];
       log.debug("binary logs purged", { oldest });
     }
-    return retention.retainedFor.map(retainedForReaderFinding);
+    return retention.retainedFor.map(logsStillNeededWarning);
   }
 
   /**

@@ -14,7 +14,7 @@ import type { RunningServer } from "../../decide/facts.ts";
 import { podOfMember } from "../../settings.ts";
 import { openPeer, parseAddress } from "../../observe/peers.ts";
 
-export type LogReadersOptions = Uses<"identity" | "login" | "open" | "clock" | "log">;
+export type BinlogReaderTrackerOptions = Uses<"identity" | "login" | "open" | "clock" | "log">;
 
 /**
  * The GTID set of each reader of the binary logs, that is, of each peer (by Pod name) and of the
@@ -31,12 +31,12 @@ export const ARCHIVE_READER_NAME = "the archive";
  */
 const READ_TIMEOUT_MS = 2_000;
 
-export class LogReaders {
-  readonly #options: LogReadersOptions;
+export class BinlogReaderTracker {
+  readonly #options: BinlogReaderTrackerOptions;
   readonly #known = new Map<string, GtidSet>();
   readonly #pendingReads = new Map<string, Promise<void>>();
 
-  constructor(options: LogReadersOptions) {
+  constructor(options: BinlogReaderTrackerOptions) {
     this.#options = options;
   }
 
@@ -83,7 +83,7 @@ export class LogReaders {
         if (gtids !== undefined) this.#known.set(name, new GtidSet(gtids));
       })
       .catch((error: unknown) => {
-        this.#options.log.debug("cannot read a binary log reader's position", {
+        this.#options.log.debug("cannot read the GTID set of a peer or of the archive", {
           reader: name,
           err: describeError(error),
         });

@@ -1,6 +1,6 @@
-// Reports that the kernel's OOM killer has killed mysqld while its container kept running.
-// mysqld.sh (init/scripts.ts) records these kills. If the whole container is killed, the Pod's
-// status shows it.
+// Reports that the kernel's OOM killer has killed mysqld while its container kept running. The
+// wrapper script mysqld.sh (see init/scripts.ts) records these kills in a file. A kill of the
+// entire container is not reported here, because the Pod's status already shows it.
 
 import { readFile } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
@@ -26,7 +26,7 @@ export class OutOfMemoryObserver implements Task {
     rounds.startIfDue(async () => {
       // The file "restarts" does not exist until mysqld has been restarted once.
       const restarts = await readFile(this.#file, "utf8").catch(() => "");
-      this.findings = outOfMemoryFindings(restarts, this.#clock.now());
+      this.findings = outOfMemoryWarnings(restarts, this.#clock.now());
       return CHECK_INTERVAL_MS;
     });
   }
@@ -36,7 +36,7 @@ export class OutOfMemoryObserver implements Task {
  * Returns a warning if mysqld was killed for lack of memory within the last hour. `restarts` has
  * one line per restart of mysqld, with the Unix time in seconds and the cause.
  */
-export function outOfMemoryFindings(restarts: string, now: number): Finding[] {
+export function outOfMemoryWarnings(restarts: string, now: number): Finding[] {
   const last = restarts.split("\n").findLast((line) => line.endsWith(` ${OUT_OF_MEMORY}`));
   const at = Number(last?.split(" ")[0]) * 1000;
   if (!(now - at < WARNING_DURATION_MS)) return [];

@@ -19,7 +19,7 @@ import type { LocalObserver } from "../../observe/local.ts";
 import type { Volume } from "../../observe/volume.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-type ServerSizesOptions = Uses<"log"> & {
+type CacheAndBinlogSizerOptions = Uses<"log"> & {
   readonly local: Pick<LocalObserver, "session" | "withSession">;
   readonly resources: Pick<GrantedResourcesObserver, "poll">;
   readonly volume: Pick<Volume, "space">;
@@ -42,17 +42,17 @@ const SIZE_VARIABLES = [
 const CHECK_INTERVAL_MS = 60_000;
 const RECHECK_DELAY_MS = 2_000;
 
-export class ServerSizes implements Task {
+export class CacheAndBinlogSizer implements Task {
   readonly name = "server-sizes";
-  readonly #options: ServerSizesOptions;
+  readonly #options: CacheAndBinlogSizerOptions;
   readonly #failure = new RepeatedFailure(
     "sizing mysqld's caches and binary log files",
-    "Set these variables in the spec instead; deploy/docs/configure.md lists them",
+    "Set the cache sizes and max_binlog_size in the spec instead; see deploy/docs/configure.md",
   );
   #last: { readonly session: Session; readonly facts: string } | undefined;
   #messageCacheSize: number | undefined;
 
-  constructor(options: ServerSizesOptions) {
+  constructor(options: CacheAndBinlogSizerOptions) {
     this.#options = options;
   }
 
@@ -103,7 +103,7 @@ export class ServerSizes implements Task {
     const { local, log, volume } = this.#options;
     const { free, total } = await volume.space();
     const volumeBytes = Math.min(facts.volumeBytes, total);
-    const changes = planSizes(await readVariables(shared, SIZE_VARIABLES), {
+    const changes = planVariableChanges(await readVariables(shared, SIZE_VARIABLES), {
       ...facts,
       volumeBytes,
     });
@@ -124,7 +124,7 @@ export class ServerSizes implements Task {
 }
 
 /** Returns the new value of each system variable that must be changed. Does no I/O. */
-export function planSizes(
+export function planVariableChanges(
   variables: ReadonlyMap<string, Variable>,
   { memory, messageCacheSize, volumeBytes }: SizingInputs,
 ): Map<string, number> {
