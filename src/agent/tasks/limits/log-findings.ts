@@ -15,7 +15,7 @@ const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
   [1227, MISSING_PRIVILEGE_MESSAGE],
   [
     4085,
-    "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait until that operation finishes, or end its connection",
+    "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait for it, or end its connection",
   ],
 ]);
 
