@@ -154,9 +154,7 @@ export class RoleLabelWriter {
     const seen = service.metadata.annotations?.[PRIMARY_VIEW_ANNOTATION] ?? "";
     // Abort if the Service records a newer Group Replication view than this server knows. The
     // exception also prevents this agent from writing outdated role labels.
-    if (isOlderView(to.viewId, seen)) {
-      throw abortReason("the Service was updated for a newer Group Replication view");
-    }
+    if (isOlderView(to.viewId, seen)) throw abortReason("the Service has a newer view ID");
     if (!await confirm(signal)) throw abortReason("this member is no longer the primary");
     const body = {
       metadata: {
