@@ -17,8 +17,8 @@ import {
   SCHEDULE_REASONS,
   WAIT_REASONS,
 } from "../src/api/conditions.ts";
-import { clusterDefinition, type Definition } from "../src/api/definition.ts";
-import { refusedVariables } from "../src/api/cluster/mysqld-field.ts";
+import { clusterDefinition, type CrdDefinition } from "../src/api/definition.ts";
+import { operatorManagedVariables } from "../src/api/cluster/mysqld-field.ts";
 import { restoreSpecSchema, restoreStatusSchema } from "../src/api/backup/restore.ts";
 import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
 import { EVENTS } from "../src/controllers/cluster/status/events.ts";
@@ -135,12 +135,12 @@ function reasonTable(reasons: Readonly<Record<string, string>>): string {
 
 /** Variables that are refused for the same reason share a row. */
 function refusedVariableTable(): string {
-  const byReason = Map.groupBy(refusedVariables, (name) => refusalReason(name) ?? "");
+  const byReason = Map.groupBy(operatorManagedVariables, (name) => refusalReason(name) ?? "");
   const rows = [...byReason].map(([reason, names]) => [names.map(code).join(", "), reason]);
   return table(["variable", "why"], rows);
 }
 
-function columnTable({ columns }: Definition): string {
+function columnTable({ columns }: CrdDefinition): string {
   const rows = columns.map(({ name, description, priority }) => [
     priority === undefined ? name.toUpperCase() : `${name.toUpperCase()} (wide)`,
     description,

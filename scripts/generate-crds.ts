@@ -6,14 +6,14 @@ import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
 import { fillTables, renderTables } from "./api-tables.ts";
 import { type Schema, structuralSchema, withNullableObjects } from "./structural-schema.ts";
-import { CATEGORY, type Definition, definitions } from "../src/api/definition.ts";
+import { CATEGORY, type CrdDefinition, definitions } from "../src/api/definition.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 const HEADER =
   "# Generated from src/api by scripts/generate-crds.ts (npm run generate). Do not edit.\n";
 
 /** The CustomResourceDefinition of one kind, ready to be applied. */
-export function renderDefinition(definition: Definition): Schema {
+export function renderDefinition(definition: CrdDefinition): Schema {
   const { type, singular, shortNames } = definition;
   return {
     apiVersion: "apiextensions.k8s.io/v1",
@@ -35,7 +35,7 @@ export function renderDefinition(definition: Definition): Schema {
   };
 }
 
-function renderVersion(definition: Definition): Schema {
+function renderVersion(definition: CrdDefinition): Schema {
   const { scale, columns } = definition;
   return {
     name: definition.type.version,
@@ -47,7 +47,7 @@ function renderVersion(definition: Definition): Schema {
   };
 }
 
-function renderRoot({ description, spec, status, rules }: Definition): Schema {
+function renderRoot({ description, spec, status, rules }: CrdDefinition): Schema {
   const specSchema = withNullableObjects(structuralSchema(spec));
   // If the spec has no required fields, a missing spec is the same as an empty one.
   const isSpecRequired = specSchema["required"] !== undefined;

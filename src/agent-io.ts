@@ -27,7 +27,7 @@ import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/s
 import { AGENT_USER } from "./api/names.ts";
 import { archiveRoot } from "./api/backup/log-archive.ts";
 import { hashConfigTexts } from "./api/agent/instance-report.ts";
-import { POD_PATHS, RESTORED_FILE } from "./api/agent/pod-paths.ts";
+import { POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "./api/agent/pod-paths.ts";
 import { storagePrefixOf } from "./api/backup/storage-provider.ts";
 import { openStore, readBackupEncryptionKey } from "./backup/storage.ts";
 import type { Clock } from "./base/clock.ts";
@@ -140,7 +140,7 @@ export function createAgentIo(
     isRunning: () => access(`${runDirectory}/mysqld.running`).then(() => true, () => false),
     countRestarts: () => readSmallFile(`${runDirectory}/restarts`).split("\n").length - 1,
     readRestored: async () => {
-      const text = await readOptionalFile(`${volumeDirectory}/${RESTORED_FILE}`);
+      const text = await readOptionalFile(`${volumeDirectory}/${RESTORED_BACKUP_INFO_FILE}`);
       if (text === "") return undefined;
       return normaliseGtidSet((JSON.parse(text) as { gtidExecuted: string }).gtidExecuted);
     },

@@ -10,7 +10,7 @@ import { renderBackupResult } from "./api/backup/backup.ts";
 import {
   dataDirectoryOn,
   replayingDirectory,
-  RESTORED_FILE,
+  RESTORED_BACKUP_INFO_FILE,
   TEMP_SERVER_ERRORS_FILE,
   TEMP_SERVER_EXIT_CODE_FILE,
 } from "./api/agent/pod-paths.ts";
@@ -119,7 +119,9 @@ async function readTargetServer(options: BackupOptions): Promise<TargetServer> {
 
 /** Reads the recovery point from the restore marker file on the volume. */
 async function readRecoveryPoint({ volumeDirectory }: BackupOptions): Promise<string> {
-  const point = parseRecoveryPoint(await readFile(`${volumeDirectory}/${RESTORED_FILE}`, "utf8"));
+  const point = parseRecoveryPoint(
+    await readFile(`${volumeDirectory}/${RESTORED_BACKUP_INFO_FILE}`, "utf8"),
+  );
   return point === undefined ? "" : renderRecoveryPoint(point);
 }
 

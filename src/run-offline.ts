@@ -10,7 +10,7 @@ import type { Clock } from "./base/clock.ts";
 import { describeError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
 import type { OfflineCommand } from "./cli/config.ts";
-import { REPLAY_SETTINGS } from "./controllers/jobs/restore-job.ts";
+import { REPLAY_MYSQLD_OPTIONS } from "./controllers/jobs/restore-job.ts";
 
 type Deps = { readonly log: Logger; readonly clock: Clock };
 
@@ -30,7 +30,12 @@ export async function runOffline(
       const inventory = await readInventory({ ...access, ...deps, prefix }, signal);
       return json ? JSON.stringify(inventory, null, 2) : renderInventory(inventory);
     }
-    const options = { ...command.config, ...access, ...deps, replaySettings: REPLAY_SETTINGS };
+    const options = {
+      ...command.config,
+      ...access,
+      ...deps,
+      replaySettings: REPLAY_MYSQLD_OPTIONS,
+    };
     const extraction = await extractBackup(options, signal);
     return json ? JSON.stringify(extraction, null, 2) : renderExtractionSummary(extraction);
   } catch (error) {

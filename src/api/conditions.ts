@@ -41,9 +41,9 @@ export type BackupConditionType = keyof typeof BACKUP_CONDITION_TYPES;
 
 /** The condition types of a BackupSchedule. */
 export const SCHEDULE_CONDITION_TYPES = {
-  Healthy: "the last due backup is complete, and deleting expired backups does not fail; False " +
-    "also if the binary log archive lacks a backup because the schedule uses another " +
-    "storage",
+  Healthy: "the last due backup is complete, and expired backups can be deleted; becomes False " +
+    "if point-in-time recovery has no backup because the schedule and the binary log archive " +
+    "use different storages",
   Verified: "the last restore test (drill) passed, including any binary log replay",
   Pruned: "no deletion of an expired backup is failing or deferred",
   MatchesArchive:
@@ -100,7 +100,10 @@ export const conditionsSchema = (types: object) =>
     "x-kubernetes-list-map-keys": ["type"],
   }).optional();
 
-/** The reasons that the operator sets itself. The others come from the agents' reports. */
+/**
+ * The reasons of a Cluster's conditions that the operator determines itself. All other reasons are
+ * copied from the agents' reports.
+ */
 const OPERATOR_REASONS = {
   AllMembersOnline: "every desired member is ONLINE",
   PrimaryOnline: "a primary with quorum accepts writes",
@@ -148,10 +151,10 @@ const OPERATOR_REASONS = {
   NoBackup: "binary logs are archived, but there is no backup to replay them on; create a Backup " +
     "in the same storage",
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
-  RestartObstacle: "a reboot from complete outage with MySQL Shell would fail",
+  RestartObstacle: "after a complete outage, MySQL Shell would be unable to reboot the group",
   UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
   EvenMembers:
-    "the number of members is even, which tolerates no more failures than one member fewer",
+    "the number of members is even; for example, four members tolerate only one failure, like three",
   SingleMember: "a single member tolerates no failure",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
   MixedVersions: "the members run different versions",

@@ -6,10 +6,10 @@ import type { z } from "zod";
 import type { KubeObject } from "../kube/object.ts";
 import type { ResourceType } from "../kube/resource.ts";
 import {
+  CLUSTER_NAME_RULES,
   clusterSpecSchema,
   clusterStatusSchema,
-  INIT_FROM_RULE,
-  NAME_RULES,
+  INIT_FROM_IMMUTABILITY_RULE,
 } from "./cluster/cluster.ts";
 import { backupSpecSchema, backupStatusSchema } from "./backup/backup.ts";
 import { scheduleSpecSchema, scheduleStatusSchema } from "./backup/backup-schedule.ts";
@@ -31,7 +31,7 @@ export type ScalePaths = {
   labelSelectorPath: string;
 };
 
-export type Definition = {
+export type CrdDefinition = {
   type: ResourceType<KubeObject>;
   singular: string;
   shortNames: readonly string[];
@@ -83,7 +83,7 @@ const clusterColumns: readonly Column[] = [
   },
 ];
 
-export const clusterDefinition: Definition = {
+export const clusterDefinition: CrdDefinition = {
   type: clusters,
   singular: "mysqlcluster",
   shortNames: ["myc"],
@@ -94,7 +94,7 @@ export const clusterDefinition: Definition = {
     statusReplicasPath: ".status.members",
     labelSelectorPath: ".status.labelSelector",
   },
-  rules: [...NAME_RULES, INIT_FROM_RULE],
+  rules: [...CLUSTER_NAME_RULES, INIT_FROM_IMMUTABILITY_RULE],
   spec: clusterSpecSchema,
   status: clusterStatusSchema,
 };
@@ -112,7 +112,7 @@ const backupColumns: readonly Column[] = [
   { ...column("Location", ".status.outcome.location", "Path in the storage."), priority: 1 },
 ];
 
-const backupDefinition: Definition = {
+const backupDefinition: CrdDefinition = {
   type: backups,
   singular: "mysqlbackup",
   shortNames: ["myb"],
@@ -138,7 +138,7 @@ const scheduleColumns: readonly Column[] = [
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
 ];
 
-const scheduleDefinition: Definition = {
+const scheduleDefinition: CrdDefinition = {
   type: backupSchedules,
   singular: "mysqlbackupschedule",
   shortNames: ["mybs"],
@@ -149,7 +149,7 @@ const scheduleDefinition: Definition = {
   status: scheduleStatusSchema,
 };
 
-const restoreDefinition: Definition = {
+const restoreDefinition: CrdDefinition = {
   type: restores,
   singular: "mysqlrestore",
   shortNames: ["myr"],
@@ -172,7 +172,7 @@ const restoreDefinition: Definition = {
 /**
  * The definitions of all four custom resources, in the order in which the CRD files are generated.
  */
-export const definitions: readonly Definition[] = [
+export const definitions: readonly CrdDefinition[] = [
   clusterDefinition,
   backupDefinition,
   scheduleDefinition,

@@ -5,8 +5,8 @@
 // apply would cause another rolling restart.
 
 /**
- * Matches the paths of the spec's maps that are copied to the Pods, and for which {} means "not
- * set".
+ * Matches the field paths of maps such as `nodeSelector`, which are copied from the spec to the
+ * Pods. For these maps, an empty map means the same as an absent one.
  */
 const POD_MAP_PATH_PATTERN = new RegExp(
   "^(nodeSelector|securityContext|podMetadata\\.(labels|annotations)|" +

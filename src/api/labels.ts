@@ -19,32 +19,41 @@ export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
 export const INSTANCE_ANNOTATION = "mysql.oracle.com/instance";
-/** On a Pod with an unready sidecar: when its agent was last alive (cluster/sidecars.ts). */
+/** On a Pod with an unready sidecar: a timestamp that the agent renews to show that it is alive. */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: hash of the Cluster spec fields that the Pod was created from. */
 export const POD_SPEC_HASH_ANNOTATION = "mysql.oracle.com/asked";
-/** On a Pod: the pod spec hash without CPU and memory, which can be resized in place. */
+/**
+ * On a Pod: like POD_SPEC_HASH_ANNOTATION, but the hash leaves out CPU and memory. It shows whether
+ * a spec change can be applied by an in-place resize.
+ */
 export const HASH_WITHOUT_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
 /** On a Pod: the id of the agent container that the last in-place agent upgrade replaced. */
 export const UPGRADED_AGENT_ANNOTATION = "mysql.oracle.com/exchanged-agent";
-/** On a Pod: the agent's container id and spec image before the last in-place agent upgrade. */
+/**
+ * On a Pod: the agent container's ID and its image in the Pod spec, as they were before the last
+ * in-place agent upgrade.
+ */
 export const UPGRADED_FROM_ANNOTATION = "mysql.oracle.com/exchanged-from";
 /**
- * On a Pod and its template: the agent image that the operator requested. An admission webhook may
- * rewrite the container's image.
+ * On a Pod and its template: the agent image that the operator requested. It is recorded here
+ * because an admission webhook may rewrite the image in the container spec.
  */
 export const AGENT_IMAGE_ANNOTATION = "mysql.oracle.com/agent-image";
 /** On a Pod and its template: the server image that the operator requested. */
 export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
 /** On a Cluster, set by the user: the hash of the approved recovery plan. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
-/** On the preflight Pod: the hash of the change that it checks. */
+/**
+ * On the preflight Pod, which tests a spec change before a rolling restart: the hash of that
+ * change.
+ */
 export const PREFLIGHT_HASH_ANNOTATION = "mysql.oracle.com/tried";
 /** On a Cluster, set by the user: requests a switchover to this Pod. Removed on completion. */
 export const SET_PRIMARY_ANNOTATION = "mysql.oracle.com/set-primary";
 /**
- * On a Cluster, set by the operator: requests a switchover to this Pod, because the current
- * primary's agent is upgraded next.
+ * On a Cluster, set by the operator: requests a switchover to the named Pod. The operator sets it
+ * before it upgrades the agent of the current primary.
  */
 export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
 /**
@@ -53,8 +62,9 @@ export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
  */
 export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
 /**
- * On a Cluster, set by the operator: the primary that a rolling restart evicts next. That Pod's
- * agent then reports whether a switchover is possible, in the `switchover` field of its report.
+ * On a Cluster, set by the operator during a rolling restart: the name of the primary's Pod, when
+ * that Pod is next to be evicted. The Pod's agent then checks whether a switchover is possible, and
+ * puts the answer in its report.
  */
 export const RESTART_NEXT_ANNOTATION = "mysql.oracle.com/restart-next";
 /** On a Cluster, written by the operator: the Restore for which its members are stopped. */
@@ -62,7 +72,7 @@ export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
 /** On the first member's volume claim: hash of the `spec.initFrom` that was restored to it. */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
 /** On the primary Service: the Group Replication view ID at the last change of its selector. */
-export const PRIMARY_VIEW_ANNOTATION = "mysql.oracle.com/primary-view";
+export const PRIMARY_VIEW_ID_ANNOTATION = "mysql.oracle.com/primary-view";
 /** On the agents' Lease: the action that the holder is performing. */
 export const ACTION_ANNOTATION = "mysql.oracle.com/action";
 

@@ -1,6 +1,6 @@
 // All names derived from a Cluster's name. No other file builds them.
 //
-// They limit the length N of the Cluster's name, because each derived value must be valid:
+// Each derived name has a maximum length, which limits the length N of the Cluster's name:
 //   controller-revision-hash label   N-<hash of at most 10>   label value, 63      N <= 52
 //   Service N-replicas               N + 9                    DNS-1035 label, 63   N <= 54
 //   Pod N-8, its host name and label N + 2                    DNS label, 63        N <= 61
@@ -61,7 +61,7 @@ export const networkPolicyName = (clusterName: string): string => `${clusterName
 /** The short-lived Pod that runs the preflight check before a rolling restart. */
 export const preflightPodName = (clusterName: string): string => `${clusterName}-trial`;
 /** The Job that restores spec.initFrom to the first member's volume before any member starts. */
-export const restoreJobName = (clusterName: string): string => `${clusterName}-restore`;
+export const initFromJobName = (clusterName: string): string => `${clusterName}-restore`;
 export const podName = (clusterName: string, ordinal: number): string =>
   `${clusterName}-${ordinal}`;
 
@@ -88,7 +88,10 @@ export function instanceHost(address: InstanceAddress): string {
   return `${pod}.${headlessServiceName(clusterName)}.${namespace}.svc.${domain}`;
 }
 
-/** The PersistentVolumeClaim that the StatefulSet creates for a Pod from the template `volume`. */
+/**
+ * The name of a Pod's data PersistentVolumeClaim. `volume` is the name of the StatefulSet's claim
+ * template.
+ */
 export function dataClaimName(volume: string | undefined, pod: string): string {
   return `${volume ?? DEFAULT_DATA_VOLUME}-${pod}`;
 }
@@ -99,8 +102,8 @@ const MAX_JOB_NAME_LENGTH = 63;
 type Named = { readonly name: string; readonly uid?: string | undefined };
 
 /**
- * Builds a Job's name from its owner's name and the suffix `end`. If the result would be too long,
- * the owner's name is truncated and part of the owner's UID is added.
+ * Builds a Job's name from its owner's name and a suffix (`end`). If the result would be too long,
+ * the owner's name is truncated, and part of the owner's UID is added to keep the name unique.
  */
 function jobName({ name, uid = "" }: Named, end: string): string {
   if (name.length + end.length <= MAX_JOB_NAME_LENGTH) return name + end;
@@ -109,8 +112,8 @@ function jobName({ name, uid = "" }: Named, end: string): string {
 }
 
 /**
- * The name of the Job that takes a Backup. `number` is 0 for the first Job. Another Job is created
- * only if the result of the previous one was lost.
+ * The name of the Job that takes a Backup. `number` counts the Backup's Jobs from 0. A further Job
+ * is needed only if the previous Job's Pod was deleted before the operator read its result.
  */
 export const backupJobName = (backup: Named, number: number): string =>
   jobName(backup, number === 0 ? "-backup" : `-backup-${number}`);
@@ -135,8 +138,8 @@ export function ordinalOf(pod: string): number | undefined {
 }
 
 /**
- * Returns the image reference `REPOSITORY:VERSION`. If `repository` has a digest, it follows the
- * tag.
+ * Returns the image reference `REPOSITORY:VERSION`, or `REPOSITORY:VERSION@DIGEST` if `repository`
+ * includes a digest.
  */
 export function serverImage(repository: string, version: string): string {
   const [name, digest] = repository.split("@");

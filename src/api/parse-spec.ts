@@ -50,8 +50,8 @@ function renderStep(step: PropertyKey): string {
 }
 
 /**
- * Removes null fields, as the API server does. An object stored under an older schema may have
- * them.
+ * Removes fields whose value is null, as the API server does on a write. An object that was stored
+ * under an older schema may still have such fields.
  */
 function dropNulls(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(dropNulls);

@@ -36,6 +36,7 @@ export function quantityValue(quantity: string | number): number | undefined {
   const binary = BINARY.indexOf(suffix);
   if (binary >= 0) return Number(digits) * 1024 ** binary;
   const exponent = DECIMAL[suffix];
-  // Parse digits and exponent as one number. Multiplying could round, and 1100m must equal 1.1.
+  // Parse "1100e-3" as one number instead of multiplying 1100 by 0.001. Multiplication can add a
+  // rounding error, and "1100m" must equal "1.1" exactly.
   return Number(digits + (exponent === undefined ? suffix : `e${exponent}`));
 }

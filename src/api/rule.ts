@@ -17,19 +17,22 @@ export type Rule<T> = {
   remedy: string;
 };
 
-/** A transition rule (`self` against `oldSelf`). Only the API server can enforce it. */
-export type Transition = Omit<Rule<never>, "check">;
+/**
+ * A CEL transition rule, which compares the new value (`self`) with the old one (`oldSelf`). Only
+ * the API server can enforce it.
+ */
+export type TransitionRule = Omit<Rule<never>, "check">;
 
 type CelRule = { rule: string; message: string; fieldPath?: string; reason?: string };
 
 /**
- * Attaches the rules to a schema, as CEL and as zod checks. Call describe() and default() on the
- * returned schema.
+ * Attaches validation rules to a schema, both as CEL for the CRD and as zod checks. Call describe()
+ * and default() after this function, on the schema that it returns.
  */
 export function withRules<S extends z.ZodType>(
   schema: S,
   rules: readonly Rule<z.output<S>>[],
-  transitions: readonly Transition[] = [],
+  transitions: readonly TransitionRule[] = [],
 ): S {
   const checked = schema.superRefine((value, context) => {
     for (const rule of rules) {
@@ -42,23 +45,23 @@ export function withRules<S extends z.ZodType>(
   return checked.meta({ "x-kubernetes-validations": [...rules, ...transitions].map(renderRule) });
 }
 
-function renderRule(rule: Transition): CelRule {
+function renderRule(rule: TransitionRule): CelRule {
   const message = `${rule.message}; ${rule.remedy}`;
   return { rule: rule.cel, message, ...(rule.at !== undefined && { fieldPath: `.${rule.at}` }) };
 }
 
-/** A field that may not change after creation. */
-export function immutable(message: string, remedy: string): Transition {
+/** Returns a rule that forbids changing a field after the object is created. */
+export function immutable(message: string, remedy: string): TransitionRule {
   return { cel: "self == oldSelf", message, remedy };
 }
 
-export type MapOptions = { maxEntries: number; maxLength: number; pattern?: string };
+export type StringMapLimits = { maxEntries: number; maxLength: number; pattern?: string };
 
 /**
  * A map of strings with limited size, so that CEL rules on it stay within the API server's cost
  * limit.
  */
-export function stringMap(options: MapOptions) {
+export function stringMap(options: StringMapLimits) {
   const { maxEntries, maxLength, pattern } = options;
   const text = z.string().max(maxLength);
   const value = pattern === undefined ? text : text.regex(new RegExp(pattern));

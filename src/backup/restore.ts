@@ -10,7 +10,7 @@ import {
   dataDirectoryOn,
   replayingDirectory,
   RESTORE_REQUEST_FILE,
-  RESTORED_FILE,
+  RESTORED_BACKUP_INFO_FILE,
   restoredDirectory,
   unpackingDirectory,
 } from "../api/agent/pod-paths.ts";
@@ -118,7 +118,12 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     await location.store.close();
   }
   const time = timeOfBackup(manifest);
-  await writeJsonFile(`${volume}/${RESTORED_FILE}`, { folder, gtidExecuted, time, beside });
+  await writeJsonFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, {
+    folder,
+    gtidExecuted,
+    time,
+    beside,
+  });
   await writeJsonFile(`${volume}/${RESTORE_REQUEST_FILE}`, request);
   const isFinal = until === "" && target === undefined;
   await rename(unpacking, isFinal ? restoredDirectory(volume) : replayingDirectory(volume));

@@ -5,7 +5,7 @@
 
 import { AGENT_PORT, MYSQL_PORT, POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { PREVIOUS_DATA_POLICIES } from "../api/backup/restore.ts";
-import { anyText, durationMs, oneOf, path, text, wholeNumber } from "./flags.ts";
+import { anyStringSchema, durationMs, integerFlagSchema, oneOf, path, text } from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
 export const agentFlagDefinitions = {
@@ -36,7 +36,7 @@ export const agentFlagDefinitions = {
     env: "POD_UID",
     default: "",
     description: "UID of this Pod, to distinguish it from earlier Pods of the same name.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   restoreUid: {
     name: "restore-uid",
@@ -44,7 +44,7 @@ export const agentFlagDefinitions = {
     env: "MYSQL_RESTORE_UID",
     default: "",
     description: "For `init`: UID of the Restore that supplied the group's data.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   endedGroup: {
     name: "ended-group",
@@ -54,7 +54,7 @@ export const agentFlagDefinitions = {
     description:
       "For `init`: name of the replication group whose data a Restore replaces. Data of that " +
       "group is moved aside.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   previousData: {
     name: "previous-data",
@@ -77,14 +77,14 @@ export const agentFlagDefinitions = {
     type: "0..65535",
     default: String(AGENT_PORT),
     description: "Port that the probes and /metrics are served on.",
-    schema: wholeNumber(0, 65_535),
+    schema: integerFlagSchema(0, 65_535),
   },
   port: {
     name: "mysql-port",
     type: "1..65535",
     default: String(MYSQL_PORT),
     description: "Port on which mysqld listens.",
-    schema: wholeNumber(1, 65_535),
+    schema: integerFlagSchema(1, 65_535),
   },
   runDirectory: path(
     "run-directory",

@@ -5,7 +5,7 @@ import { z } from "zod";
 import { agentFlagDefinitions } from "./agent-flags.ts";
 import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
-import { anyText, oneOf, path, text } from "./flags.ts";
+import { anyStringSchema, oneOf, path, text } from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
 /** The schema of a flag whose value is JSON that matches `schema`. */
@@ -48,7 +48,7 @@ export const backupFlagDefinitions = {
     type: "name",
     default: "",
     description: "For `create`: name of the Backup, which is recorded in the backup's manifest.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   epoch: {
     name: "epoch",
@@ -57,14 +57,14 @@ export const backupFlagDefinitions = {
     description:
       "For `create`: ID of the transaction history (epoch) whose archived binary logs can be " +
       "replayed on this backup.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   sha256: {
     name: "sha256",
     type: "text",
     default: "",
     description: "For `load`: the SHA-256 that the stored dump must have.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   until: {
     name: "until",
@@ -73,7 +73,7 @@ export const backupFlagDefinitions = {
     description:
       "For `restore` and `replay`: the point in time to recover to, or the GTID of the first " +
       "transaction to leave out.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   beside: {
     name: "beside",
@@ -82,7 +82,7 @@ export const backupFlagDefinitions = {
     description:
       "For `restore` and `replay`: UID of an in-place Restore. If set, the volume may already " +
       "hold a member's data.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   previousData: agentFlagDefinitions.previousData,
   nextStep: {

@@ -23,7 +23,7 @@ export { UsageError } from "./flags.ts";
 
 export const VERSION: string = packageJson.version;
 export const CONFIG_FILE = "/etc/mysql-operator/mysql-operator-config.yaml";
-export const RESOLVER_FILE = "/etc/resolv.conf";
+export const RESOLV_CONF_PATH = "/etc/resolv.conf";
 
 export const operatorFlags: readonly Flag[] = Object.values(operatorFlagDefinitions);
 export const agentFlags: readonly Flag[] = Object.values(agentFlagDefinitions);
@@ -113,7 +113,7 @@ function operatorCommand(line: CommandLine, args: readonly string[]): Command {
   }));
   const watchNamespaces = [...new Set([...config.namespace, ...config.watchNamespaces])].sort();
   const clusterDomain = config.clusterDomain ??
-    clusterDomainFromResolvConf(line.readFile(RESOLVER_FILE)) ??
+    clusterDomainFromResolvConf(line.readFile(RESOLV_CONF_PATH)) ??
     "cluster.local";
   const all = { ...config, watchNamespaces, clusterDomain };
   return { type: "operator", config: { ...all, ...agentImage(config.mysqlAgentImage, line.env) } };
@@ -175,7 +175,7 @@ function offlineCommand(
     const flags = Object.values(verb === "list" ? listFlagDefinitions : extractFlagDefinitions);
     return { type: "print", text: `backup ${verb} [flags]\n${describeFlags(flags)}` };
   }
-  // Otherwise the second --key-file would silently replace the first.
+  // Reject a repeated --key-file, because the second value would silently replace the first.
   if (sources.args.filter((argument) => /^--?key[-_]file(=|$)/.test(argument)).length > 1) {
     throw new UsageError("Flag --key-file is given twice: separate several files with commas");
   }
@@ -191,7 +191,7 @@ type SubcommandOptions<T> = {
   readonly flags: readonly Flag[];
   /** The arguments after `agent` or `backup`: the subcommand and its flags. */
   readonly given: readonly string[];
-  /** Further subcommands that have their own flags and are parsed elsewhere. */
+  /** Subcommands that are parsed elsewhere, because they have their own flags. */
   readonly others?: readonly string[];
 };
 
@@ -235,9 +235,9 @@ function withVerbosity<T extends { verbosity: number; logLevel: string }>(config
 }
 
 /**
- * Appends `tag` to the image name unless the name already has a tag or a digest. This keeps
- * manifests for oracle/mysql-operator working, which set the agent's tag separately in the
- * environment variable MYSQL_AGENT_VERSION.
+ * Appends `tag` to the image name unless the name already has a tag or a digest. Manifests for
+ * oracle/mysql-operator need this, because they give the agent's tag separately in the environment
+ * variable MYSQL_AGENT_VERSION.
  */
 function withTag(image: string, tag: string | undefined): string {
   const hasTag = image.includes("@") || image.slice(image.lastIndexOf("/")).includes(":");

@@ -51,14 +51,14 @@ export const durationMs = z.string().transform((text, context) => {
 
 export const text = z.string().min(1, "a non-empty string");
 
-export const anyText = z.string();
+export const anyStringSchema = z.string();
 
 export const flagBoolean = z.enum(["true", "false"], "true or false").transform((v) =>
   v === "true"
 );
 
 /** The schema of a flag whose value is an integer from `min` to `max`, inclusive. */
-export function wholeNumber(min: number, max: number) {
+export function integerFlagSchema(min: number, max: number) {
   const allowed = `a whole number from ${min} to ${max}`;
   return z.string().regex(/^\d+$/, allowed).transform(Number)
     .refine((value) => value >= min && value <= max, allowed);

@@ -2,11 +2,11 @@
 // Credentials and keys come from files, so only their paths are settings.
 
 import { storagePath, storageProviderSchema } from "../api/backup/storage-provider.ts";
-import { anyText, flagBoolean, type FlagValues, list, text, UsageError } from "./flags.ts";
+import { anyStringSchema, flagBoolean, type FlagValues, list, text, UsageError } from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
 /** A path in the storage. Tolerates leading and trailing slashes and a final /manifest.json. */
-const objectPath = anyText
+const objectPath = anyStringSchema
   .transform((given) => given.replace(/^\/+|\/+$|\/manifest\.json$/g, ""))
   .refine(
     (given) => given === "" || storagePath("").safeParse(given).success,
@@ -119,7 +119,7 @@ export const extractFlagDefinitions = {
     description:
       "Also extract binary logs. Give a time to stop at, the GTID of the first transaction " +
       "to leave out, or `latest` for all archived logs.",
-    schema: anyText,
+    schema: anyStringSchema,
   },
   ...storageFlagDefinitions,
 } as const;

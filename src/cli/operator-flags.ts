@@ -1,10 +1,18 @@
 // The operator's flags, including those of oracle/mysql-operator. flags.ts parses them.
 //
-// Each key below becomes a field of OperatorConfig. The key of a duration ends in its unit, `Ms`.
+// Each key below becomes a field of OperatorConfig. Keys of durations end in `Ms` (milliseconds).
 // No flag holds a secret.
 
 import { DEFAULT_REPOSITORY } from "../api/cluster/repositories.ts";
-import { durationMs, flagBoolean, list, listenAddress, oneOf, text, wholeNumber } from "./flags.ts";
+import {
+  durationMs,
+  flagBoolean,
+  integerFlagSchema,
+  list,
+  listenAddress,
+  oneOf,
+  text,
+} from "./flags.ts";
 import { commonFlagDefinitions, domain } from "./process-flags.ts";
 
 export const operatorFlagDefinitions = {
@@ -62,7 +70,7 @@ export const operatorFlagDefinitions = {
     type: "1..100",
     default: "5",
     description: "How many Clusters are reconciled at the same time.",
-    schema: wholeNumber(1, 100),
+    schema: integerFlagSchema(1, 100),
   },
   leaderElect: {
     name: "leader-elect",

@@ -1,6 +1,6 @@
 // Flags that the operator and the agent share: logging and access to the API server.
 
-import { oneOf, text, wholeNumber } from "./flags.ts";
+import { integerFlagSchema, oneOf, text } from "./flags.ts";
 
 export const domain = text.regex(
   /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/,
@@ -27,7 +27,7 @@ export const commonFlagDefinitions = {
     type: "0..10",
     default: "0",
     description: "Verbosity, as in oracle/mysql-operator; 4 or more means --log-level debug.",
-    schema: wholeNumber(0, 10),
+    schema: integerFlagSchema(0, 10),
   },
   kubeconfig: {
     name: "kubeconfig",

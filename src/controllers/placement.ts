@@ -34,7 +34,7 @@ export function basePodSpec(template: PodTemplateSpec): PodSpec {
     volumes: _volumes,
     ...place
   } = template.spec;
-  const hasLabels = Object.keys(sharedMetadata(template).labels).length > 0;
+  const hasLabels = Object.keys(inheritedPodMetadata(template).labels).length > 0;
   return {
     ...place,
     ...(nodeAffinity !== undefined && { affinity: { nodeAffinity } }),
@@ -47,11 +47,11 @@ export function basePodSpec(template: PodTemplateSpec): PodSpec {
 }
 
 /**
- * The labels and annotations of `spec.podMetadata` to copy to a Job Pod or the preflight Pod,
- * because service meshes and policies read them. Labels used by the members' affinity or spread
- * rules are omitted, or the scheduler would count that Pod as a member.
+ * Returns the labels and annotations of `spec.podMetadata` that a Job Pod or the preflight Pod also
+ * gets, because service meshes and policies read them. Labels that the members' affinity or spread
+ * rules select are omitted. Otherwise the scheduler would count that Pod as a member.
  */
-export function sharedMetadata({ metadata, spec }: PodTemplateSpec): SharedMetadata {
+export function inheritedPodMetadata({ metadata, spec }: PodTemplateSpec): SharedMetadata {
   const { podAffinity, podAntiAffinity } = spec.affinity ?? {};
   const rules = [
     ...termsOf(podAffinity),
@@ -73,9 +73,9 @@ export function sharedMetadata({ metadata, spec }: PodTemplateSpec): SharedMetad
 }
 
 /**
- * The affinity for the first Pod that mounts a member's claim. That Pod's node decides where the
- * volume is provisioned. Pod affinity terms that may select the members are omitted, because no
- * member runs yet.
+ * The affinity for a Pod that mounts a member's volume claim before the member does. The volume is
+ * provisioned where this Pod runs, so the Pod follows the members' affinity. Pod affinity terms
+ * that may select other members are omitted: no member runs yet, so they could not be met.
  */
 export function provisioningAffinity({ metadata, spec }: PodTemplateSpec): Affinity {
   const { podAffinity, ...rest } = spec.affinity ?? {};
@@ -100,7 +100,8 @@ function keysOf({ matchExpressions = [], matchLabels = {} }: Selector = {}): str
 }
 
 /**
- * True if the selector may match `labels`. False only if it requires a value that `labels` lacks.
+ * True unless the selector requires a label value that is missing from `labels`. Other kinds of
+ * requirement are assumed to match.
  */
 function maySelect(selector: Selector, labels: Record<string, string>): boolean {
   const { matchExpressions = [], matchLabels = {} } = selector ?? {};

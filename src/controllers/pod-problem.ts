@@ -26,7 +26,7 @@ export function podProblem(pod: Pod): string | undefined {
 }
 
 /** True once the mysql container has started, which implies that the init containers succeeded. */
-export function hasStarted(pod: Pod): boolean {
+export function hasMysqlContainerStarted(pod: Pod): boolean {
   return containerOf(pod, "mysql")?.started === true;
 }
 
@@ -78,9 +78,9 @@ export function readyCondition(pod: Pod) {
 }
 
 /**
- * True if the kubelet last reported every container as ready, including sidecars. If the Pod is
- * unready anyway, the cause is not a failed probe. An init container that has succeeded counts as
- * ready.
+ * True if the kubelet last reported every container as ready, including sidecars. An init container
+ * that has succeeded counts as ready. Callers use this to rule out a failed probe as the reason why
+ * a Pod is unready.
  */
 export function containersWereReady(pod: Pod): boolean {
   const statuses = containersOf(pod);

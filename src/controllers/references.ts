@@ -28,8 +28,8 @@ export type Reference = {
 type Found = Partial<Pick<ConfigMap, "data" | "binaryData">>;
 
 /**
- * Returns one message for each missing object or key. `seen` is called with each object that
- * exists, and must not keep the values of a Secret.
+ * Returns one message for each referenced object or key that is missing. The optional callback
+ * `seen` receives each object that exists. It must not store a Secret's values.
  */
 export async function missingReferences(
   client: KubeClient,
@@ -62,8 +62,9 @@ export async function missingReferences(
 }
 
 /**
- * The reference to the Secret with the binary log archive's encryption keys, if the recovery target
- * names one. The Secret's entries may have any names. `at` is the path of the field `until`.
+ * If the recovery target names a Secret with encryption keys for the binary log archive, returns a
+ * reference to that Secret. No particular entry is required in it. `at` is the path of the recovery
+ * target in the spec, for messages.
  */
 export function archiveKeyReferences(
   until: RecoveryTargetSpec | undefined,

@@ -11,15 +11,15 @@ import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import type { KubeObject } from "../kube/object.ts";
 import { passwordFromSecret, renderOptionFile } from "../mysql/accounts/accounts.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
-import { type EventLine, renderPlan, renderStatus } from "./status-text.ts";
+import { type EventSummary, renderPlan, renderStatus } from "./status-text.ts";
 
-export type Options = {
+export type CommandOptions = {
   readonly replica: boolean;
   readonly follow: boolean;
   readonly schedule: string | undefined;
 };
-export type Outcome = { readonly text: string; readonly code?: number };
-type Run = (kubectl: Kubectl, names: readonly string[], options: Options) => Outcome;
+export type CommandResult = { readonly text: string; readonly code?: number };
+type Run = (kubectl: Kubectl, names: readonly string[], options: CommandOptions) => CommandResult;
 type Command = { readonly names: string; readonly summary: string; readonly run: Run };
 
 /** The subcommands, keyed by their name on the command line. */
@@ -37,7 +37,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   "primary": { names: "POD", summary: "switch over to this member", run: setPrimary },
   "plan approve": {
     names: "CLUSTER HASH",
-    summary: "approve a recovery plan that status shows",
+    summary: "approve a recovery plan; the status command shows its hash",
     run: approve,
   },
   "backup now": {
@@ -54,7 +54,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         "logs",
         pod,
         "--all-containers",
-        "--ignore-errors", // otherwise a container that has not started hides the later ones
+        "--ignore-errors", // or kubectl stops at the first container that has not started
         "--prefix",
         `--follow=${follow}`,
       ]),
@@ -67,7 +67,7 @@ const getCluster = (kubectl: Kubectl, name: string): Cluster =>
 
 const MAX_EVENTS = 10;
 
-function status(kubectl: Kubectl, [name = ""]: readonly string[]): Outcome {
+function status(kubectl: Kubectl, [name = ""]: readonly string[]): CommandResult {
   const cluster = getCluster(kubectl, name);
   const missing: string[] = [];
   const optional = <T>(what: string, otherwise: T, read: () => T): T => {
@@ -87,7 +87,7 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): Outcome {
       const text = kubectl.run(["get", "--raw", path]);
       return [name, Number(/^mysql_agent_applier_lag_seconds\S* (\S+)$/m.exec(text)?.[1] ?? 0)];
     })));
-  const events = optional<EventLine[]>("Events", [], () => {
+  const events = optional<EventSummary[]>("Events", [], () => {
     const selector = `--field-selector=involvedObject.kind=Cluster,involvedObject.name=${name}`;
     return kubectl.get<{ items: Event[] }>("events", selector).items
       .map(({ eventTime, lastTimestamp, message, reason }) => ({
@@ -101,16 +101,20 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): Outcome {
 }
 
 /**
- * A shell script that stores the MySQL credentials in a private file in the Pod. They are not
- * passed as arguments, which every process can read. PROMPT_SCRIPT opens and deletes the file
- * before it starts mysql.
+ * A shell script that writes the MySQL credentials to a private file in the Pod. A file is used
+ * because every process can read command-line arguments. PROMPT_SCRIPT opens the file and deletes
+ * it before starting the mysql client.
  */
 const STORE_LOGIN_SCRIPT =
   "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
 const PROMPT_SCRIPT =
   'exec 3<"$1"; rm "$1"; exec mysql --defaults-extra-file=/dev/fd/3 --host="$2"';
 
-function connect(kubectl: Kubectl, [name = ""]: readonly string[], { replica }: Options): Outcome {
+function connect(
+  kubectl: Kubectl,
+  [name = ""]: readonly string[],
+  { replica }: CommandOptions,
+): CommandResult {
   const { spec, status } = getCluster(kubectl, name);
   const pod = status?.instances?.find(({ state }) => state === "Online")?.name;
   if (pod === undefined) {
@@ -142,7 +146,7 @@ function connect(kubectl: Kubectl, [name = ""]: readonly string[], { replica }: 
   return { text: "", code };
 }
 
-function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): Outcome {
+function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): CommandResult {
   const name = kubectl.get<KubeObject>("pod", pod).metadata.labels?.[CLUSTER_LABEL];
   if (name === undefined) return { text: `Pod ${pod} is not a member of a Cluster\n`, code: 1 };
   annotate(kubectl, name, `${SET_PRIMARY_ANNOTATION}=${pod}`);
@@ -157,7 +161,7 @@ function annotate(kubectl: Kubectl, cluster: string, annotation: string): void {
  * Approves a recovery plan. The hash must be that of a pending plan, because a mistyped hash would
  * silently have no effect.
  */
-function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): Outcome {
+function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): CommandResult {
   const plans = getCluster(kubectl, name).status?.plans ?? [];
   if (!plans.some((plan) => plan.hash === hash)) {
     const waiting = plans.map((plan) => renderPlan(name, plan)).join("\n\n") ||
@@ -168,7 +172,11 @@ function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): Outcom
   return { text: `approved; follow the recovery with kubectl mysql status ${name}\n` };
 }
 
-function backUp(kubectl: Kubectl, [name = ""]: readonly string[], options: Options): Outcome {
+function backUp(
+  kubectl: Kubectl,
+  [name = ""]: readonly string[],
+  options: CommandOptions,
+): CommandResult {
   const kind = "mysqlbackupschedules.mysql.oracle.com";
   const all = kubectl.get<{ items: BackupSchedule[] }>(kind).items;
   const matching = all.filter(({ metadata, spec }) =>

@@ -6,7 +6,7 @@ import { APPROVE_PLAN_ANNOTATION } from "../api/labels.ts";
 import type { RecoveryPlan } from "../api/agent/recovery-plan.ts";
 import type { RecoveryWindow } from "../api/backup/recovery-point.ts";
 
-export type EventLine = {
+export type EventSummary = {
   readonly at: string;
   readonly reason: string;
   readonly message: string;
@@ -15,7 +15,7 @@ export type StatusDetails = {
   /** Replication lag in seconds, by Pod. A Pod whose agent was not queried has no entry. */
   readonly lag: ReadonlyMap<string, number>;
   /** The most recent Events, oldest first. */
-  readonly events: readonly EventLine[];
+  readonly events: readonly EventSummary[];
   /** One line for each section that could not be read, with the error. */
   readonly missing: readonly string[];
 };

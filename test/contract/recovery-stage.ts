@@ -11,7 +11,7 @@ import { replayLogs } from "../../src/backup/point-in-time/replay.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { REPLAY_SETTINGS } from "../../src/controllers/jobs/restore-job.ts";
+import { REPLAY_MYSQLD_OPTIONS } from "../../src/controllers/jobs/restore-job.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import type { EncryptionKey } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -26,7 +26,7 @@ export const SCRATCH = {
   "event-scheduler": "OFF",
   "skip-log-bin": "",
   "relay-log": "relay-bin",
-  ...Object.fromEntries(REPLAY_SETTINGS.map((setting) => setting.slice(2).split("="))),
+  ...Object.fromEntries(REPLAY_MYSQLD_OPTIONS.map((setting) => setting.slice(2).split("="))),
 };
 
 export const CURRENT = { LogArchive, createBackup, restoreBackup, replayLogs };

@@ -9,7 +9,7 @@ import { type Pod, pods, services } from "../../src/api/kinds.ts";
 import {
   HEARTBEAT_ANNOTATION,
   INSTANCE_ANNOTATION,
-  PRIMARY_VIEW_ANNOTATION,
+  PRIMARY_VIEW_ID_ANNOTATION,
   ROLE_LABEL,
 } from "../../src/api/labels.ts";
 import { readinessOverridePatch } from "../../src/api/cluster/sidecars.ts";
@@ -149,7 +149,7 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
   const patchService = (body: object): Promise<string> =>
     agent.of(services).patch(primary, { body }, LIMIT).then(() => "done", String);
   const pointTo = (pod: string) => ({
-    metadata: { annotations: { [PRIMARY_VIEW_ANNOTATION]: pod } },
+    metadata: { annotations: { [PRIMARY_VIEW_ID_ANNOTATION]: pod } },
     spec: { selector: { "statefulset.kubernetes.io/pod-name": pod } },
   });
   const serviceRows: [name: string, body: object, says: RegExp][] = [

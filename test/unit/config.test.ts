@@ -8,7 +8,7 @@ import {
   CONFIG_FILE,
   operatorFlags,
   parseCommandLine,
-  RESOLVER_FILE,
+  RESOLV_CONF_PATH,
   UsageError,
   VERSION,
 } from "../../src/cli/config.ts";
@@ -23,7 +23,7 @@ type Line = {
 };
 
 function parse({ args, env = {}, file, resolver }: Line): Command {
-  const files = new Map([[CONFIG_FILE, file], [RESOLVER_FILE, resolver]]);
+  const files = new Map([[CONFIG_FILE, file], [RESOLV_CONF_PATH, resolver]]);
   return parseCommandLine({ args, env, readFile: (path) => files.get(path) });
 }
 

@@ -2,8 +2,8 @@
 // on that state. Every observation carries the time at which it was made, in monotonic
 // milliseconds. `undefined` means "unknown", never "none".
 
-import type { ClusterSpec, RestartRecord } from "../../api/cluster/cluster.ts";
-import type { SwitchoverRequests } from "../../api/agent/switchover.ts";
+import type { ClusterSpec, GroupRebootRecord } from "../../api/cluster/cluster.ts";
+import type { SwitchoverInputs } from "../../api/agent/switchover.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { DataFacts, MemberFacts, MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 
@@ -70,7 +70,7 @@ export type ClusterFacts = {
   /** Hash of the last recovery plan that was completed. */
   readonly completedPlan?: string | undefined;
   /** Earlier reboots of the group that the user approved. They may have discarded transactions. */
-  readonly restarts: readonly RestartRecord[];
+  readonly restarts: readonly GroupRebootRecord[];
   /** Pods whose mysqld the operator has confirmed as stopped. */
   readonly stopped: readonly string[];
   /** Pods that report DiskFull or DiskStalled, according to the Cluster's status. */
@@ -79,7 +79,7 @@ export type ClusterFacts = {
   readonly wantedPrimary?: string | undefined;
   /** The Pod that the operator has asked to become the primary, ahead of an agent upgrade. */
   readonly upgradeCandidate?: string | undefined;
-  readonly switchover?: SwitchoverRequests;
+  readonly switchover?: SwitchoverInputs;
   readonly paused: boolean;
   /** True from when the operator deliberately stops all members until all are running again. */
   readonly wasStopped: boolean;

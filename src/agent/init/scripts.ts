@@ -18,7 +18,7 @@ import {
   previousDataDirectory,
   replayingDirectory,
   RESTORE_REQUEST_FILE,
-  RESTORED_FILE,
+  RESTORED_BACKUP_INFO_FILE,
   restoredDirectory,
   unpackingDirectory,
 } from "../../api/agent/pod-paths.ts";
@@ -84,7 +84,7 @@ function renderMovePreviousData({ volumeDirectory }: ScriptPaths, mark: VolumeOw
 if [ -d "$data" ] && ! grep -qx 'restore=${restoreUid}' "$mark"; then
   group=$(sed -n 's/.*"group_replication_group_name": *{"Value": *"\\([^"]*\\)".*/\\1/p' "$data/mysqld-auto.cnf" 2>/dev/null)
   if [ -z "$group" ] || [ -z '${endedGroup}' ] || [ "$group" = '${endedGroup}' ] ||
-    { [ -d "$restored" ] && grep -qs '"${restoreUid}"' ${volumeDirectory}/${RESTORED_FILE}; }; then
+    { [ -d "$restored" ] && grep -qs '"${restoreUid}"' ${volumeDirectory}/${RESTORED_BACKUP_INFO_FILE}; }; then
     echo "initialize: a backup takes the place of the data: ${mark.previousData ?? "Keep"}" >&2
     mv "$data" ${before} || refuse "cannot rename $data to ${before}"
     sync
@@ -194,7 +194,7 @@ if [ -d "$data" ]; then
   exit 0
 fi
 
-rm -f ${places.volumeDirectory}/${RESTORED_FILE} ${places.volumeDirectory}/${RESTORE_REQUEST_FILE}
+rm -f ${places.volumeDirectory}/${RESTORED_BACKUP_INFO_FILE} ${places.volumeDirectory}/${RESTORE_REQUEST_FILE}
 rm -rf "$new" || refuse "cannot remove the remains of an earlier attempt in $new"
 [ -w ${places.volumeDirectory} ] || refuse "${places.volumeDirectory} is not writable for user $(id -u)"
 # Time zones by their names, where the image knows them. Here they are in no binary log: each member has its own.

@@ -16,7 +16,7 @@ import {
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../api/labels.ts";
 import { dataClaimName, podName } from "../../api/names.ts";
-import { switchoverRequests } from "../../api/agent/switchover.ts";
+import { readSwitchoverInputs } from "../../api/agent/switchover.ts";
 import { isConflict } from "../../kube/api-error.ts";
 import { persistentVolumeClaims, pods } from "../../api/kinds.ts";
 import type { ClusterFacts, PeerVolume } from "../decide/facts.ts";
@@ -187,7 +187,7 @@ export function clusterFacts(cluster: Cluster, at: number): ClusterFacts {
     approvedPlan: metadata.annotations?.[APPROVE_PLAN_ANNOTATION],
     wantedPrimary: metadata.annotations?.[SET_PRIMARY_ANNOTATION],
     upgradeCandidate: metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION],
-    switchover: switchoverRequests(cluster),
+    switchover: readSwitchoverInputs(cluster),
     completedPlan: status?.recovery?.completedAt === undefined ? undefined : status.recovery.plan,
     restarts: status?.recovery?.restarts ?? [],
     stopped: (status?.instances ?? []).filter(({ stopped }) => stopped !== undefined)

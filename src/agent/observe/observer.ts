@@ -2,7 +2,7 @@
 // decision (`Facts`). The local server is read before the peers. In the other order, a transaction
 // committed between the two reads would look errant.
 
-import type { RestartRecord } from "../../api/cluster/cluster.ts";
+import type { GroupRebootRecord } from "../../api/cluster/cluster.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
@@ -146,7 +146,7 @@ export class Observer {
   async #compareWithGroup(
     local: LocalState,
     peers: readonly PeerState[],
-    restarts: readonly RestartRecord[],
+    restarts: readonly GroupRebootRecord[],
   ): Promise<GtidDifference | undefined> {
     const session = this.#options.local.session;
     const group = evaluateGroup({ peers });
@@ -184,7 +184,7 @@ export class Observer {
   async #compareMembers(
     local: LocalState,
     peers: readonly PeerState[],
-    restarts: readonly RestartRecord[],
+    restarts: readonly GroupRebootRecord[],
   ): Promise<OutageFacts | undefined> {
     const { identity, local: { session }, log } = this.#options;
     if (local.server !== "up" || local.data === undefined || session === undefined) {

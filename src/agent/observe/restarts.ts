@@ -6,7 +6,7 @@
 // marker transactions under the seed's own server_uuid. A member that was left out of the reboot
 // and has none of these markers still has the old history.
 
-import type { RestartRecord } from "../../api/cluster/cluster.ts";
+import type { GroupRebootRecord } from "../../api/cluster/cluster.ts";
 import {
   countTransactions,
   filterGtidsBySource,
@@ -28,7 +28,7 @@ export type GtidComparison = {
 export async function findDiscardedGtids(
   session: Session,
   { mine, theirs, uuid }: GtidComparison,
-  restarts: readonly RestartRecord[],
+  restarts: readonly GroupRebootRecord[],
 ): Promise<string> {
   const parts: string[] = [];
   for (const { gtids, serverUuid, without } of restarts) {

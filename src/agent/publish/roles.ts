@@ -16,7 +16,7 @@
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
   INSTANCE_ANNOTATION,
-  PRIMARY_VIEW_ANNOTATION,
+  PRIMARY_VIEW_ID_ANNOTATION,
   type Role,
   ROLE_LABEL,
 } from "../../api/labels.ts";
@@ -151,7 +151,7 @@ export class RoleLabelWriter {
     const isUsable = prefetched !== undefined && selectedPod(prefetched) !== to.pod;
     const service = isUsable ? prefetched : await this.#readService(signal);
     if (service === undefined || selectedPod(service) === to.pod) return;
-    const seen = service.metadata.annotations?.[PRIMARY_VIEW_ANNOTATION] ?? "";
+    const seen = service.metadata.annotations?.[PRIMARY_VIEW_ID_ANNOTATION] ?? "";
     // Abort if the Service records a newer Group Replication view than this server knows. The
     // exception also prevents this agent from writing outdated role labels.
     if (isOlderView(to.viewId, seen)) throw abortReason("the Service has a newer view ID");
@@ -159,7 +159,7 @@ export class RoleLabelWriter {
     const body = {
       metadata: {
         resourceVersion: service.metadata.resourceVersion,
-        annotations: { [PRIMARY_VIEW_ANNOTATION]: to.viewId },
+        annotations: { [PRIMARY_VIEW_ID_ANNOTATION]: to.viewId },
       },
       spec: { selector: { [POD_NAME_LABEL]: to.pod } },
     };

@@ -61,13 +61,14 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<Record<FindingReason, Conditio
 };
 
 /**
- * A problem that an agent has detected. The message names the cause and the remedy. It never
- * contains a secret, the text of a statement or a changing count.
+ * A problem that an agent has detected. The message names the cause and the remedy. The message
+ * never contains a secret, SQL text, or a number that changes from poll to poll.
  */
 export type Finding = { readonly reason: FindingReason; readonly message: string };
 
 /**
- * Accepts any reason, so that an unknown reason from a newer agent does not invalidate its report.
+ * The schema of a problem in an agent's report. It accepts any string as the reason, so that the
+ * operator can still parse the report of a newer agent that has new reasons.
  */
 export const findingSchema = z.object({ reason: z.string(), message: z.string() });
 

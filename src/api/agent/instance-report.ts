@@ -38,9 +38,12 @@ export const INSTANCE_STATES = [
   "Unknown", // the agent could not read the server's state
 ] as const;
 
-export const waitReasons = Object.keys(WAIT_REASONS) as [WaitReason, ...WaitReason[]];
+export const waitReasonNames = Object.keys(WAIT_REASONS) as [WaitReason, ...WaitReason[]];
 
-/** Listed in the report's `pending` field if root's password differs from the one in its Secret. */
+/**
+ * The text that an agent adds to its report's list of unapplied settings (`pending`) if root's
+ * password on the server differs from the one in the Secret.
+ */
 export const PENDING_ROOT_PASSWORD = "the password of root";
 
 const memberSchema = z.object({
@@ -56,45 +59,50 @@ const instanceReportSchema = z.object({
   serverVersion: z.string().optional(),
   state: z.enum(INSTANCE_STATES),
   role: z.enum(["primary", "secondary"]).optional(),
-  readOnly: z.boolean().optional(), // an ONLINE primary has super_read_only ON
+  readOnly: z.boolean().optional(), // true if this ONLINE primary has super_read_only ON
   quorum: z.boolean(),
   viewId: z.string().optional(),
   groupName: z.string().optional(),
-  clusterName: z.string().optional(), // as in the AdminAPI metadata of this instance
+  clusterName: z.string().optional(), // the InnoDB Cluster's name in the AdminAPI metadata
   members: z.array(memberSchema), // this instance's view of the group, sorted by host
-  // The Pods in the AdminAPI metadata. Reported only by the primary that manages the group.
+  // The Pods that are registered in the AdminAPI metadata. Only the primary that performs the
+  // group's administrative operations reports this list.
   registered: z.array(z.string()).optional(),
-  hasData: z.boolean(), // the data directory has held at least one transaction of a group
+  hasData: z.boolean(), // true if this server has ever stored a transaction of a group
   // Restarts of mysqld inside its container since the Pod started.
   mysqldRestarts: z.number().int().min(0),
   action: z.object({ type: z.string(), since: z.string(), attempt: z.number().int() }).optional(),
   // The recovery plan that needs approval before this instance can continue.
   plan: recoveryPlanSchema.optional(),
-  // Settings that changed after the server's configuration files were written.
+  // Settings that are not in effect yet, because they changed after mysqld's configuration files
+  // were written.
   pending: z.array(z.string()).optional(),
   // Hash of the configuration that the list `pending` was computed from; see hashConfigTexts().
   pendingBy: z.string().optional(),
-  // Problems that would prevent a reboot from complete outage, with remedies.
+  // Problems that would make dba.rebootClusterFromCompleteOutage() fail after a future outage. Each
+  // entry includes the remedy.
   obstacles: z.array(z.string()).optional(),
-  // Features in use that the next MySQL release series drops, with remedies.
+  // Features that this server uses and the next MySQL release series no longer supports. Each entry
+  // includes the remedy.
   upgradeObstacles: z.array(z.string()).optional(),
   // True if the primary found all members' schemas equal. This clears the warning SchemasDiffer.
   schemasEqual: z.boolean().optional(),
-  // "clear" if the annotation "restart-next" names this primary and nothing blocks a switchover.
+  // The value is "clear" if this member is the primary, a rolling restart evicts it next, and
+  // nothing blocks a switchover. Otherwise it is "unchecked".
   switchover: z.enum(["unchecked", "clear"]).optional(),
   findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived
   lacksBackup: z.boolean().optional(), // no backup exists to replay the archived binary logs on
   archived: recoveryWindowSchema.optional(), // the restorable times; only the primary reports them
   progress: z.string().optional(), // approximate progress of the clone or incremental recovery
-  waiting: z.object({ reason: z.enum(waitReasons), message: z.string(), since: z.string() })
+  waiting: z.object({ reason: z.enum(waitReasonNames), message: z.string(), since: z.string() })
     .optional(),
 });
 
 /**
- * Hashes the operator's settings and the user's my.cnf. A ConfigMap change takes up to two minutes
- * to reach a Pod. By comparing hashes, the operator detects that an agent's report still refers to
- * the old configuration.
+ * Hashes the operator's settings and the user's my.cnf. The operator compares its own hash with the
+ * one in an agent's report, to detect that the agent still sees the old configuration. This happens
+ * because a ConfigMap change takes up to two minutes to reach a Pod.
  */
 export function hashConfigTexts(settings: string, userText: string): string {
   return shortHash(JSON.stringify([settings, userText]));

@@ -1,12 +1,12 @@
 // Paths and ports in a member's Pod. The operator renders Pods with them, and the agent uses them.
 
-/** Mount points. */
+/** The mount points of the volumes in member Pods and Job Pods. */
 export const POD_PATHS = {
   /** The data volume. mysqld's data directory is a subdirectory of it. */
   volume: "/var/lib/mysql",
-  /** A memory volume that the containers share. */
+  /** A memory-backed volume that all containers of the Pod share. */
   run: "/run/mysql-operator",
-  /** A memory volume that only the containers of the operator's image mount. */
+  /** A memory-backed volume that is mounted only in containers that run the operator's image. */
   agent: "/run/mysql-agent",
   config: "/etc/mysql-operator/config",
   userConfig: "/etc/mysql-operator/user",
@@ -30,7 +30,7 @@ export const POD_PATHS = {
 export const dataDirectoryOn = (volume: string): string => `${volume}/data`;
 
 /** A JSON file on the member's volume that tells the agent which backup was restored. */
-export const RESTORED_FILE = "restored.json";
+export const RESTORED_BACKUP_INFO_FILE = "restored.json";
 
 /**
  * A JSON file on the member's volume. It records which backup was last downloaded, and for which
@@ -41,7 +41,10 @@ export const RESTORE_REQUEST_FILE = "restore-request.json";
 /** The directory that holds a backup's data during the download. */
 export const unpackingDirectory = (volume: string): string => `${volume}/data.restoring`;
 
-/** The directory that holds the restored data until the member starts and moves it into place. */
+/**
+ * The directory that holds the restored data. When the member starts, it renames this directory to
+ * mysqld's data directory.
+ */
 export const restoredDirectory = (volume: string): string => `${volume}/data.restored`;
 
 /** The directory that keeps the data that a member had before the Restore with this UID. */
@@ -53,9 +56,14 @@ export const previousDataDirectory = (volume: string, restoreUid: string): strin
  */
 export const replayingDirectory = (volume: string): string => `${volume}/data.replaying`;
 
-/** A file in a backup Pod's `run` volume: the exit code of the temporary server. */
+/**
+ * The file to which a backup Pod writes the exit code of its temporary mysqld, in POD_PATHS.run.
+ */
 export const TEMP_SERVER_EXIT_CODE_FILE = "scratch-ended";
-/** A file in a backup Pod's `run` volume: the first errors that the temporary server logged. */
+/**
+ * The file to which a backup Pod copies the first errors that its temporary mysqld logs, in
+ * POD_PATHS.run.
+ */
 export const TEMP_SERVER_ERRORS_FILE = "scratch-errors";
 
 /** Exit code of a backup command whose failure is permanent, so that its Job does not retry. */

@@ -1,6 +1,7 @@
-// The recovery plan for a failure whose repair may lose data: the action, the data that is kept,
-// and the effect on each member. An agent proposes it, the operator shows it in the status, and the
-// user approves it by its hash.
+// The schema of a recovery plan. A plan is needed when repairing a failure may lose data. It states
+// the action, which data is kept, and the effect on each member. An agent proposes the plan, and
+// the operator shows it in the Cluster's status. The user approves it by putting its hash in an
+// annotation.
 
 import { z } from "zod";
 
@@ -10,8 +11,8 @@ export const RECOVERY_PLAN_ACTIONS = {
 } as const;
 
 export const PLANNED_MEMBER_OUTCOMES = {
-  Seed: "the group restarts from this member's data; received transactions that it cannot " +
-    "apply are dropped, after its logs are saved on its volume",
+  Seed: "the group restarts from this member's data; if the member received transactions that " +
+    "it cannot apply, they are saved on its volume and then dropped",
   Rejoin: "the member rejoins automatically, because the seed member has all of its transactions",
   Diverges: "the member has transactions that the group will lack, so it stays out of the group " +
     "and keeps its data",
@@ -52,8 +53,8 @@ export const recoveryPlanSchema = z.object({
         "The member's transactions that the group would lack after the plan.",
       ).optional(),
       stopped: z.boolean().describe(
-        "For a member whose fate is Absent: whether its mysqld is known to have stopped. The " +
-          "plan does not run before then.",
+        'For an unreachable member (fate "Absent"): whether its mysqld is known to have ' +
+          "stopped. The plan waits until this is true.",
       ).optional(),
     }).describe("One member in the plan."),
   ).max(32).meta({ "x-kubernetes-list-type": "atomic" })

@@ -3,7 +3,7 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { FORCE_SWITCHOVER_ANNOTATION, RESTART_NEXT_ANNOTATION } from "../labels.ts";
 
-export type SwitchoverRequests = {
+export type SwitchoverInputs = {
   readonly forcedTo?: string | undefined;
   readonly restartNext?: string | undefined;
   /**
@@ -16,7 +16,7 @@ export function hasDifferingSchemas(status: Cluster["status"]): boolean {
   return status?.warnings?.some(({ reason }) => reason === "SchemasDiffer") === true;
 }
 
-export function switchoverRequests({ metadata, status }: Cluster): SwitchoverRequests {
+export function readSwitchoverInputs({ metadata, status }: Cluster): SwitchoverInputs {
   return {
     forcedTo: metadata.annotations?.[FORCE_SWITCHOVER_ANNOTATION],
     restartNext: metadata.annotations?.[RESTART_NEXT_ANNOTATION],

@@ -1,8 +1,9 @@
 // The reasons for which an agent waits.
 
 /**
- * Why an agent is blocked. The agent reports the reason (instance-report.ts), and the operator
- * copies the most serious one into the Cluster's conditions. The message gives the remedy.
+ * The reasons why an agent can be blocked, each with its meaning. An agent reports a reason
+ * together with a message that gives the remedy (instance-report.ts). The operator copies the most
+ * serious reason into the Cluster's conditions.
  */
 export const WAIT_REASONS = {
   ServerDown: "mysqld does not answer; it is restarted automatically",

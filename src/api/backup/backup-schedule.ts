@@ -45,8 +45,8 @@ const schedule = z.object({
   retention: z.object({
     keepLast: z.int().min(1).max(10_000)
       .describe(
-        "Number of complete scheduled backups to keep regardless of age. Backups taken " +
-          "outside the schedule for the binary log archive are not counted. Default: 1.",
+        "Number of complete scheduled backups to keep regardless of age. Extra backups that " +
+          "the operator takes to enable point-in-time recovery are not counted. Default: 1.",
       ).default(1),
     keepDays: z.int().min(1).max(36_500)
       .describe("Also keep all backups younger than this many days. Default: none.").optional(),
@@ -80,8 +80,8 @@ export const scheduleStatusSchema = z.object({
     )
     .optional(),
   outOfTurnFor: z.string().describe(
-    "Set after an unscheduled Backup was taken because the binary log archive had none. " +
-      "The value is the ID of the Cluster's transaction history (epoch). No further such " +
+    "Set when the operator takes an extra Backup because point-in-time recovery has no backup " +
+      "to start from. The value is the ID of the Cluster's transaction history. No second extra " +
       "Backup is taken until that ID changes or the Cluster's condition Archiving is True.",
   ).optional(),
 }).describe("Observed state. Read-only.");

@@ -10,7 +10,7 @@ import {
   timestamp,
 } from "../conditions.ts";
 import { type Parsed, parseSpec } from "../parse-spec.ts";
-import { localReference } from "../cluster/pod-fields.ts";
+import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
 import { immutable, type Rule, withRules } from "../rule.ts";
 import { storageProviderSchema } from "./storage-provider.ts";
 
@@ -68,10 +68,10 @@ const dumpIsNotEncrypted: Rule<{ executor?: Executor | undefined; encryptionKeyS
   };
 
 const template = z.object({
-  cluster: localReference("The Cluster to back up."),
+  cluster: localObjectReferenceSchema("The Cluster to back up."),
   executor: executorSchema.optional(),
   storageProvider: storageProviderSchema,
-  encryptionKeySecret: localReference(
+  encryptionKeySecret: localObjectReferenceSchema(
     'Secret whose entry "key" (at least 32 characters) encrypts the backup before upload. ' +
       "The backup cannot be restored without this key. Default: not encrypted.",
   ).optional(),
@@ -80,7 +80,9 @@ const template = z.object({
   ).optional(),
 });
 
-/** A Backup's spec as a BackupSchedule embeds it: without the immutability rule. */
+/**
+ * The schema of a BackupSchedule's `backupTemplate`. It equals a Backup's spec, but may be changed.
+ */
 export const backupTemplateSchema = withRules(template, [dumpIsNotEncrypted])
   .describe("The spec of each scheduled Backup.");
 
@@ -137,8 +139,8 @@ const resultSchema = z.object({
 export type BackupResult = z.infer<typeof resultSchema>;
 
 /**
- * A longer GTID set is left out of the backup Job's result, because Kubernetes truncates a
- * termination message at 4096 bytes.
+ * A GTID set longer than this is left out of the backup Job's result. The result is a termination
+ * message, which Kubernetes truncates at 4096 bytes.
  */
 const MAX_GTID_SET_LENGTH = 3_000;
 const MAX_LISTED_VIEWS = 20;

@@ -4,18 +4,18 @@
 //   PREFIX/NAMESPACE.CLUSTER.UID/
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup
 //     logs/EPOCH/
-//       alive                       the newest checkpoint; rewritten as the archive grows
-//       gap                         the newest gap; replaying past it needs a backup with its GTIDs
+//       alive                       the time and GTID set up to which the archive is complete
+//       gap                         the newest gap in the logs; later times need a later backup
 //       pruned                      the GTID set up to which retention has removed logs
-//       backup                      the newest backup's time, for agents that ignore the catalog
+//       backup                      the newest backup's time; older agents read this, not catalog/
 //       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
-//         begin.json                the GTID set before it, and the newest checkpoint at that time
-//         000000000000-000000004711 a range of its bytes, sealed
-//         end.json                  the GTID set after it; only for a closed log
+//         begin.json                the GTID set before the log, and the content of "alive" then
+//         000000000000-000000004711 a byte range of the log, encrypted if a key is set
+//         end.json                  the GTID set after the log; written once the log is closed
 //
-// EPOCH identifies one unbroken transaction history. It changes with a Restore, and with a recovery
-// plan that discards transactions, whose GTIDs are then reused. Optional fields are absent from
-// archives written by release 696730c.
+// EPOCH identifies one unbroken transaction history. A Restore or a recovery plan starts a new
+// epoch, because both can discard transactions, and MySQL then assigns their GTIDs again. The
+// records' optional fields are absent from archives that operator release 696730c wrote.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
@@ -35,7 +35,7 @@ export function archiveRoot(
 }
 
 /** The status fields that identify a Cluster's current transaction history; see epochOf(). */
-export type History = {
+export type EpochInputs = {
   readonly bootstrap?:
     | { readonly at?: string | undefined; readonly groupName?: string | undefined }
     | undefined;
@@ -46,14 +46,15 @@ export type History = {
  * Returns the Cluster's epoch: the ID of its current, unbroken transaction history. A Restore or a
  * reboot under a recovery plan starts a new epoch. Returns undefined until the group exists.
  */
-export function epochOf({ bootstrap, restarts = [] }: History = {}): string | undefined {
+export function epochOf({ bootstrap, restarts = [] }: EpochInputs = {}): string | undefined {
   const group = bootstrap?.at && bootstrap.groupName?.slice(0, 8);
   return group ? `${group}-${restarts.length}` : undefined;
 }
 
 /**
- * Removes the final "/backups/NAME" from a physical backup's path, which leaves the Cluster's
- * folder in the storage. Earlier segments named "backups" belong to the user's prefix and stay.
+ * Returns the Cluster's folder in the backup storage, given the path of one of its physical
+ * backups. Only the final "/backups/NAME" is removed, because the user's prefix may also contain
+ * "backups".
  */
 export const archiveRootOfBackup = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
 
@@ -61,7 +62,10 @@ export const logsFolder = (root: string, epoch: string): string => `${root}/logs
 
 export const catalogFolder = (root: string): string => `${root}/catalog`;
 
-/** The object key of the catalog entry that describes the backup stored in `folder`. */
+/**
+ * The object key of the catalog entry for the backup in `folder`. The catalog has one small JSON
+ * object for each backup of a Cluster.
+ */
 export const catalogKey = (folder: string): string =>
   folder.replace(/\/backups\/([^/]+)$/, "/catalog/$1");
 
@@ -70,8 +74,8 @@ export const backupFolderOf = (key: string): string =>
   key.replace(/\/catalog\/([^/]+)$/, "/backups/$1");
 
 /**
- * The ID of an archived binary log: the last two segments of its folder's path. The log's JSON
- * records contain this ID, so that a record in the wrong folder is detected.
+ * The ID of an archived binary log: the last two segments of its folder's path. The ID is also
+ * stored in the log's JSON records, so that readers detect a record that is in the wrong folder.
  */
 export const logId = (folder: string): string => folder.split("/").slice(-2).join("/");
 
@@ -95,26 +99,30 @@ const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
 const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 
 /**
- * The content of the archive's files "gap", "pruned" and "backup". Release 696730c also wrote the
- * file "alive" in this form.
+ * A time and an optional GTID set, as stored in the binary log archive's files "gap", "pruned" and
+ * "backup". Operator release 696730c also used this format for the file "alive".
  */
-export type Marker = z.infer<typeof markerSchema>;
+export type ArchivePosition = z.infer<typeof markerSchema>;
 /**
- * Records how far the archive is complete. `gtids` holds every transaction that was acknowledged up
- * to the time `until`. It is the archiving server's gtid_executed at the moment when the binary log
- * `log` was `bytes` long. A checkpoint is stored only after those bytes are uploaded.
+ * Records how far the binary log archive is complete. The GTID set `gtids` includes every
+ * transaction that was acknowledged up to the time `until`. The set is the server's gtid_executed,
+ * read when the binary log file `log` had the size `bytes`. The agent stores a checkpoint only
+ * after it has uploaded the log up to that size.
  */
 export type Checkpoint = z.infer<typeof checkpointSchema>;
 export type LogBegin = z.infer<typeof beginSchema>;
 export type LogEnd = z.infer<typeof endSchema>;
 export type CatalogEntry = z.infer<typeof catalogSchema>;
-export type ArchiveRecord = Marker | Checkpoint | LogBegin | LogEnd | CatalogEntry;
+export type ArchiveRecord = ArchivePosition | Checkpoint | LogBegin | LogEnd | CatalogEntry;
 
 export const buildLogBegin = (fields: Omit<LogBegin, "format">): LogBegin => (
   { format: FORMAT, ...fields }
 );
 
-/** The parsers return undefined for a record that is missing or damaged. */
+/**
+ * Creates a parser for one kind of JSON record in the binary log archive. The parser returns
+ * undefined if the record is missing or damaged.
+ */
 const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | undefined =>
   schema.safeParse(parseJson(text ?? "")).data;
 
@@ -133,12 +141,16 @@ export function parseLogBegin(text: string | undefined): LogBegin | undefined {
 }
 
 /** Identifies an archived log. `time` is RFC 3339, and `number` is the binary log file's number. */
-export type LogName = { readonly time: string; readonly server: string; readonly number: number };
+export type ArchivedLogNameParts = {
+  readonly time: string;
+  readonly server: string;
+  readonly number: number;
+};
 
 const digits = (value: number, length: number): string => String(value).padStart(length, "0");
 
 /** The folder name of an archived log. Names sort by the time at which the upload started. */
-export function logName({ time, server, number }: LogName): string {
+export function archivedLogFolderName({ time, server, number }: ArchivedLogNameParts): string {
   return `${time.replace(/\D/g, "")}-${server.slice(0, 8)}.${digits(number, 6)}`;
 }
 

@@ -33,12 +33,13 @@ export const recoveryWindowSchema = z.object({
 export type RecoveryWindow = z.infer<typeof recoveryWindowSchema>;
 
 /**
- * A longer GTID set is left out of the termination message. The kubelet allows 12 KiB for the
- * messages of all containers in a Pod, and a restore Pod has up to six containers.
+ * A GTID set longer than this is left out of the restore Job's termination message. The kubelet
+ * divides 12 KiB among the termination messages of a Pod's containers, and a restore Pod has up to
+ * six containers.
  */
 const MAX_SET_LENGTH = 1_900;
 
-/** The termination message of a restore Job. */
+/** Renders the point that a restore reached as the restore Job's termination message. */
 export function renderRecoveryPoint({ time, gtidExecuted }: RecoveryPoint): string {
   const fits = gtidExecuted !== undefined && gtidExecuted.length <= MAX_SET_LENGTH;
   return JSON.stringify(fits ? { time, gtidExecuted } : { time });

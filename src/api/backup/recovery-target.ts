@@ -2,8 +2,8 @@
 
 import { z } from "zod";
 import { parseTime } from "../../base/clock.ts";
-import { localReference } from "../cluster/pod-fields.ts";
-import { type Transition, withRules } from "../rule.ts";
+import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
+import { type TransitionRule, withRules } from "../rule.ts";
 
 export const LATEST = "latest";
 
@@ -11,8 +11,8 @@ const MONTH_AND_DAY =
   "(0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31";
 const LEAP_YEAR = "[0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00";
 const HOUR_AND_MINUTE = "([01][0-9]|2[0-3]):[0-5][0-9]";
-/** RFC 3339 times that exist in the calendar. */
-export const EXISTING_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP_YEAR})-02-29)` +
+/** Matches an RFC 3339 time only if its date and time of day are valid (not February 30). */
+export const VALID_RFC3339_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP_YEAR})-02-29)` +
   `T${HOUR_AND_MINUTE}:[0-5][0-9]([.][0-9]+)?(Z|[+-]${HOUR_AND_MINUTE})$`;
 
 /**
@@ -20,8 +20,8 @@ export const EXISTING_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP_YEAR
  * The operator's spec parser skips it, so that a running Cluster that was stored with such a time
  * stays valid. The controllers check the time when a restore starts.
  */
-const TIME_EXISTS: Transition = {
-  cel: `!has(self.time) || self.time.matches('${EXISTING_TIME_PATTERN}')`,
+const TIME_EXISTS: TransitionRule = {
+  cel: `!has(self.time) || self.time.matches('${VALID_RFC3339_TIME_PATTERN}')`,
   at: "time",
   message: "this date or time does not exist",
   remedy:
@@ -43,7 +43,7 @@ export const recoveryTargetSchema = withRules(
           "UUID:tag:5.",
       ).optional(),
     latest: z.boolean().describe("Replay all archived binary logs.").optional(),
-    encryptionKeySecret: localReference(
+    encryptionKeySecret: localObjectReferenceSchema(
       "Secret for decrypting the archived binary logs, if their encryption key differs from " +
         "the backup's. Each value in the Secret is tried as an encryption key. Default for a " +
         "Restore: the Secret in the Cluster's spec.archive.",
@@ -73,7 +73,10 @@ export function describeRecoveryTargetProblem(
   return `${at}.time ${until.time}: ${TIME_EXISTS.message}; ${TIME_EXISTS.remedy}`;
 }
 
-/** The value of the --until flag. "" means no replay. */
+/**
+ * Renders a recovery target as the value of the flag --until. Returns "" if there is no target, so
+ * that no binary logs are replayed.
+ */
 export function renderRecoveryTargetFlag({ gtid, latest, time }: RecoveryTargetSpec = {}): string {
   return time ?? gtid ?? (latest ? LATEST : "");
 }

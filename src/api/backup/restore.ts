@@ -10,7 +10,7 @@ import {
   timestamp,
 } from "../conditions.ts";
 import { type Parsed, parseSpec } from "../parse-spec.ts";
-import { localReference } from "../cluster/pod-fields.ts";
+import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
 import { recoveryPointSchema } from "./recovery-point.ts";
 import { immutable, withRules } from "../rule.ts";
 import { recoveryTargetSchema } from "./recovery-target.ts";
@@ -27,8 +27,8 @@ export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
 
 export const restoreSpecSchema = withRules(
   z.object({
-    cluster: localReference("The Cluster to restore into."),
-    backup: localReference(
+    cluster: localObjectReferenceSchema("The Cluster to restore into."),
+    backup: localObjectReferenceSchema(
       "The Backup to restore. A dump is loaded while the Cluster runs. A physical backup " +
         "stops all members and replaces their data.",
     ),

@@ -2,7 +2,7 @@
 // oracle/mysql-operator have the same names here.
 
 import { z } from "zod";
-import { localReference } from "../cluster/pod-fields.ts";
+import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
 import { type Rule, withRules } from "../rule.ts";
 
 /** Paths that are valid both as S3 keys and as file paths. */
@@ -39,7 +39,7 @@ const s3Schema = withRules(
     forcePathStyle: z.boolean().describe(
       "Use path-style URLs, which most S3-compatible services need. Default: false.",
     ).default(false),
-    credentialsSecret: localReference(
+    credentialsSecret: localObjectReferenceSchema(
       'Secret with the keys "accessKey", "secretKey" and optionally "sessionToken". ' +
         "Default: the ServiceAccount's cloud IAM role.",
     ).optional(),

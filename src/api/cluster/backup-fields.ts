@@ -4,11 +4,11 @@ import { z } from "zod";
 import { recoveryTargetSchema } from "../backup/recovery-target.ts";
 import { storagePath, storageProviderSchema } from "../backup/storage-provider.ts";
 import { withRules } from "../rule.ts";
-import { localReference } from "./pod-fields.ts";
+import { localObjectReferenceSchema } from "./pod-fields.ts";
 
 export const archiveSchema = z.object({
   storageProvider: storageProviderSchema,
-  encryptionKeySecret: localReference(
+  encryptionKeySecret: localObjectReferenceSchema(
     'Secret whose entry "key" (at least 32 characters) encrypts the logs. Default: not encrypted.',
   ).optional(),
   intervalSeconds: z.int().min(1).max(3600).describe(
@@ -22,7 +22,7 @@ export const archiveSchema = z.object({
 
 export const initFromSchema = withRules(
   z.object({
-    backup: localReference(
+    backup: localObjectReferenceSchema(
       "The Backup to restore. If it is still running, the Cluster waits for it.",
     ).optional(),
     location: z.object({
@@ -30,12 +30,12 @@ export const initFromSchema = withRules(
       path: storagePath(
         "The backup's path in the storage, as shown in the Backup's status.outcome.location.",
       ),
-      encryptionKeySecret: localReference(
+      encryptionKeySecret: localObjectReferenceSchema(
         'Secret whose entry "key" decrypts the backup. Default: not encrypted.',
       ).optional(),
     }).describe("A backup given by its storage path, without a Backup object.").optional(),
     until: recoveryTargetSchema.optional(),
-    clone: localReference(
+    clone: localObjectReferenceSchema(
       "Another Cluster in this namespace to copy. Not available in this version.",
     ).optional(),
   }),

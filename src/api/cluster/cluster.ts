@@ -15,8 +15,8 @@ export { type ClusterSpecInput, clusterSpecSchema } from "./spec.ts";
 export type {
   BootstrapStatus,
   ClusterStatus,
+  GroupRebootRecord,
   InstanceStatus,
-  RestartRecord,
   StateChange,
 } from "./status.ts";
 export { clusterStatusSchema } from "./status.ts";
@@ -53,12 +53,12 @@ export function parseClusterSpec(spec: unknown): ParsedSpec {
 
 /** Validates a Cluster's name. names.ts explains the length limit. */
 export function clusterNameIssues(name: string): SpecIssue[] {
-  return NAME_RULES.filter((rule) => !rule.check(name))
+  return CLUSTER_NAME_RULES.filter((rule) => !rule.check(name))
     .map(({ message, remedy }) => ({ path: "metadata.name", message, remedy }));
 }
 
 /** The rules on metadata.name, enforced by the API server (CEL) and by the operator. */
-export const NAME_RULES = [{
+export const CLUSTER_NAME_RULES = [{
   cel: `self.metadata.name.size() <= ${MAX_CLUSTER_NAME_LENGTH}`,
   check: (name: string): boolean => name.length <= MAX_CLUSTER_NAME_LENGTH,
   message: `metadata.name has more than ${MAX_CLUSTER_NAME_LENGTH} characters, so the Pods' ` +
@@ -75,7 +75,7 @@ export const NAME_RULES = [{
  * Forbids changing spec.initFrom once the Cluster has its data. The CEL rule is attached to the
  * whole object, not to the field, because it reads the status.
  */
-export const INIT_FROM_RULE = {
+export const INIT_FROM_IMMUTABILITY_RULE = {
   cel: "!has(self.spec) || !has(self.spec.initFrom) || !has(oldSelf.spec) || " +
     "!has(oldSelf.spec.initFrom) || self.spec.initFrom == oldSelf.spec.initFrom || " +
     "!has(oldSelf.status) || !(has(oldSelf.status.restoredTo) || has(oldSelf.status.bootstrap))",

@@ -14,11 +14,11 @@ const KEY_PATTERN = "^[a-z][a-z0-9_]*([.][a-z0-9_]+)?$";
 const REFUSED_PREFIXES = ["group_replication_", "replicate_"];
 
 /** The variables that the operator manages, sorted, except those with a rejected prefix. */
-export const refusedVariables: readonly string[] = [
+export const operatorManagedVariables: readonly string[] = [
   ...new Set(enforcedSettings.map(({ name }) => normalizeOptionName(name))),
 ].filter((name) => !REFUSED_PREFIXES.some((prefix) => name.startsWith(prefix))).sort();
 
-const quoted = refusedVariables.map((name) => `'${name}'`).join(", ");
+const quoted = operatorManagedVariables.map((name) => `'${name}'`).join(", ");
 const bareKey = "(k.startsWith('loose_') ? k.substring(6) : k)";
 
 const rules: Rule<Settings>[] = [{
@@ -29,7 +29,7 @@ const rules: Rule<Settings>[] = [{
 }, {
   cel: `self.all(k, !(${bareKey} in [${quoted}]))`,
   check: (map) =>
-    !Object.keys(map).some((key) => refusedVariables.includes(normalizeOptionName(key))),
+    !Object.keys(map).some((key) => operatorManagedVariables.includes(normalizeOptionName(key))),
   message: "a variable is managed by the operator",
   remedy: "remove it; deploy/docs/reference/api.md lists these variables",
 }, {

@@ -12,14 +12,14 @@ import { boundedMap, type Rule, stringMap, withRules } from "../rule.ts";
 const passedThrough = (description: string) => z.looseObject({}).describe(description);
 
 /** A Secret or ConfigMap in the Cluster's namespace. */
-export const localReference = (description: string) =>
+export const localObjectReferenceSchema = (description: string) =>
   z.object({
     name: z.string().min(1).max(253).regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/)
       .describe("Name of the object, in the Cluster's namespace."),
   }).describe(description);
 
-export const pullSecrets = (description: string) =>
-  z.array(localReference("A Secret of type kubernetes.io/dockerconfigjson.")).max(16)
+export const pullSecretsSchema = (description: string) =>
+  z.array(localObjectReferenceSchema("A Secret of type kubernetes.io/dockerconfigjson.")).max(16)
     .meta({ description, "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"] });
 
 export const nodeSelectorSchema = stringMap({ maxEntries: 64, maxLength: 63 }).meta({

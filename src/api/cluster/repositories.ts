@@ -7,6 +7,7 @@
 export const DEFAULT_REPOSITORY = "docker.io/library/mysql";
 
 /**
- * The default repository of earlier operator versions. Its tags without a suffix are amd64 only.
+ * The server image repository that earlier operator versions used by default. Its plain version
+ * tags, such as "8.4", have no arm64 image.
  */
 export const ORACLE_REPOSITORY = "container-registry.oracle.com/mysql/community-server";

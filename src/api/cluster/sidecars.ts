@@ -13,13 +13,15 @@ import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../labels.ts";
 const ESSENTIAL_CONTAINERS = ["mysql", "agent"];
 
 /**
- * An agent whose last heartbeat is older than this counts as dead. The heartbeat is needed because
- * an unready Pod's status does not show the loss of its node for 40 s or more.
+ * An agent counts as dead if the heartbeat annotation on its Pod is older than this. A Pod that is
+ * already unready needs this heartbeat, because Kubernetes takes 40 s or more to show that the
+ * Pod's node has failed.
  */
 const HEARTBEAT_TIMEOUT_MS = 30_000;
 /**
- * How long the primary's Pod must stay Ready before its Service respects readiness again. This
- * exceeds the kubelet's longest restart backoff, because a crash-looping sidecar is briefly ready.
+ * How long the primary's Pod must stay Ready before `publishNotReadyAddresses` is removed from the
+ * primary Service. A crash-looping sidecar is briefly ready after each restart, so this time is
+ * longer than the kubelet's longest restart backoff.
  */
 const MIN_READY_DURATION_MS = 600_000;
 
@@ -55,7 +57,7 @@ export function hasReadinessOverride({ spec }: Service): boolean {
   return spec.publishNotReadyAddresses === true && spec.selector?.[ROLE_LABEL] !== undefined;
 }
 
-/** The Pods that the primary Service routes to while it ignores readiness. */
+/** The Pods that have the role label "primary" and match the primary Service's selector. */
 export function selectedPrimaries({ spec: { selector } }: Service, pods: readonly Pod[]): Pod[] {
   if (selector === undefined) return [];
   const wanted = Object.entries({ ...selector, [ROLE_LABEL]: "primary" });
@@ -65,8 +67,8 @@ export function selectedPrimaries({ spec: { selector } }: Service, pods: readonl
 }
 
 /**
- * Returns why the primary Service must stop ignoring readiness, or undefined if it may continue.
- * `selected` are the Pods that the Service routes to.
+ * Returns why the primary Service must stop routing to unready Pods, or undefined if it may
+ * continue. `selected` lists the Pods that the Service routes to.
  */
 export function reasonToEndReadinessOverride(
   selected: readonly Pod[],
@@ -82,8 +84,9 @@ export function reasonToEndReadinessOverride(
 }
 
 /**
- * The merge patch that makes the primary Service ignore readiness (`isOn`) or respect it again. In
- * multi-primary mode the selector always has the role label, so it is not patched.
+ * The merge patch that sets (`isOn`) or removes `publishNotReadyAddresses` on the primary Service,
+ * together with the role label in its selector. In multi-primary mode the selector is left
+ * unchanged, because it always has the role label.
  */
 export function readinessOverridePatch(isOn: boolean, multiPrimary: boolean): object {
   const selector = { [ROLE_LABEL]: isOn ? "primary" : null };

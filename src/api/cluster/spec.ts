@@ -9,7 +9,7 @@ import { z } from "zod";
 import { mysqldSchema } from "./mysqld-field.ts";
 import { DEFAULT_BACKUP_VOLUME, DEFAULT_DATA_VOLUME } from "../names.ts";
 import * as pod from "./pod-fields.ts";
-import { immutable, type Rule, type Transition, withRules } from "../rule.ts";
+import { immutable, type Rule, type TransitionRule, withRules } from "../rule.ts";
 import { archiveSchema, initFromSchema } from "./backup-fields.ts";
 import { groupReplicationSchema, recoverySchema } from "./group-fields.ts";
 import { ipAllowlistSchema, servicesSchema } from "./network-fields.ts";
@@ -32,7 +32,7 @@ const versionSchema = withRules(
     cel: `self.matches('${SUPPORTED_VERSION_PATTERN}')`,
     check: isSupportedVersion,
     message: "this version of MySQL is not supported",
-    remedy: "use 8.0.34 or a newer 8.0, 8.4 or 9.7",
+    remedy: "use MySQL 8.0 (8.0.34 or later), 8.4 or 9.7",
   }],
 ).describe(
   "MySQL version and image tag: a patch release (9.7.4), a package revision (9.7.4-2) or a " +
@@ -56,7 +56,7 @@ const metricsSchema = z.object({
   "Adds a MySQL metrics exporter to each Pod. Default: agent metrics only.",
 );
 
-/** The fields of oracle/mysql-operator come first, in their original order. */
+/** The fields of Cluster.spec. Those that oracle/mysql-operator also has are listed first. */
 const fields = {
   version: versionSchema,
   repository: z.string().min(1).max(255).regex(new RegExp(REPOSITORY_PATTERN), {
@@ -67,7 +67,7 @@ const fields = {
       "docker.io/library/mysql; a Cluster that already runs Oracle's community-server image " +
       "keeps that repository.",
   ).optional(),
-  imagePullSecret: pod.pullSecrets(
+  imagePullSecret: pod.pullSecretsSchema(
     "Legacy name of imagePullSecrets; set only one of them. Default: none.",
   )
     .optional(),
@@ -105,17 +105,17 @@ const fields = {
     "A volume for temporary backup files, mounted into the agent container. It is " +
       "supported so that old manifests still apply. Default: none.",
   ).optional(),
-  rootPasswordSecret: pod.localReference(
+  rootPasswordSecret: pod.localObjectReferenceSchema(
     'Secret whose entry "password" is root\'s password. A change takes effect within two ' +
       "minutes without a restart; the old password works for ten more minutes. Default: " +
       "generated as NAME-root-password.",
   ).optional(),
-  config: pod.localReference(
+  config: pod.localObjectReferenceSchema(
     'ConfigMap with a "my.cnf" entry. That file overrides the operator\'s defaults, but ' +
       "not the settings that the operator enforces. The condition Applied lists ignored " +
       "lines. A change causes a rolling restart. Default: none.",
   ).optional(),
-  sslSecret: pod.localReference(
+  sslSecret: pod.localObjectReferenceSchema(
     "Secret with the servers' ca.crt, tls.crt and tls.key. Renewed certificates are loaded " +
       "without a restart. Default: self-signed certificates.",
   ).optional(),
@@ -123,7 +123,8 @@ const fields = {
   tolerations: pod.tolerationsSchema.optional(),
   resources: pod.resourcesSchema.optional(),
 
-  imagePullSecrets: pod.pullSecrets("Secrets for pulling the images. Default: none.").optional(),
+  imagePullSecrets: pod.pullSecretsSchema("Secrets for pulling the images. Default: none.")
+    .optional(),
   multiPrimary: z.boolean().describe(
     "Whether all members accept writes. Conflicting transactions on different members fail " +
       "at commit, and a Service cannot route clients to avoid that. Immutable. Default: false.",
@@ -194,7 +195,7 @@ const isMulti = (self: string): string =>
 
 const NEW_CLUSTER_REMEDY = "revert the change, or create a new Cluster and copy the data";
 
-const transitions: Transition[] = [{
+const transitions: TransitionRule[] = [{
   cel: `${isMulti("self")} == ${isMulti("oldSelf")}`,
   at: "multiPrimary",
   message: "a Cluster cannot switch between single-primary and multi-primary mode",

@@ -1,10 +1,11 @@
 // The schema of Cluster.status.
 //
-// The operator derives most fields on every reconcile, so they can be deleted without loss. Agents
-// write two. `recovery` is written by the agent that executes an approved plan. `bootstrap` is the
-// durable proof that the group was created: the agent of ordinal 0 writes `instance`, `serverUuid`
-// and `intentAt` before it creates the group, and `groupName` and `at` afterwards. While `at` is
-// set, no agent creates a second group.
+// The operator recomputes most fields on every reconcile, so deleting them loses nothing. Two
+// fields are written by agents instead. The agent that executes an approved recovery plan writes
+// `recovery`. The first member's agent writes `bootstrap`, which records that the group was
+// created. It sets the subfields `instance`, `serverUuid` and `intentAt` before it creates the
+// group, and `groupName` and `at` afterwards. While `bootstrap.at` is set, no agent creates a
+// second group.
 
 import { z } from "zod";
 import {
@@ -13,7 +14,7 @@ import {
   observedGenerationSchema,
   timestamp,
 } from "../conditions.ts";
-import { INSTANCE_STATES, waitReasons } from "../agent/instance-report.ts";
+import { INSTANCE_STATES, waitReasonNames } from "../agent/instance-report.ts";
 import { recoveryPlanSchema } from "../agent/recovery-plan.ts";
 import { recoveryPointSchema, recoveryWindowSchema } from "../backup/recovery-point.ts";
 import { PREVIOUS_DATA_POLICIES } from "../backup/restore.ts";
@@ -36,8 +37,8 @@ const bootstrapSchema = z.object({
       "Name (UUID) of the replication group that ran before the Restore.",
     ).optional(),
   }).describe(
-    "The Restore that supplied this group's data. Once it is set, members no longer start " +
-      "on their previous data.",
+    "The Restore that supplied this group's data. Once this field is set, starting members " +
+      "no longer use the data that they had before the Restore.",
   ).optional(),
 }).describe(
   "Record of the group's creation, written once by the first member's agent.",
@@ -77,9 +78,9 @@ const instanceSchema = z.object({
   role: z.enum(["primary", "secondary"]).describe("Role in the group; absent unless ONLINE.")
     .optional(),
   version: z.string().describe("Version that the server reports.").optional(),
-  since: timestamp("When the state was first seen.").optional(),
+  since: timestamp("When the instance was first seen in its current state.").optional(),
   message: z.string().describe("What the instance is doing, or why it is blocked.").optional(),
-  waiting: z.enum(waitReasons).describe("Why the instance is blocked; absent if it is not.")
+  waiting: z.enum(waitReasonNames).describe("Why the instance is blocked; absent if it is not.")
     .optional(),
   stopped: z.string().describe(
     "How the operator knows that this unreachable mysqld has stopped. A recovery plan can " +
@@ -143,11 +144,12 @@ export const clusterStatusSchema = z.object({
     "x-kubernetes-list-map-keys": ["name"],
   }).optional(),
   warnings: z.array(warningSchema).meta({
-    description: "Every known problem other than a missing member, the most serious first.",
+    description:
+      "The Cluster's known problems, most serious first. Missing members are not listed.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
   stopped: timestamp(
-    "When all members had stopped because of spec.stopped. Cleared once all members are " +
+    "When spec.stopped finished stopping the members. Cleared once all members are " +
       "ONLINE again.",
   )
     .optional(),
@@ -163,5 +165,5 @@ export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
 export type InstanceStatus = z.infer<typeof instanceSchema>;
 export type StateChange = z.infer<typeof stateChangeSchema>;
 export type PreflightStatus = z.infer<typeof trialSchema>;
-export type RestartRecord = z.infer<typeof restartSchema>;
+export type GroupRebootRecord = z.infer<typeof restartSchema>;
 export type BootstrapStatus = z.infer<typeof bootstrapSchema>;

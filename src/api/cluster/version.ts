@@ -3,7 +3,7 @@
 // 8.0.34 is the oldest supported release. Older ones cannot form a group over the MySQL
 // communication stack with the current AdminAPI.
 
-/** Default of `spec.version`: the newest LTS that the tests run. */
+/** Default of `spec.version`: the newest LTS release that the operator is tested with. */
 export const DEFAULT_VERSION = "9.7.4";
 /** Release series that are accepted, oldest first. */
 export const SUPPORTED_SERIES = ["8.0", "8.4", "9.7"] as const;
@@ -49,8 +49,9 @@ export function isSupportedVersion(text: string): boolean {
 
 /**
  * Compares two versions. The result is negative if `a` is older, and positive if `a` is newer. It
- * is 0 if they are equal or cannot be ordered. That is the case within a series if one tag has no
- * patch number (`8.4`), or if the tags differ only in a non-numeric revision (`-debian`).
+ * is 0 if the versions are equal or cannot be ordered. Two tags of the same series cannot be
+ * ordered if one has no patch number (`8.4`), or if they differ only in a non-numeric suffix
+ * (`-debian`).
  */
 export function compareVersions(a: MysqlVersion, b: MysqlVersion): number {
   if (a.major !== b.major) return a.major - b.major;

@@ -12,7 +12,7 @@ import {
   immutable,
   type Rule,
   stringMap,
-  type Transition,
+  type TransitionRule,
   withRules,
 } from "../rule.ts";
 
@@ -53,9 +53,9 @@ const writable: Rule<readonly string[]> = {
 /** Fields that are fixed once a claim exists. */
 const IMMUTABLE_FIELDS = ["storageClassName", "accessModes", "volumeName"] as const;
 
-const fixedFields: readonly Transition[] = IMMUTABLE_FIELDS.map((field) => ({
-  // The shorter `self.?x == oldSelf.?x` is not usable: the API server estimates its cost as
-  // unbounded.
+const fixedFields: readonly TransitionRule[] = IMMUTABLE_FIELDS.map((field) => ({
+  // CEL's optional syntax (`self.?x == oldSelf.?x`) would be shorter, but the API server rejects it
+  // because it estimates the cost as unbounded.
   cel: `has(self.${field}) == has(oldSelf.${field}) && ` +
     `(!has(self.${field}) || self.${field} == oldSelf.${field})`,
   at: field,

@@ -2,7 +2,11 @@
 // the resulting GTID set. The logs are applied by a temporary mysqld, the scratch server.
 
 import { readFile, rename, writeFile } from "node:fs/promises";
-import { dataDirectoryOn, RESTORED_FILE, restoredDirectory } from "../../api/agent/pod-paths.ts";
+import {
+  dataDirectoryOn,
+  RESTORED_BACKUP_INFO_FILE,
+  restoredDirectory,
+} from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
@@ -65,7 +69,7 @@ export async function replayLogs(
     log.info("replayed", { logs: plan.count, ...point });
     await stopScratchServer(session, options, signal);
     const record = JSON.stringify({ folder: path, ...point, beside });
-    await writeFile(`${volume}/${RESTORED_FILE}`, `${record}\n`, { flush: true });
+    await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
     await rename(dataDirectory, restoredDirectory(volume));
     await syncFolder(volume);
     return point;
@@ -89,7 +93,9 @@ async function verifyGtids(session: Session, expected: GtidSet, source: string):
 }
 
 async function readRecordedPoint(volume: string): Promise<RecoveryPoint> {
-  const point = parseRecoveryPoint(await readFile(`${volume}/${RESTORED_FILE}`, "utf8"));
+  const point = parseRecoveryPoint(
+    await readFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, "utf8"),
+  );
   if (point !== undefined) return point;
   throw new TerminalError(
     "an earlier operator release restored the data on this volume and did not verify it. To start with that data, remove spec.initFrom",

@@ -54,10 +54,11 @@ export function isBackupOf({ status }: Backup, { metadata }: Cluster): boolean {
 }
 
 /**
- * Returns an error message if the Cluster now archives its binary logs to a storage other than the
- * backup's. A restore with `until.latest` would then miss the newest writes.
+ * Returns an error message if the Cluster's binary log archive has moved to a different storage
+ * than the one that holds the backup. A restore to the latest time would then miss the newest
+ * writes.
  */
-export function describeMovedArchive(
+export function describeArchiveStorageChange(
   backup: Backup | undefined,
   source: Cluster | undefined,
 ): string | undefined {
@@ -98,7 +99,8 @@ function folderOf({ persistentVolumeClaim: claim, s3 }: Provider): string {
 }
 
 /**
- * Normalises an S3 endpoint. Returns undefined for AWS, where the name alone identifies a bucket.
+ * Normalises an S3 endpoint for comparison. Returns undefined for all AWS endpoints, because bucket
+ * names are unique across AWS.
  */
 function serviceOf(endpoint: string | undefined): string | undefined {
   if (endpoint === undefined) return undefined;

@@ -1,6 +1,7 @@
-// Detects whether our Backup CRD is installed. Oracle's current operator has a CRD of the same
-// name, with a different kind and version. Our CRD is therefore left out when both operators are
-// installed. Only our API version is requested, so Oracle's objects are never read.
+// Detects whether this operator's Backup CRD is installed. Oracle's current MySQL operator has a
+// CRD with the same name but a different kind and version. Where both operators run, our Backup CRD
+// therefore cannot be installed. The check requests only our API version, so it never reads
+// Oracle's objects.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import { backups } from "../../api/group.ts";
@@ -20,7 +21,7 @@ const RETRY_DELAY_MS = 2_000;
 
 const meansDisabled = (error: unknown): boolean => isUnknownKind(error) || isForbidden(error);
 
-export type FoundBackup = {
+export type BackupLookupResult = {
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean;
 };
@@ -29,7 +30,7 @@ export async function findBackup(
   client: KubeClient,
   target: { readonly namespace: string | undefined; readonly name: string },
   signal: AbortSignal,
-): Promise<FoundBackup> {
+): Promise<BackupLookupResult> {
   try {
     return { backup: await client.of(backups).get(target, signal) };
   } catch (error) {

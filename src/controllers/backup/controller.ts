@@ -13,7 +13,7 @@ import {
   createJobController,
   JOBS_BY_OWNER_INDEX,
   lookUpClusterObjects,
-  ownersOf,
+  ownerIndexKeysOf,
 } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { missingReferences, storageReferences } from "../references.ts";
@@ -34,7 +34,7 @@ export function backupWatches(namespaces: readonly string[], served: Promise<voi
       type: jobs,
       labelSelector: CLUSTER_LABEL,
       deferred: true,
-      indexes: { [JOBS_BY_OWNER_INDEX]: ownersOf },
+      indexes: { [JOBS_BY_OWNER_INDEX]: ownerIndexKeysOf },
     },
   ];
 }

@@ -19,7 +19,7 @@ import type { BackupReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
-import { type JobPlan, readyClusterOrReason } from "../jobs/job-controller.ts";
+import { checkClusterReadyForJob, type JobPlan } from "../jobs/job-controller.ts";
 import { describeJobDelay, jobOutcome } from "../jobs/storage-job.ts";
 import { findArchiveMismatches } from "./archive-match.ts";
 import { BACKUP_CONTAINER, pathOf, renderBackupJob } from "./render-job.ts";
@@ -82,7 +82,7 @@ function beginOrWait(snapshot: BackupSnapshot): BackupPlan {
     { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
   );
   const name = parsed.ok ? parsed.spec.cluster.name : "";
-  const ready = readyClusterOrReason(snapshot, `${backup.metadata.namespace}/${name}`);
+  const ready = checkClusterReadyForJob(snapshot, `${backup.metadata.namespace}/${name}`);
   if (typeof ready === "string") return wait("ClusterNotReady", ready);
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
   const create = renderBackupJob({ ...snapshot, ...ready });

@@ -14,15 +14,16 @@ import {
   temporaryDataVolume,
   temporaryServerContainer,
 } from "../jobs/job-pod.ts";
-import { renderClientJob } from "../jobs/plain-job.ts";
+import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
 import type { BackupSnapshot } from "./snapshot.ts";
 
 export const BACKUP_CONTAINER = "backup";
 
 /**
- * Finished backup Jobs are deleted soon, because each Pod holds a volume as large as a member's. If
- * the operator has not read the result by then, a new Job finds the backup in the storage.
+ * How long a finished backup Job is kept. The time is short because the Job's Pod holds a volume as
+ * large as a member's data volume. If the Job is deleted before the operator reads its result, a
+ * new Job finds the finished backup in the storage and reports it.
  */
 const BACKUP_JOB_TTL_SECONDS = 900;
 
@@ -40,7 +41,7 @@ export function renderBackupJob(
   const metadata = jobMetadata(name, backup, cluster.metadata.name);
   const databases = spec.executor?.mysqldump?.databases.map(({ name }) => name);
   if (databases !== undefined) {
-    return renderClientJob(metadata, template, {
+    return renderSingleContainerJob(metadata, template, {
       name: BACKUP_CONTAINER,
       args: ["backup", "dump", "--databases", JSON.stringify(databases), ...path],
       storage: spec,
@@ -75,10 +76,10 @@ export function renderBackupJob(
 }
 
 /**
- * Returns where a Backup is stored. For a physical backup, this is the path prefix that all upload
- * attempts share. For a dump, it is the object key. That key starts and ends like the keys of
- * oracle/mysql-operator, and stays unique if several namespaces or Kubernetes clusters share a
- * bucket.
+ * Returns a Backup's path in the storage. For a physical backup, this is the prefix that all upload
+ * attempts share. For a dump, it is the object key. A dump's key follows the naming of
+ * oracle/mysql-operator, but also includes the namespace and part of the UID, so that several
+ * namespaces or Kubernetes clusters can share a bucket.
  */
 export function pathOf(
   { metadata: { creationTimestamp = "", name, namespace, uid = "" }, status }:

@@ -2,9 +2,9 @@
 
 import type { Backup, BackupSpec } from "../../api/backup/backup.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
-import type { JobFacts } from "../jobs/job-controller.ts";
+import type { ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 
-export type BackupSnapshot = JobFacts & {
+export type BackupSnapshot = ObservedClusterAndJobs & {
   readonly backup: Backup;
   readonly parsed: Parsed<BackupSpec>;
   /**

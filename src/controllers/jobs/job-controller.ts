@@ -30,36 +30,44 @@ type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
 
 /**
- * What a status reason leads to: the condition that becomes True ("waits" for none), and the type
- * of the Event that is emitted.
+ * The effect of a Backup's or Restore's status reason. The first item is the condition that becomes
+ * True, or "waits" if the operation has not started. The second is the type of the Event to emit.
  */
-export type Verdict = readonly ["Running" | "Complete" | "Failed" | "waits", "Normal" | "Warning"];
+export type ReasonEffect = readonly [
+  "Running" | "Complete" | "Failed" | "waits",
+  "Normal" | "Warning",
+];
 
 export type JobPlan<R extends string> = {
   readonly reason: R | "ReconcileFailed";
   readonly message: string;
   readonly create?: Job;
-  /** A patch of the Cluster. */
+  /** A patch to apply to the Cluster object in this reconcile. */
   readonly patch?: Action;
   /** Requeue after this delay, because the object that blocks progress is not watched. */
   readonly recheckAfterMs?: number;
 };
 
-export type JobKind<T extends JobOwner, S, P extends JobPlan<R>, R extends string> = {
-  readonly name: string;
-  readonly type: ResourceType<T>;
-  readonly verdicts: Readonly<Record<R | "ReconcileFailed", Verdict>>;
-  readonly observe: (reconciler: JobReconciler, object: T, signal: AbortSignal) => Promise<S>;
-  /** Decides what this reconcile does. Pure. */
-  readonly plan: (snapshot: S, now: number) => P;
-  /** Derives the status without its conditions. Pure. */
-  readonly deriveStatus: (snapshot: S, plan: P | JobPlan<R>) => object;
-};
+export type JobControllerDefinition<T extends JobOwner, S, P extends JobPlan<R>, R extends string> =
+  {
+    readonly name: string;
+    readonly type: ResourceType<T>;
+    readonly verdicts: Readonly<Record<R | "ReconcileFailed", ReasonEffect>>;
+    readonly observe: (
+      reconciler: JobReconcileContext,
+      object: T,
+      signal: AbortSignal,
+    ) => Promise<S>;
+    /** Decides what this reconcile does. Pure. */
+    readonly plan: (snapshot: S, now: number) => P;
+    /** Derives the status without its conditions. Pure. */
+    readonly deriveStatus: (snapshot: S, plan: P | JobPlan<R>) => object;
+  };
 
-export type JobReconciler = ControllerOptions & WriteContext;
+export type JobReconcileContext = ControllerOptions & WriteContext;
 
 /** The Cluster and the Jobs that a Backup or Restore reconcile has observed. */
-export type JobFacts = {
+export type ObservedClusterAndJobs = {
   readonly cluster?: Cluster | undefined;
   /** The Cluster's StatefulSet. */
   readonly statefulSet?: StatefulSet | undefined;
@@ -75,7 +83,9 @@ export const JOBS_BY_OWNER_INDEX = "owner";
  * Returns "KIND NAMESPACE/NAME" of a Job's controlling owner. The Job cache is indexed by this
  * string.
  */
-export function ownersOf({ metadata: { namespace, ownerReferences = [] } }: KubeObject): string[] {
+export function ownerIndexKeysOf(
+  { metadata: { namespace, ownerReferences = [] } }: KubeObject,
+): string[] {
   return ownerReferences.filter(({ controller }) => controller)
     .map(({ kind, name }) => `${kind} ${namespace}/${name}`);
 }
@@ -85,7 +95,7 @@ export function createJobController<
   S,
   P extends JobPlan<R>,
   R extends string,
->(kind: JobKind<T, S, P, R>, options: ControllerOptions): Controller {
+>(kind: JobControllerDefinition<T, S, P, R>, options: ControllerOptions): Controller {
   const caches = {
     recent: new RecentWrites(options.clock),
     overruled: new AdmissionOverrides(options.clock),
@@ -99,7 +109,7 @@ export function createJobController<
       {
         type: jobs,
         keys: (job) =>
-          ownersOf(job).filter((one) => one.startsWith(owner)).map((one) =>
+          ownerIndexKeysOf(job).filter((one) => one.startsWith(owner)).map((one) =>
             one.slice(owner.length)
           ),
       },
@@ -124,8 +134,8 @@ export function isFinished({ metadata, status }: JobOwner): boolean {
 }
 
 async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R extends string>(
-  { deriveStatus, observe, plan: decide, type, verdicts }: JobKind<T, S, P, R>,
-  reconciler: JobReconciler,
+  { deriveStatus, observe, plan: decide, type, verdicts }: JobControllerDefinition<T, S, P, R>,
+  reconciler: JobReconcileContext,
   object: T,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
@@ -179,9 +189,12 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
   return requeueAfterMs === undefined ? {} : { requeueAfterMs };
 }
 
-/** Returns the status of every condition of a Backup or Restore. `active` is its current state. */
+/**
+ * Returns True or False for every condition of a Backup or Restore. `active` says whether the
+ * operation is waiting, running, complete or failed.
+ */
 function conditionStatuses(
-  active: Verdict[0],
+  active: ReasonEffect[0],
 ): { type: BackupConditionType; status: Condition["status"] }[] {
   const all: [BackupConditionType, boolean][] = [
     ["Running", active === "Running"],
@@ -193,11 +206,11 @@ function conditionStatuses(
   return all.map(([type, isActive]) => ({ type, status: isActive ? "True" : "False" }));
 }
 
-type ClusterFacts = Pick<JobFacts, "cluster" | "statefulSet">;
+type ClusterFacts = Pick<ObservedClusterAndJobs, "cluster" | "statefulSet">;
 
 /** Looks up the named Cluster and its StatefulSet in the namespace of the given object. */
 export function lookUpClusterObjects(
-  { stores }: JobReconciler,
+  { stores }: JobReconcileContext,
   { metadata: { namespace } }: KubeObject,
   name: string,
 ): ClusterFacts {
@@ -209,8 +222,11 @@ export function lookUpClusterObjects(
   };
 }
 
-/** Returns the Cluster and its StatefulSet if a Job can start, or else a message why not. Pure. */
-export function readyClusterOrReason(
+/**
+ * Returns the Cluster and its StatefulSet if a Job can start. Otherwise returns a message that says
+ * why the Job cannot start. Pure.
+ */
+export function checkClusterReadyForJob(
   { cluster, statefulSet }: ClusterFacts,
   name: string,
 ): { readonly cluster: Cluster; readonly statefulSet: StatefulSet } | string {

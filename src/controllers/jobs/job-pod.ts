@@ -77,14 +77,14 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
 }
 
 /** One emptyDir volume for each of the StatefulSet's volume claim templates. */
-export function emptyClaimVolumes({ spec }: StatefulSet): Volume[] {
+export function emptyDirsForClaimTemplates({ spec }: StatefulSet): Volume[] {
   const claims = spec.volumeClaimTemplates ?? [];
   return claims.map((claim) => ({ name: claim.metadata?.name ?? "", emptyDir: {} }));
 }
 
 /**
- * Overrides of the members' options. The temporary server joins no group, runs no scheduled events
- * and listens only on the loopback address.
+ * The mysqld options in which the temporary server differs from a member. It joins no group, runs
+ * no scheduled events and listens only on the loopback address.
  */
 const SCRATCH_OPTIONS = [
   "--persisted-globals-load=OFF",
@@ -100,11 +100,13 @@ const SCRATCH_OPTIONS = [
 ];
 
 /**
- * The script that runs the temporary server. mysqld exits with 16 to request a restart after a
- * clone, if MYSQLD_PARENT_PID names its parent. Its first errors are copied to a file, because the
- * backup program cannot read this container's log. The script keeps running after mysqld exits, or
- * the kubelet would restart the server during the upload of its files. It avoids `$$` and `$(`,
- * which Kubernetes expands.
+ * Renders the shell script that runs the temporary mysqld.
+ *
+ * After a clone, mysqld exits with code 16 if MYSQLD_PARENT_PID is set, and the script restarts it.
+ * The script copies mysqld's first errors to a file, because the backup program cannot read this
+ * container's log. After mysqld's final exit the script keeps running, so that the kubelet does not
+ * restart mysqld while its files are uploaded. The script avoids `$$` and `$(`, which Kubernetes
+ * would expand.
  */
 function renderScratchScript(more: readonly string[]): string {
   const ended = `${POD_PATHS.run}/${TEMP_SERVER_EXIT_CODE_FILE}`;

@@ -7,7 +7,7 @@ import { containerOf } from "./job-pod.ts";
 import { renderJob, storageContainer } from "./storage-job.ts";
 import type { Storage } from "./storage-volumes.ts";
 
-export function renderClientJob(
+export function renderSingleContainerJob(
   metadata: ObjectMeta,
   template: PodTemplateSpec,
   { args, name, storage }: {

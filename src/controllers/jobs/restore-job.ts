@@ -40,9 +40,9 @@ export type RestoreTarget = {
 /** The container that reports the result in its termination message. */
 export const RESTORE_CONTAINER = "restore";
 /** The container that downloads the backup. */
-export const UNPACK_CONTAINER = "unpack";
+export const DOWNLOAD_CONTAINER = "unpack";
 /** Options of the temporary server that replays archived binary logs. */
-export const REPLAY_SETTINGS = [
+export const REPLAY_MYSQLD_OPTIONS = [
   // Do not replay changes to the InnoDB Cluster metadata, which describes the old group.
   "--replicate-wild-ignore-table=mysql_innodb_cluster_metadata%.%",
   // Use a server ID that no member has, because a server skips transactions that carry its own ID.
@@ -75,15 +75,16 @@ export function renderRestoreJob(
       args: ["backup", ...command],
       mounts: containerOf(template, "config").volumeMounts ?? [],
     }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
-  const unpack = program(UNPACK_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
+  const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
   const server = temporaryServerContainer(template, [
     `--datadir=${replayingDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
-    ...REPLAY_SETTINGS,
+    ...REPLAY_MYSQLD_OPTIONS,
   ]);
   const job = renderJob(metadata, template, source, {
-    // Pod affinity matters only if this Pod causes a member's volume to be provisioned. A restore
-    // test uses no member's volume, and an in-place restore uses one that already exists.
+    // Use the members' affinity only if a member's volume will be provisioned on this Pod's node.
+    // That is not the case for a restore test, which uses a temporary volume, or for an in-place
+    // restore, whose volume already exists.
     ...(claimName !== "" && inPlace === undefined && { affinity: provisioningAffinity(template) }),
     initContainers: [
       configContainer(template, clusterName, JOB_RESOURCES),
@@ -105,8 +106,8 @@ export function renderRestoreJob(
 }
 
 /**
- * An init container that validates mysqld's configuration. It fails before any data is deleted if
- * the server image cannot be pulled or mysqld rejects a setting.
+ * An init container that validates mysqld's configuration. If the server image cannot be pulled or
+ * mysqld rejects a setting, the restore thus fails before it has deleted any data.
  */
 function validateContainer(template: PodTemplateSpec): Container {
   const script = `exec mysqld --defaults-file=${POD_PATHS.run}/my.cnf --validate-config`;

@@ -6,7 +6,8 @@ import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Action } from "../write/apply.ts";
 
 /**
- * Messages quote a GTID set up to this length. For a longer one they refer to `status.restoredTo`.
+ * The longest GTID set that a message includes. If the set is longer, the message refers the user
+ * to `status.restoredTo` instead.
  */
 const MAX_QUOTED_LENGTH = 300;
 
@@ -18,8 +19,8 @@ export function describeRecoveryPoint({ gtidExecuted, time }: RecoveryPoint): st
 }
 
 /**
- * The value of `status.restoredTo` for a merge patch. It also clears the fields of an earlier
- * restore.
+ * Renders the value of `status.restoredTo` for a merge patch. Absent fields are set to null, which
+ * removes the values of an earlier restore.
  */
 export function renderRecoveryPointPatch(point: RecoveryPoint | undefined): object | null {
   return point === undefined ? null : { gtidExecuted: null, ...point };

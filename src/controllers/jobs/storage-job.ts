@@ -16,20 +16,26 @@ import { controllerRef } from "../../api/owner.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
 import { containerOf, type Resources } from "./job-pod.ts";
-import { basePodSpec, sharedMetadata } from "../placement.ts";
+import { basePodSpec, inheritedPodMetadata } from "../placement.ts";
 import { failureCauseFromLog, podProblem } from "../pod-problem.ts";
 import { type Mount, type Storage, storageVolumes } from "./storage-volumes.ts";
 
-/** Retries after the first attempt. They take about five minutes if each fails immediately. */
+/**
+ * How often a Job retries after its first Pod fails. With Kubernetes' backoff, the retries take at
+ * least about five minutes in total.
+ */
 const MAX_JOB_RETRIES = 4;
 /** Kubernetes stops a hung Job after 48 hours. */
 const JOB_DEADLINE_SECONDS = 172_800;
 const JOB_TTL_SECONDS = 86_400;
 
-/** Resources of the operator-image containers in Jobs. */
+/** Resource requests of the Job containers that run the operator's image. */
 export const JOB_RESOURCES: Resources = { requests: { cpu: "100m", memory: "256Mi" } };
 
-/** A container of the operator's image with access to the storage, and the volumes it needs. */
+/**
+ * Renders a container that runs the operator's image and can access the backup storage. Also
+ * returns the volumes that the container mounts.
+ */
 export function storageContainer(
   template: PodTemplateSpec,
   { name, args, mounts }: {
@@ -71,7 +77,7 @@ export function renderJob(
   pod: Partial<PodSpec>,
 ): Job {
   const account = s3?.serviceAccountName;
-  const { annotations, labels } = sharedMetadata(template);
+  const { annotations, labels } = inheritedPodMetadata(template);
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -118,7 +124,7 @@ export type JobOutcome =
 /**
  * True if the Job is running or has failed. Only such a Job's Pods can have a problem to report.
  */
-export function isIncomplete({ status }: Job): boolean {
+export function isRunningOrFailed({ status }: Job): boolean {
   return !status?.conditions?.some(({ type, status }) => type === "Complete" && status === "True");
 }
 
@@ -187,7 +193,10 @@ function isPermanentFailure({ spec }: Job, { status }: Pod): boolean {
     .some(({ state }) => codes?.includes(state?.terminated?.exitCode ?? 0));
 }
 
-/** A suffix for the message about a running Job: its last failure and what blocks it, if any. */
+/**
+ * Returns the text to append to the status message of a running Job. It gives the last failed
+ * attempt's error and the reason why the current Pod is blocked, if there are any.
+ */
 export function describeJobDelay({ failure, obstacle }: JobOutcome & { state: "running" }): string {
   return [
     failure === undefined ? "" : `; retrying after the error: ${failure}`,

@@ -2,7 +2,7 @@
 //
 //   1. An annotation makes the Cluster controller stop all members.
 //   2. A Job restores the data to the first member's volume and runs a server on it.
-//   3. A status patch retires the previous group, so members move its data aside when they start.
+//   3. The Cluster's status marks the old group as ended, so starting members set its data aside.
 //   4. The members start, and the first one creates a group on the restored data.
 //
 // The previous data is kept until a server has run on the restored data, so after a failure the
@@ -49,8 +49,8 @@ export function isPhysicalRestoreJob({ spec }: Job): boolean {
 }
 
 /**
- * Returns the Restore's recovery target, the field `spec.until`. If that names no encryption key
- * Secret, the Secret in the Cluster's `spec.archive` is filled in.
+ * Returns the Restore's recovery target (`spec.until`). If the target names no Secret for
+ * decrypting the binary logs, the Secret in the Cluster's `spec.archive` is used.
  */
 export function recoveryTargetWithDefaults(
   { until }: RestoreSpec,
@@ -105,8 +105,9 @@ const TRANSIENT_REASONS: readonly string[] = [
 ];
 
 /**
- * The plan while the members start on the restored data. If they cannot start, the message gives
- * the cause, and the Restore completes once the user has fixed it.
+ * Plans a reconcile while the members start on the restored data. If they cannot start, the
+ * Restore's message gives the cause. The Restore keeps waiting, and completes once the user has
+ * fixed the cause.
  */
 function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): RestorePlan {
   const problems = members.flatMap((pod) => {
@@ -154,7 +155,8 @@ export function planPhysicalRestoreProgress(
   const endedGroup = groupName ?? restore?.endedGroup;
   const none = { instance: null, serverUuid: null, intentAt: null, groupName: null, at: null };
   const bootstrap = { ...none, restore: { uid, previousData, ...(endedGroup && { endedGroup }) } };
-  // Store the recovery point in the same status patch, so that it is kept when the Job is deleted.
+  // Copy the point in time that the restore reached into the Cluster's status, so that it is still
+  // known after the Job is deleted.
   const restoredTo = renderRecoveryPointPatch(parseRecoveryPoint(outcome.message));
   const patch: Action = {
     type: "patch",
@@ -215,8 +217,8 @@ export function startPhysicalRestore(
     claimName: dataClaimName(volume, podName(clusterName, 0)),
     inPlace: { uid, previousData: spec.previousData },
   }, source);
-  // The Job has no TTL, because its existence shows that this Restore has run. It retries only
-  // once, because the Cluster is down while it runs.
+  // The Job is never deleted automatically, because the operator relies on it to know that this
+  // Restore has already run. The Job retries only once, because the Cluster is down meanwhile.
   const { ttlSecondsAfterFinished: _, ...kept } = job.spec;
   return running(`Job ${metadata.name} is restoring the data to the first member`, {
     create: { ...job, spec: { ...kept, backoffLimit: 1 } },

@@ -1,6 +1,6 @@
 // Plans one reconcile of a Restore. Pure. The first case that applies decides:
 //
-//   refused    the spec, the Backup or the Restore's age rules it out
+//   refused    the spec is invalid, the Backup is unusable, or the Restore is too old
 //   starting   the Cluster is starting on the data of a physical backup (in-place.ts)
 //   running    its Job is loading the dump or restoring the data
 //   loaded     its Job has succeeded
@@ -19,10 +19,10 @@ import { describeIssues } from "../../api/parse-spec.ts";
 import type { RestoreSpec, RestoreStatus } from "../../api/backup/restore.ts";
 import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
-import { describeMovedArchive } from "../backup/archive-match.ts";
+import { describeArchiveStorageChange } from "../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
-import { renderClientJob } from "../jobs/plain-job.ts";
-import { readyClusterOrReason } from "../jobs/job-controller.ts";
+import { renderSingleContainerJob } from "../jobs/plain-job.ts";
+import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
 import { describeJobDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import {
   isPhysicalRestoreJob,
@@ -128,7 +128,8 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
     return { reason: "Refused", message: `${source}: ${describeIssues(backupSpec.issues)}` };
   }
   if (!isDump(backupSpec.spec)) {
-    const moved = spec.until?.latest && describeMovedArchive(backup, snapshot.sourceCluster);
+    const moved = spec.until?.latest &&
+      describeArchiveStorageChange(backup, snapshot.sourceCluster);
     if (moved) return { reason: "Refused", message: `${moved}. Then ${RETRY_ADVICE}` };
     return startPhysicalRestore(snapshot, spec, { ...backupSpec.spec, path: outcome.location });
   }
@@ -140,7 +141,7 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
       message: `${message}, or use a physical backup. Then ${RETRY_ADVICE}`,
     };
   }
-  const ready = readyClusterOrReason(snapshot, `${namespace}/${spec.cluster.name}`);
+  const ready = checkClusterReadyForJob(snapshot, `${namespace}/${spec.cluster.name}`);
   if (typeof ready === "string") return wait("ClusterNotReady", ready);
   const { cluster, statefulSet } = ready;
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
@@ -149,12 +150,13 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
     restore,
     cluster.metadata.name,
   );
-  const job = renderClientJob(metadata, statefulSet.spec.template, {
+  const job = renderSingleContainerJob(metadata, statefulSet.spec.template, {
     name: LOAD_CONTAINER,
     args: ["backup", "load", "--path", outcome.location, ...sha256 ? ["--sha256", sha256] : []],
     storage: backupSpec.spec,
   });
-  // The Job has no TTL, because its existence prevents the dump from being loaded a second time.
+  // The Job is never deleted automatically. As long as it exists, the operator does not load the
+  // dump a second time.
   const { ttlSecondsAfterFinished: _, ...once } = job.spec;
   const create = { ...job, spec: { ...once, backoffLimit: 0 } };
   const message = `Job ${metadata.name} is loading the dump`;

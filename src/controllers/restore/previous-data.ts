@@ -2,7 +2,7 @@
 
 import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
 import { PREVIOUS_DATA_DELETED_MESSAGE, type PreviousData } from "../../api/backup/restore.ts";
-import { UNPACK_CONTAINER } from "../jobs/restore-job.ts";
+import { DOWNLOAD_CONTAINER } from "../jobs/restore-job.ts";
 
 const OTHER_MEMBERS = "Other members, if there are any, still have their copies; " +
   "the Cluster's conditions say whether it can start from them";
@@ -30,12 +30,12 @@ export function describePreviousData(
 }
 
 function unpackState({ status }: Pod): ContainerStatus["state"] {
-  return status?.initContainerStatuses?.find(({ name }) => name === UNPACK_CONTAINER)?.state;
+  return status?.initContainerStatuses?.find(({ name }) => name === DOWNLOAD_CONTAINER)?.state;
 }
 
 /**
- * True if the container's state shows whether it deleted data: either the container never started,
- * or the kubelet has read its termination message.
+ * True if the container's state shows whether the container deleted the previous data. That is
+ * known if it never started, or if the kubelet has read its termination message.
  */
 function isConclusive(state: ContainerStatus["state"]): boolean {
   if (state?.terminated === undefined) return state?.waiting !== undefined;

@@ -7,9 +7,9 @@ import type { Pod } from "../../api/kinds.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore, RestoreSpec } from "../../api/backup/restore.ts";
-import type { JobFacts, JobPlan } from "../jobs/job-controller.ts";
+import type { JobPlan, ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 
-export type RestoreSnapshot = JobFacts & {
+export type RestoreSnapshot = ObservedClusterAndJobs & {
   readonly restore: Restore;
   readonly parsed: Parsed<RestoreSpec>;
   readonly backup?: Backup | undefined;

@@ -25,12 +25,12 @@ import type { ControllerOptions } from "../options.ts";
 import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
-import { isIncomplete, podsOf } from "../jobs/storage-job.ts";
+import { isRunningOrFailed, podsOf } from "../jobs/storage-job.ts";
 import { deriveDisabledStatus } from "./disabled.ts";
 import { isTestResultInStatus, latestRestoreTestJobs } from "./drills.ts";
 import { eventsOf } from "./events.ts";
-import { handledTimesFromStatus, planSchedule } from "./plan.ts";
-import { byCreation } from "./removals.ts";
+import { lastScheduledTimesFromStatus, planSchedule } from "./plan.ts";
+import { compareByCreationTime } from "./removals.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
@@ -112,9 +112,11 @@ async function reconcileSchedule(
   const { failure } = await perform(planned.actions, reconciler, signal);
   // After a failed write, keep the times of the last backup and restore test unchanged in the
   // status. Both then stay due, and the next reconcile retries them.
-  const plan = failure === undefined
-    ? planned
-    : { ...planned, handled: handledTimesFromStatus(schedule), late: describeError(failure.error) };
+  const plan = failure === undefined ? planned : {
+    ...planned,
+    handled: lastScheduledTimesFromStatus(schedule),
+    late: describeError(failure.error),
+  };
   await publish(reconciler, schedule, deriveScheduleStatus(snapshot, plan, now), signal);
   if (failure !== undefined) throw failure.error;
   const nextMs = (plan.nextBackup ?? Infinity) - now;
@@ -154,8 +156,8 @@ async function observe(
   const allBackups = stores.of(backups).list() as readonly Backup[];
   const { finished, running } = latestRestoreTestJobs(own);
   const reported = [
-    ...own.filter((job) => !isRestoreTestJobName(job.metadata.name) && isIncomplete(job))
-      .toSorted(byCreation).slice(-MAX_INSPECTED_REMOVAL_JOBS),
+    ...own.filter((job) => !isRestoreTestJobName(job.metadata.name) && isRunningOrFailed(job))
+      .toSorted(compareByCreationTime).slice(-MAX_INSPECTED_REMOVAL_JOBS),
     ...finished === undefined || isTestResultInStatus(finished, schedule.status) ? [] : [finished],
     ...running === undefined ? [] : [running],
   ];

@@ -1,9 +1,9 @@
 // Restore tests (`spec.drill`): picks the backup to test, and derives the condition Verified. Pure.
 //
-// A test of the newest backup replays only the binary logs written after that backup. So tests
-// alternate between the newest backup and the oldest backup of the recovery window, whose test
-// replays every log. After a failure the choice does not alternate, so that a successful test of
-// the other backup cannot hide the failure.
+// Testing only the newest backup would leave the older binary logs untested. So tests alternate
+// between the newest backup and the oldest backup of the recovery window. After a failed test, the
+// same choice (newest or oldest) is tested again, so that a success with the other backup cannot
+// hide the failure.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
@@ -15,17 +15,21 @@ import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { parseTime } from "../../base/clock.ts";
 import { isBackupOf, isSameStorage } from "../backup/archive-match.ts";
 import { describeJobDelay, jobOutcome } from "../jobs/storage-job.ts";
-import { isOfCurrentHistory } from "./history.ts";
-import { type Drill, RESTORE_TEST_ANNOTATIONS, restoreTestContainerName } from "./render-jobs.ts";
+import { belongsToCurrentHistory } from "./history.ts";
+import {
+  RESTORE_TEST_ANNOTATIONS,
+  type RestoreTest,
+  restoreTestContainerName,
+} from "./render-jobs.ts";
 import { completedAt } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
-import type { Verdict } from "./verdict.ts";
+import type { ScheduleCondition } from "./verdict.ts";
 
 /** Picks the next restore test. Undefined if no backup is complete or a test is running. */
 export function chooseRestoreTest(
   snapshot: ScheduleSnapshot,
   removing: readonly Backup[],
-): Drill | undefined {
+): RestoreTest | undefined {
   const { backups, cluster, jobs } = snapshot;
   if (latestRestoreTestJobs(jobs).running !== undefined) return undefined;
   const complete = backups
@@ -50,7 +54,7 @@ function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
   if (cluster === undefined || archive === undefined || backup.spec === undefined) return false;
   return isSameStorage(backup.spec.storageProvider, archive.storageProvider) &&
     isBackupOf(backup, cluster) &&
-    isOfCurrentHistory(backup, cluster);
+    belongsToCurrentHistory(backup, cluster);
 }
 
 export function latestRestoreTestJobs(
@@ -67,7 +71,7 @@ export function latestRestoreTestJobs(
 
 export type RestoreTestResult = Pick<ScheduleStatus, "lastVerified" | "lastVerifiedFrom"> & {
   /** The condition Verified. */
-  readonly verdict: Verdict;
+  readonly verdict: ScheduleCondition;
 };
 
 /**
@@ -94,13 +98,18 @@ export function deriveRestoreTestResult(snapshot: ScheduleSnapshot): RestoreTest
     }`;
     return { ...passed, verdict: { status: "False", reason: "Running", message } };
   }
-  const none: Verdict = { status: "False", reason: "NoDrill", message: "No recent restore test" };
+  const none: ScheduleCondition = {
+    status: "False",
+    reason: "NoDrill",
+    message: "No recent restore test",
+  };
   return { ...passed, verdict: result ?? none };
 }
 
 /**
- * How the message of the condition Verified starts. The stored message is the only record of which
- * Job a result came from, so this prefix must not change.
+ * The first words of the condition Verified's message, which name the restore test's Job. The
+ * controller parses them to find out whether it has already recorded that Job's result, so the
+ * format must not change.
  */
 const resultPrefix = ({ metadata }: Job): string => `Job ${metadata.name}`;
 
@@ -111,13 +120,13 @@ export function isTestResultInStatus(job: Job, status: ScheduleStatus | undefine
     [" ", ":"].some((separator) => message.startsWith(resultPrefix(job) + separator));
 }
 
-function storedVerdict({ schedule: { status } }: ScheduleSnapshot): Verdict | undefined {
+function storedVerdict({ schedule: { status } }: ScheduleSnapshot): ScheduleCondition | undefined {
   const { message = "", reason } = findCondition(status?.conditions, "Verified") ?? {};
   if (reason === "DrillPassed") return { status: "True", reason, message };
   return reason === "DrillFailed" ? { status: "False", reason, message } : undefined;
 }
 
-function deriveFinishedTestCondition(snapshot: ScheduleSnapshot, job: Job): Verdict {
+function deriveFinishedTestCondition(snapshot: ScheduleSnapshot, job: Job): ScheduleCondition {
   const stored = storedVerdict(snapshot);
   if (stored !== undefined && isTestResultInStatus(job, snapshot.schedule.status)) return stored;
   const { annotations = {} } = job.metadata;

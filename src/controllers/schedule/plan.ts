@@ -20,23 +20,23 @@ import { mayBeSameStorage } from "../backup/archive-match.ts";
 import { isFinished } from "../jobs/job-controller.ts";
 import { chooseRestoreTest } from "./drills.ts";
 import {
+  belongsToCurrentHistory,
   currentHistoryStartTime,
   EXTRA_BACKUP_ANNOTATION,
-  HISTORY_ANNOTATION,
-  isOfCurrentHistory,
+  HISTORY_START_ANNOTATION,
 } from "./history.ts";
 import { planRemovals } from "./removals.ts";
 import { renderRestoreTestJob } from "./render-jobs.ts";
 import { completedAt } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
 import { type DueTimes, parseSchedule } from "./times.ts";
-import type { Verdict } from "./verdict.ts";
+import type { ScheduleCondition } from "./verdict.ts";
 
 export type SchedulePlan = {
   readonly actions: readonly Action[];
   /**
-   * The due times of the last backup and restore test that were started or skipped, including by
-   * this plan.
+   * The scheduled times of the most recent backup and restore test that have been started or
+   * skipped. This plan's own actions are included.
    */
   readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
@@ -45,7 +45,7 @@ export type SchedulePlan = {
   /** Why a due backup has not started or was skipped. */
   readonly late?: string;
   /** The condition Pruned; absent if the spec is invalid. */
-  readonly pruned?: Verdict;
+  readonly pruned?: ScheduleCondition;
 };
 
 export function newestCompleteBackup(backups: readonly Backup[]): Backup | undefined {
@@ -55,9 +55,10 @@ export function newestCompleteBackup(backups: readonly Backup[]): Backup | undef
 }
 
 /**
- * The due times of the last backup and restore test that were started or skipped, from the status.
+ * Reads from the status the scheduled times of the most recent backup and restore test that have
+ * been started or skipped.
  */
-export function handledTimesFromStatus({ status }: BackupSchedule): SchedulePlan["handled"] {
+export function lastScheduledTimesFromStatus({ status }: BackupSchedule): SchedulePlan["handled"] {
   const { lastBackup, lastDrill, outOfTurnFor } = status ?? {};
   return {
     ...(lastBackup !== undefined && { lastBackup }),
@@ -69,8 +70,9 @@ export function handledTimesFromStatus({ status }: BackupSchedule): SchedulePlan
 export function planSchedule(snapshot: ScheduleSnapshot, now: number): SchedulePlan {
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
-  const handled = handledTimesFromStatus(schedule);
-  // Archiving has recovered, so the next failure may trigger an extra backup again.
+  const handled = lastScheduledTimesFromStatus(schedule);
+  // Archiving works again. Clear the record of the last unscheduled backup, so that another can be
+  // taken if the binary log archive lacks a backup again.
   if (isTrue(snapshot.cluster?.status?.conditions, "Archiving")) delete handled.outOfTurnFor;
   if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], handled };
   const { spec } = parsed;
@@ -106,24 +108,25 @@ type Due = Pick<SchedulePlan, "actions" | "handled" | "late">;
 const NOTHING: Due = { actions: [], handled: {} };
 
 /**
- * After a backup, no extra backup is taken for this long. The primary's agent needs time to find
- * the new backup and report that the binary log archive is usable.
+ * The minimum time between any backup and an unscheduled one. The primary's agent needs this time
+ * to find the new backup and to report that point-in-time recovery is possible again.
  */
 const EXTRA_BACKUP_DELAY_MS = 600_000;
 /**
- * The primary's agent normally reports a new backup within this time plus
- * spec.archive.intervalSeconds.
+ * The time that the primary's agent normally needs to notice and report a new backup, in addition
+ * to spec.archive.intervalSeconds.
  */
 const REPORT_DELAY_MS = 30_000;
 
-/** Whether the Cluster's archive has no backup from which it can be replayed. */
+/** True if the Cluster has no backup on which its archived binary logs can be replayed. */
 export function lacksBackup(cluster: Cluster | undefined): boolean {
   return findCondition(cluster?.status?.conditions, "Archiving")?.reason === "NoBackup";
 }
 
 /**
- * Plans a backup outside the schedule if the binary log archive has no backup to replay from. At
- * most one is taken each time this happens, because a second would not help if the first did not.
+ * Plans an unscheduled backup if the Cluster has no backup on which its archived binary logs can be
+ * replayed. Only one such backup is taken until the problem clears. If that backup does not solve
+ * the problem, further ones would not either.
  */
 function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: number): Due {
   const { backups, cluster, schedule: { status } } = snapshot;
@@ -136,8 +139,8 @@ function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: nu
   }
   if (archive === undefined || isDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
-  // Wait only for backups that the agent may not have seen yet. It already knew the older ones when
-  // it reported that no backup is usable.
+  // A recent backup may solve the problem once the primary's agent notices it, so wait for that.
+  // Backups that the agent already knew when it reported "NoBackup" are no reason to wait.
   const archiving = findCondition(cluster?.status?.conditions, "Archiving");
   const failedAt = parseTime(archiving?.lastTransitionTime) ?? -Infinity;
   const seenUntil = failedAt - REPORT_DELAY_MS - (archive.intervalSeconds ?? 0) * 1000;
@@ -147,7 +150,8 @@ function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: nu
   const last = parseTime(status?.lastBackup) ?? now;
   const mayHelpYet = isRecent(last) && last >= (currentHistoryStartTime(cluster) ?? 0) ||
     backups.some((backup) =>
-      !isFinished(backup) || isOfCurrentHistory(backup, cluster) && isRecent(completedAt(backup))
+      !isFinished(backup) ||
+      belongsToCurrentHistory(backup, cluster) && isRecent(completedAt(backup))
     );
   if (mayHelpYet) return NOTHING;
   const action = createBackup(snapshot, { spec, slot: now, outOfTurnFor: epoch });
@@ -205,7 +209,7 @@ function createBackup(
       ...(namespace !== undefined && { namespace }),
       labels: { [SCHEDULE_LABEL]: name },
       annotations: {
-        ...(start !== undefined && { [HISTORY_ANNOTATION]: formatTime(start) }),
+        ...(start !== undefined && { [HISTORY_START_ANNOTATION]: formatTime(start) }),
         ...(outOfTurnFor !== undefined && { [EXTRA_BACKUP_ANNOTATION]: outOfTurnFor }),
       },
     },
@@ -223,7 +227,7 @@ function dueDrill(
   const { schedule: { status }, statefulSet } = snapshot;
   if (slot === undefined || slot <= (parseTime(status?.lastDrill) ?? 0)) return NOTHING;
   const drill = chooseRestoreTest(snapshot, removing);
-  // The restore test stays due until it can start.
+  // The restore test cannot start yet. Leave it due, so that a later reconcile starts it.
   if (drill === undefined || statefulSet === undefined) return NOTHING;
   const at = formatTime(slot);
   const object = renderRestoreTestJob(snapshot, { ...drill, statefulSet, at });

@@ -15,16 +15,16 @@ import { isFinished } from "../jobs/job-controller.ts";
 import { jobOutcome } from "../jobs/storage-job.ts";
 import { currentHistoryStartTime, historyStartTimes } from "./history.ts";
 import { isRestoreTestOf, REMOVAL_CONTAINER, renderRemovalJob } from "./render-jobs.ts";
-import { findExpired, keptUntil } from "./retention.ts";
+import { findExpiredBackups, keptUntil } from "./retention.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
-import type { Verdict } from "./verdict.ts";
+import type { ScheduleCondition } from "./verdict.ts";
 
 export type RemovalPlan = {
   readonly actions: readonly Action[];
   /** Backups that are being removed, or will be once they are no longer in use. */
   readonly removing: readonly Backup[];
   /** The condition Pruned. */
-  readonly verdict: Verdict;
+  readonly verdict: ScheduleCondition;
 };
 
 /**
@@ -33,8 +33,9 @@ export type RemovalPlan = {
  */
 const FIRST_RETRY_DELAY_MS = 600_000;
 /**
- * The most removal Jobs that can exist for one Backup. The retry delays grow, and finished Jobs are
- * deleted after a day.
+ * The number of Job names reserved for deleting one Backup's data. Retries do not use them up: the
+ * retry delay triples each time, and Kubernetes deletes a finished Job after a day, which frees its
+ * name.
  */
 const MAX_REMOVAL_JOBS = 8;
 const REMOVAL_TIMEOUT_MS = 3_600_000;
@@ -47,12 +48,12 @@ export function planRemovals(
 ): RemovalPlan {
   const { backups, cluster } = snapshot;
   const starts = historyStartTimes(backups, cluster);
-  const expired = findExpired(backups, { retention, now });
+  const expired = findExpiredBackups(backups, { retention, now });
   const jobsByName = new Map(snapshot.jobs.map((job) => [job.metadata.name, job]));
   const jobsOf = (backup: Backup): Job[] =>
-    jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(byCreation);
-  // Expired backups of an earlier transaction history are kept for a while, unless a removal Job
-  // has already started to delete their data.
+    jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(compareByCreationTime);
+  // Backups from before a Restore or a recovery plan are kept for 30 days even if they have
+  // expired. This does not apply if a Job has already started to delete the backup's data.
   const kept = expired.filter((one) => keptUntil(one, starts) > now && jobsOf(one).length === 0);
   const removing = expired.filter((backup) => !kept.includes(backup));
   const inUse = findInUse(snapshot);
@@ -81,7 +82,7 @@ function planRemoval(
   snapshot: ScheduleSnapshot,
   { backup, jobs, mayStart, now }: {
     readonly backup: Backup;
-    /** Oldest first. */
+    /** The Jobs that delete this Backup's data, oldest first. */
     readonly jobs: readonly Job[];
     readonly mayStart: boolean;
     readonly now: number;
@@ -109,8 +110,8 @@ function planRemoval(
 }
 
 /**
- * If backups cannot be removed now, returns the text that completes "Expired backups are kept
- * until".
+ * Returns what the removal of expired backups must wait for, or undefined if it can start. The text
+ * is appended to the message "Expired backups are kept until".
  */
 function findObstacle(
   { cluster, areRestoresSynced, statefulSet }: ScheduleSnapshot,
@@ -121,8 +122,8 @@ function findObstacle(
   if (statefulSet === undefined || currentHistoryStartTime(cluster) === undefined) {
     return "the Cluster exists and has a group";
   }
-  // Only the primary's agent updates status.recoveryWindow. Without a primary, the window would
-  // still start at a backup that was removed.
+  // Wait for a primary, because only its agent updates status.recoveryWindow. Otherwise the status
+  // would keep offering restore times whose backup has been deleted.
   const { primary, recoveryWindow } = cluster?.status ?? {};
   return recoveryWindow !== undefined && primary === undefined
     ? "the Cluster has a primary, which keeps its recovery window up to date"
@@ -130,9 +131,9 @@ function findObstacle(
 }
 
 /**
- * Returns a predicate that is true for a backup that a new Cluster, a Restore or a restore test
- * needs, even if that restore has not started yet. Storage paths are compared as well as names,
- * because objects in other namespaces refer to a backup by its path.
+ * Returns a predicate that tells whether a backup is in use. A backup is in use if a new Cluster, a
+ * Restore or a restore test needs it, even before that restore starts. Objects in other namespaces
+ * refer to a backup by its storage path, so paths are compared as well as names.
  */
 function findInUse(snapshot: ScheduleSnapshot): (backup: Backup) => boolean {
   const { allBackups, clusters, jobs, restores } = snapshot;
@@ -170,8 +171,8 @@ function lastSegment(location: string): string {
 type Failure = { readonly at: number; readonly message: string };
 
 /**
- * Describes the newest failure among a Backup's removal Jobs. It is still reported while a retry
- * runs.
+ * Describes the newest failure among the Jobs that delete a Backup's data. The failure is returned
+ * even while a retry Job is running.
  */
 function describeFailure(
   { pods }: ScheduleSnapshot,
@@ -195,10 +196,11 @@ function derivePrunedCondition({ failures, keptUntil, obstacle }: {
   readonly failures: readonly Failure[];
   readonly obstacle: string | undefined;
   readonly keptUntil: readonly number[];
-}): Verdict {
+}): ScheduleCondition {
   const last = failures.toSorted((a, b) => a.at - b.at).at(-1);
   if (last !== undefined) {
-    const message = `Expired backups cannot be removed (${failures.length}). ${last.message}. ` +
+    const message =
+      `${failures.length} of the expired backups cannot be removed. ${last.message}. ` +
       "The removal is retried; to retry at once, delete the failed Jobs";
     return { status: "False", reason: "RemovalFailed", message };
   }
@@ -216,7 +218,7 @@ function derivePrunedCondition({ failures, keptUntil, obstacle }: {
   return { status: "True", reason: "AsExpected", message: "No removal is overdue" };
 }
 
-export function byCreation(a: Job, b: Job): number {
+export function compareByCreationTime(a: Job, b: Job): number {
   return createdAt(a) - createdAt(b);
 }
 

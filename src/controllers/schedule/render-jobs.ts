@@ -7,7 +7,7 @@ import { restoreTestJobName } from "../../api/names.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
 import { configContainer, containerOf, temporaryDataVolume } from "../jobs/job-pod.ts";
-import { renderClientJob } from "../jobs/plain-job.ts";
+import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
 import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
@@ -27,11 +27,11 @@ export const RESTORE_TEST_ANNOTATIONS = {
 } as const;
 
 /** One restore test. The API calls it a "drill" (`spec.drill`). */
-export type Drill = {
+export type RestoreTest = {
   readonly backup: Backup;
   /** Whether this is the newest or the oldest backup of the recovery window. */
   readonly from: "Newest" | "Oldest";
-  /** Whether the archive is replayed to its end. */
+  /** True if the test also replays all archived binary logs that follow the backup. */
   readonly replays: boolean;
 };
 
@@ -39,7 +39,7 @@ type Subject = { readonly backup: Backup; readonly statefulSet: StatefulSet };
 
 export function renderRestoreTestJob(
   snapshot: ScheduleSnapshot,
-  drill: Drill & Subject & { readonly at: string },
+  drill: RestoreTest & Subject & { readonly at: string },
 ): Job {
   const { schedule } = snapshot;
   const { at, backup, from, replays } = drill;
@@ -123,7 +123,7 @@ export function renderRemovalJob(
   },
 ): Job {
   const metadata = jobMetadata(name, schedule, clusterOf(backup));
-  const job = renderClientJob(metadata, statefulSet.spec.template, {
+  const job = renderSingleContainerJob(metadata, statefulSet.spec.template, {
     name: REMOVAL_CONTAINER,
     args: ["backup", "remove", "--path", backup.status?.path ?? ""],
     storage: { ...storageOf(backup), isKeyOptional: true },

@@ -18,7 +18,7 @@ const ENDED_HISTORY_RETENTION_MS = 30 * DAY_MS;
  * The Backups that have expired under `keepLast` and `keepDays`. Some may still be kept, because
  * they precede a Restore or a recovery plan; see keptUntil().
  */
-export function findExpired(
+export function findExpiredBackups(
   backups: readonly Backup[],
   { retention, now }: { readonly retention: ScheduleSpec["retention"]; readonly now: number },
 ): Backup[] {
@@ -39,8 +39,9 @@ export function findExpired(
 }
 
 /**
- * Returns the time until which a backup is kept because its transaction history has ended, for
- * example through a Restore. Returns 0 if the backup is of the current history, or is not complete.
+ * A backup from before a Restore, a recovery plan or the Cluster's re-creation is kept for 30 days
+ * after that event. Returns the end of that period. Returns 0 if no such event followed the backup,
+ * or if the backup is not complete.
  */
 export function keptUntil(backup: Backup, historyStartTimes: readonly number[]): number {
   const endedAt = historyStartTimes.find((start) => start > startedAt(backup));

@@ -12,7 +12,7 @@ export type ScheduleSnapshot = {
   readonly parsed: Parsed<ScheduleSpec>;
   /** The Backups that the schedule created. */
   readonly backups: readonly Backup[];
-  /** The schedule's restore test and removal Jobs. */
+  /** The schedule's Jobs, which run restore tests or delete the data of expired backups. */
   readonly jobs: readonly Job[];
   /** The Pods of the Jobs that the status reports on. */
   readonly pods: readonly Pod[];
@@ -20,10 +20,13 @@ export type ScheduleSnapshot = {
   readonly clusters: readonly Cluster[];
   readonly restores: readonly Restore[];
   readonly allBackups: readonly Backup[];
-  /** False until the optional watch of Restores has synced. */
+  /**
+   * False until all Restores have been listed. It stays false if the operator cannot watch
+   * Restores.
+   */
   readonly areRestoresSynced: boolean;
   /** The Cluster that is backed up. */
   readonly cluster?: Cluster | undefined;
-  /** That Cluster's StatefulSet. */
+  /** The StatefulSet of the Cluster that is backed up. */
   readonly statefulSet?: StatefulSet | undefined;
 };

@@ -18,9 +18,9 @@ import { findArchiveMismatches } from "../backup/archive-match.ts";
 import { deriveRestoreTestResult } from "./drills.ts";
 import { lacksBackup, newestCompleteBackup, type SchedulePlan } from "./plan.ts";
 import type { ScheduleSnapshot } from "./snapshot.ts";
-import type { Verdict } from "./verdict.ts";
+import type { ScheduleCondition } from "./verdict.ts";
 
-const INVALID_SPEC: Verdict = {
+const INVALID_SPEC: ScheduleCondition = {
   status: "False",
   reason: "InvalidSpec",
   message: "The spec is invalid; see the condition Healthy",
@@ -37,14 +37,15 @@ export function deriveScheduleStatus(
   const pruned = plan.pruned ?? INVALID_SPEC;
   const matches = deriveArchiveCondition(snapshot);
   const backedUp = deriveBackupHealth(snapshot, plan);
-  // Complete backups are not enough for Healthy if pruning fails or the archive cannot use them.
+  // Even if backups complete, Healthy is False when expired backups cannot be deleted, or when
+  // point-in-time recovery has no backup because the schedule uses a different storage.
   const isArchiveUnusable = matches.reason === "ArchiveElsewhere" && lacksBackup(snapshot.cluster);
   const trouble = isArchiveUnusable
     ? matches
     : pruned.reason === "RemovalFailed"
     ? pruned
     : undefined;
-  const verdicts: Record<ScheduleConditionType, Verdict> = {
+  const verdicts: Record<ScheduleConditionType, ScheduleCondition> = {
     Healthy: backedUp.status === "True" ? trouble ?? backedUp : backedUp,
     Verified: verified,
     Pruned: pruned,
@@ -74,8 +75,11 @@ export function deriveScheduleStatus(
   };
 }
 
-function deriveBackupHealth({ backups, parsed }: ScheduleSnapshot, plan: SchedulePlan): Verdict {
-  const no = (reason: ScheduleReason, message: string): Verdict => (
+function deriveBackupHealth(
+  { backups, parsed }: ScheduleSnapshot,
+  plan: SchedulePlan,
+): ScheduleCondition {
+  const no = (reason: ScheduleReason, message: string): ScheduleCondition => (
     { status: "False", reason, message }
   );
   if (!parsed.ok) return no("InvalidSpec", describeIssues(parsed.issues));
@@ -101,7 +105,7 @@ function deriveBackupHealth({ backups, parsed }: ScheduleSnapshot, plan: Schedul
   return { status: "True", reason: "Stored", message: `Backup ${last.metadata.name} is complete` };
 }
 
-function deriveArchiveCondition({ cluster, parsed }: ScheduleSnapshot): Verdict {
+function deriveArchiveCondition({ cluster, parsed }: ScheduleSnapshot): ScheduleCondition {
   if (!parsed.ok) return INVALID_SPEC;
   const { backupTemplate } = parsed.spec;
   if (cluster?.spec?.archive === undefined || isDump(backupTemplate)) {

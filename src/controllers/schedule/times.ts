@@ -24,7 +24,8 @@ export function parseSchedule(
   if (every !== undefined) return readEvery(every, since);
   const cron = readCron(text.trim(), timeZone);
   return {
-    // previousRuns is exclusive and works in seconds, so add one second to include `now`.
+    // previousRuns() returns only times before its argument, at a resolution of one second. Add a
+    // second so that `now` itself can be returned.
     lastDue: (now) => cron.previousRuns(1, new Date(now + 1000))[0]?.getTime(),
     nextAfter: (now) => cron.nextRun(new Date(now))?.getTime(),
   };

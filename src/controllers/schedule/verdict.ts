@@ -2,7 +2,7 @@
 
 import type { ScheduleReason } from "../../api/conditions.ts";
 
-export type Verdict = {
+export type ScheduleCondition = {
   readonly status: "True" | "False";
   readonly reason: ScheduleReason;
   readonly message: string;

@@ -1,7 +1,7 @@
 // Executes a plan's writes in order, and logs each one with its reason.
 //
-// A failed action does not stop later ones, except those marked `skipAfterFailure`. The first error
-// is reported. Nothing is retried here.
+// After an action fails, the remaining actions still run, unless they are marked
+// `skipAfterFailure`. The first error is returned. Nothing is retried here.
 
 import { pods } from "../../api/kinds.ts";
 import { describeError } from "../../base/errors.ts";
@@ -12,7 +12,7 @@ import type { KubeObject } from "../../kube/object.ts";
 import type { KubeRequest } from "../../kube/request.ts";
 import { resourcePath, type ResourceType } from "../../kube/resource.ts";
 import { firstDifference } from "./difference.ts";
-import { APPLIED_ANNOTATION } from "./fingerprint.ts";
+import { APPLIED_HASH_ANNOTATION } from "./fingerprint.ts";
 import type { AdmissionOverrides } from "./overruled.ts";
 import type { RecentWrites } from "./recent-writes.ts";
 
@@ -32,9 +32,9 @@ export type Action = {
   /** The reason of the Event to emit on success. */
   readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced";
   /**
-   * For `evict`: omits the resourceVersion precondition. Kubernetes counts an eviction against the
-   * PodDisruptionBudget before it checks the version. A version conflict would therefore block the
-   * next eviction for two minutes.
+   * For `evict`: omits the resourceVersion precondition. Kubernetes charges an eviction to the
+   * PodDisruptionBudget before it checks that precondition. An eviction that fails on a version
+   * conflict would therefore use up the budget for two minutes.
    */
   readonly anyVersion?: boolean;
   /** For `patch`: the merge patch. */
@@ -163,7 +163,7 @@ async function apply(
   { client, recent, overruled, log }: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const intent = object.metadata.annotations?.[APPLIED_ANNOTATION] ?? "";
+  const intent = object.metadata.annotations?.[APPLIED_HASH_ANNOTATION] ?? "";
   if (live !== undefined && overruled.intentOf(live) === intent) return false;
   const result = await client.of(resource).apply(object, { fieldManager: FIELD_MANAGER }, signal);
   recent.note(result);

@@ -1,10 +1,10 @@
 // Finds the first path at which a live object differs from the desired one. Pure.
 //
-// Only desired fields are compared; the others are defaults or belong to other writers. The same
-// applies to the items of lists that Kubernetes merges by key, such as an injected port, variable
-// or sidecar. Other lists must match completely. Owner references are skipped, because
-// cluster/classify.ts checks ownership before any write. Quantities are compared by value, because
-// the API server normalises them (1000m becomes 1).
+// Fields that the desired object lacks are ignored, because they are defaults or belong to other
+// writers. Extra items in lists that Kubernetes merges by key are ignored too, such as an injected
+// sidecar or environment variable. All other lists must match exactly. Owner references are
+// skipped, because cluster/classify.ts checks ownership before any write. Quantities are compared
+// by value, because the API server normalises them (1000m becomes 1).
 
 import { quantityValue } from "../../api/quantity.ts";
 

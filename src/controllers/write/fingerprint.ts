@@ -7,12 +7,12 @@
 import { shortHash } from "../../base/hash.ts";
 import type { KubeObject } from "../../kube/object.ts";
 
-export const APPLIED_ANNOTATION = "mysql.oracle.com/applied";
+export const APPLIED_HASH_ANNOTATION = "mysql.oracle.com/applied";
 
 /** The object with its fingerprint as an annotation. */
 export function withFingerprint<T extends KubeObject>(object: T): T {
   const { metadata } = object;
-  const annotations = { ...metadata.annotations, [APPLIED_ANNOTATION]: fingerprint(object) };
+  const annotations = { ...metadata.annotations, [APPLIED_HASH_ANNOTATION]: fingerprint(object) };
   return { ...object, metadata: { ...metadata, annotations } };
 }
 
@@ -32,5 +32,5 @@ function ordered(value: unknown): unknown {
 
 /** The fingerprint that withFingerprint() has put on an object. */
 export function fingerprintOf(object: KubeObject | undefined): string | undefined {
-  return object?.metadata.annotations?.[APPLIED_ANNOTATION];
+  return object?.metadata.annotations?.[APPLIED_HASH_ANNOTATION];
 }

@@ -21,7 +21,10 @@ export class AdmissionOverrides {
     this.#clock = clock;
   }
 
-  /** Records a write whose result differs from the request. `intent` identifies the request. */
+  /**
+   * Records that admission altered a write. `result` is the object that the API server returned,
+   * and `intent` is an ID of the requested change.
+   */
   note(result: KubeObject, intent: string): void {
     const { uid = "" } = result.metadata;
     this.#known.delete(uid);
@@ -31,8 +34,8 @@ export class AdmissionOverrides {
   }
 
   /**
-   * Returns the ID of the last request for this object that admission altered. Returns undefined if
-   * the entry has expired or the object has changed since.
+   * Returns the ID of the last change to this object that an admission webhook altered. Returns
+   * undefined if that record has expired, or if the object has changed since.
    */
   intentOf(live: KubeObject): string | undefined {
     const known = this.#known.get(live.metadata.uid ?? "");
@@ -41,7 +44,8 @@ export class AdmissionOverrides {
   }
 
   /**
-   * Calls intentOf() for each object, and returns the results under the keys that `keyOf` gives.
+   * For each object, looks up the ID of the last change that an admission webhook altered. The
+   * result maps `keyOf(object)` to that ID.
    */
   intentsOf(
     objects: readonly KubeObject[],

@@ -31,8 +31,8 @@ export class RecentWrites {
     const now = this.#clock.monotonic();
     this.#writes.delete(uid);
     this.#writes.set(uid, { result, at: now });
-    // Drop old entries on every write, because an entry may never be read again and objects are
-    // large.
+    // Drop expired entries here, and not only when they are read. An entry may never be read again,
+    // and the cached objects are large.
     for (const [old, { at }] of this.#writes) {
       if (this.#writes.size <= MAX_ENTRIES && now - at < ENTRY_TTL_MS) break;
       this.#writes.delete(old);

@@ -91,7 +91,9 @@ export class EventRecorder {
         await clock.sleep(waitMs, signal).catch(() => {}); // an abort ends the retry loop
       }
     }
-    this.#sending = undefined; // synchronously after the empty-queue check, so no Event is missed
+    // No `await` may come between the last check of the queue and this line. An Event that was
+    // queued in between would not be sent.
+    this.#sending = undefined;
   }
 
   /** Returns true if no retry is needed: the Event was created, rejected or aborted. */
@@ -112,7 +114,8 @@ export class EventRecorder {
     const { clock, component, instance } = this.#options;
     const now = clock.now();
     const { apiVersion, kind, metadata: { namespace, name, uid, resourceVersion } } = object;
-    // The time plus a counter with a random start makes the name unique among recorders.
+    // Event names must be unique across processes, so the suffix combines the time with a counter
+    // that starts at a random value.
     const suffix = `.${Math.trunc(now).toString(16)}${(this.#serial++ & 0xfff).toString(16)}`;
     const stem = name.slice(0, MAX_NAME_LENGTH - suffix.length).replace(/[.-]+$/, "");
     const involved = { apiVersion, kind, namespace, name, uid, resourceVersion };
@@ -137,6 +140,6 @@ export class EventRecorder {
 function shortened(message: string): string {
   const bytes = Buffer.from(message);
   if (bytes.length <= MAX_MESSAGE_BYTES) return message;
-  // A character that is cut in two becomes U+FFFD.
+  // Truncating can split a multi-byte character, which then decodes as U+FFFD. Remove that.
   return bytes.subarray(0, MAX_MESSAGE_BYTES - 3).toString().replace(/\uFFFD$/, "") + "…";
 }

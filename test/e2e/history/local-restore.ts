@@ -13,7 +13,7 @@ import {
 import { ACCESS_KEY, SECRET_KEY } from "../../../fixtures/objectstore/s3-server.ts";
 import {
   replayingDirectory,
-  RESTORED_FILE,
+  RESTORED_BACKUP_INFO_FILE,
   restoredDirectory,
 } from "../../../src/api/agent/pod-paths.ts";
 import { parseRecoveryPoint } from "../../../src/api/backup/recovery-point.ts";
@@ -25,7 +25,7 @@ import { systemClock } from "../../../src/base/clock.ts";
 import { describeError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
-import { REPLAY_SETTINGS } from "../../../src/controllers/jobs/restore-job.ts";
+import { REPLAY_MYSQLD_OPTIONS } from "../../../src/controllers/jobs/restore-job.ts";
 import { renderInitSql } from "../../../src/mysql/accounts/accounts.ts";
 import { readContents } from "./contents.ts";
 import type { Target } from "./targets.ts";
@@ -45,7 +45,7 @@ const SERVER_OPTIONS = {
   "skip-log-bin": "",
   "event-scheduler": "OFF",
   "relay-log": "relay-bin",
-  ...Object.fromEntries(REPLAY_SETTINGS.map((setting) => [setting.slice("--".length), ""])),
+  ...Object.fromEntries(REPLAY_MYSQLD_OPTIONS.map((setting) => [setting.slice("--".length), ""])),
 };
 
 export class LocalRestorer {
@@ -116,7 +116,9 @@ export class LocalRestorer {
         const replayed = await replayLogs(options, signal).catch(refused);
         if ("refusal" in replayed) return replayed;
       }
-      const reached = parseRecoveryPoint(await readFile(`${volume}/${RESTORED_FILE}`, "utf8"))
+      const reached = parseRecoveryPoint(
+        await readFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, "utf8"),
+      )
         ?.time;
       await startOn(restoredDirectory(volume));
       return { contents: await readContents((sql) => server.query(sql)), reached };

@@ -76,7 +76,7 @@ t.test("parseClusterSpec() names all problems at once, each with a remedy", asyn
   }
   t.equal(
     describeIssues(result.issues),
-    "spec.version: this version of MySQL is not supported; use 8.0.34 or a newer 8.0, 8.4 or 9.7. " +
+    "spec.version: this version of MySQL is not supported; use MySQL 8.0 (8.0.34 or later), 8.4 or 9.7. " +
       "spec.members: Too big: expected number to be <=9; " +
       "see kubectl explain mysqlcluster.spec.members",
   );

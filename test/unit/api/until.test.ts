@@ -3,12 +3,12 @@
 import t from "tap";
 import {
   describeRecoveryTargetProblem,
-  EXISTING_TIME_PATTERN,
   recoveryTargetSchema,
+  VALID_RFC3339_TIME_PATTERN,
 } from "../../../src/api/backup/recovery-target.ts";
 import { parseTime } from "../../../src/base/clock.ts";
 
-const pattern = new RegExp(EXISTING_TIME_PATTERN);
+const pattern = new RegExp(VALID_RFC3339_TIME_PATTERN);
 const two = (value: number): string => String(value).padStart(2, "0");
 
 t.test("a time that does not exist is refused", async (t) => {

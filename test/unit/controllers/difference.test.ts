@@ -3,7 +3,7 @@
 import t from "tap";
 import { firstDifference } from "../../../src/controllers/write/difference.ts";
 import {
-  APPLIED_ANNOTATION,
+  APPLIED_HASH_ANNOTATION,
   fingerprint,
   withFingerprint,
 } from "../../../src/controllers/write/fingerprint.ts";
@@ -83,7 +83,7 @@ t.test("fingerprint() changes with every field and not with the order of keys", 
   t.equal(fingerprint(reordered), fingerprint(object));
   t.not(fingerprint({ ...object, metadata: { name: "a" } }), fingerprint(object));
   t.equal(
-    withFingerprint(object).metadata.annotations?.[APPLIED_ANNOTATION],
+    withFingerprint(object).metadata.annotations?.[APPLIED_HASH_ANNOTATION],
     fingerprint(object),
   );
 });

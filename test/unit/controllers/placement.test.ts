@@ -3,7 +3,7 @@
 import t from "tap";
 import type { Cluster } from "../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../src/api/kinds.ts";
-import { renderClientJob } from "../../../src/controllers/jobs/plain-job.ts";
+import { renderSingleContainerJob } from "../../../src/controllers/jobs/plain-job.ts";
 import { renderRestoreJob } from "../../../src/controllers/jobs/restore-job.ts";
 import { jobMetadata, jobOutcome } from "../../../src/controllers/jobs/storage-job.ts";
 import { aCluster, DATA_VOLUME, liveObjects } from "./cluster/builders.ts";
@@ -21,7 +21,8 @@ function jobsFor(spec: Cluster["spec"] & object) {
   const metadata = jobMetadata("job", cluster, "main");
   const target = { clusterName: "main", template, volume: "data", claimName: "data-main-0" };
   return {
-    plain: renderClientJob(metadata, template, { name: "a", args: [], storage }).spec.template,
+    plain:
+      renderSingleContainerJob(metadata, template, { name: "a", args: [], storage }).spec.template,
     restore: renderRestoreJob(metadata, target, { ...storage, path: "p" }).spec.template,
   };
 }

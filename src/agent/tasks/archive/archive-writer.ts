@@ -8,13 +8,13 @@
 import { open, stat } from "node:fs/promises";
 import {
   type ArchivedLog,
+  archivedLogFolderName,
   type ArchiveRecord,
   buildLogBegin,
   type Checkpoint,
   chunkName,
   groupKeysIntoLogs,
   logId,
-  logName,
   logsFolder,
   parseCheckpoint,
   parseLogBegin,
@@ -183,7 +183,7 @@ export class ArchiveWriter {
   async #openLog(session: Session, number: number): Promise<void> {
     const { clock, log } = this.#options;
     const { server } = await readLogPosition(session);
-    const name = logName({ time: formatTime(clock.now()), server, number });
+    const name = archivedLogFolderName({ time: formatTime(clock.now()), server, number });
     const folder = `${this.#epochFolder}/${name}`;
     const previous = await readPreviousGtids(session, number);
     const begin = buildLogBegin({ previous, log: logId(folder), checkpoint: this.#checkpoint });

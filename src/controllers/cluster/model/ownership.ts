@@ -9,7 +9,7 @@ import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { APP_MANAGED_BY_LABEL, CLUSTER_LABEL, MANAGED_BY } from "../../../api/labels.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { KubeObject } from "../../../kube/object.ts";
-import { APPLIED_ANNOTATION } from "../../write/fingerprint.ts";
+import { APPLIED_HASH_ANNOTATION } from "../../write/fingerprint.ts";
 
 export function isOwnedBy(object: KubeObject, cluster: Cluster): boolean {
   return isControlledBy(object, cluster) || isOrphan(object, cluster);
@@ -24,5 +24,5 @@ function isOrphan({ kind, metadata }: KubeObject, cluster: Cluster): boolean {
   // because a user may have recreated the Secret by hand. Adopting it is safe, because the operator
   // never updates Secrets.
   if (kind === "Secret") return isManagedByOperator || cluster.status?.bootstrap !== undefined;
-  return isManagedByOperator && annotations?.[APPLIED_ANNOTATION] !== undefined;
+  return isManagedByOperator && annotations?.[APPLIED_HASH_ANNOTATION] !== undefined;
 }

@@ -4,7 +4,7 @@
 
 import { type Pod, type StatefulSet, statefulSets } from "../../../api/kinds.ts";
 import { idOf } from "./owned-objects.ts";
-import { hasStarted } from "../../pod-problem.ts";
+import { hasMysqlContainerStarted } from "../../pod-problem.ts";
 
 /** The message of each object's latest warning Event. Keys have the form "Pod main-0". */
 export type PodWarnings = ReadonlyMap<string, string>;
@@ -15,7 +15,7 @@ export function hasUnstartedPods(
   statefulSet: StatefulSet | undefined,
 ): boolean {
   const { replicas = 0 } = statefulSet?.spec ?? {};
-  return pods.length < replicas || !pods.every(hasStarted);
+  return pods.length < replicas || !pods.every(hasMysqlContainerStarted);
 }
 
 /** The warning that explains why a Pod does not exist or has not started. */
@@ -25,7 +25,7 @@ export function findPodStartWarning(
   warnings: PodWarnings,
 ): string | undefined {
   if (pod === undefined) return warnings.get(idOf(statefulSets.kind, clusterName));
-  if (hasStarted(pod)) return undefined;
+  if (hasMysqlContainerStarted(pod)) return undefined;
   const claims =
     pod.spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
   const found = [idOf("Pod", name), ...claims.map((claim) => idOf("PersistentVolumeClaim", claim))]

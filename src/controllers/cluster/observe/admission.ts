@@ -10,7 +10,7 @@ import { ApiError, isTooManyRequests } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import type { KubeRequest } from "../../../kube/request.ts";
 import { resourcePath } from "../../../kube/resource.ts";
-import { containerOf, emptyClaimVolumes } from "../../jobs/job-pod.ts";
+import { containerOf, emptyDirsForClaimTemplates } from "../../jobs/job-pod.ts";
 
 /**
  * Returns the agent image after admission control. Returns undefined if the API server refuses the
@@ -58,7 +58,7 @@ function renderDryRunPod(statefulSet: StatefulSet): object {
       ...template.spec,
       initContainers: initContainers.map((container) => ({ ...container, resources })),
       containers: containers.map((container) => ({ ...container, resources })),
-      volumes: [...volumes, ...emptyClaimVolumes(statefulSet)],
+      volumes: [...volumes, ...emptyDirsForClaimTemplates(statefulSet)],
     },
   };
 }

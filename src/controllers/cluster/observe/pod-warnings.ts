@@ -4,7 +4,7 @@ import { type Event, events, type Pod, type StatefulSet } from "../../../api/kin
 import { parseTime } from "../../../base/clock.ts";
 import { isForbidden } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
-import { hasStarted } from "../../pod-problem.ts";
+import { hasMysqlContainerStarted } from "../../pod-problem.ts";
 import { idOf } from "../model/owned-objects.ts";
 import { hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
 
@@ -22,7 +22,7 @@ export async function observeWarnings(
   signal: AbortSignal,
 ): Promise<PodWarnings> {
   if (statefulSet === undefined || !hasUnstartedPods(pods, statefulSet)) return new Map();
-  const isOverdue = [statefulSet, ...pods.filter((pod) => !hasStarted(pod))]
+  const isOverdue = [statefulSet, ...pods.filter((pod) => !hasMysqlContainerStarted(pod))]
     .some(({ metadata }) =>
       now - (parseTime(metadata.creationTimestamp) ?? now) > EVENT_LOOKUP_DELAY_MS
     );

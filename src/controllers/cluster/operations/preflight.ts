@@ -10,10 +10,14 @@ import { configMapName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
 import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import type { Action } from "../../write/apply.ts";
-import { configContainer, emptyClaimVolumes, serverContainer } from "../../jobs/job-pod.ts";
+import {
+  configContainer,
+  emptyDirsForClaimTemplates,
+  serverContainer,
+} from "../../jobs/job-pod.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 import { idOf } from "../model/owned-objects.ts";
-import { basePodSpec, sharedMetadata } from "../../placement.ts";
+import { basePodSpec, inheritedPodMetadata } from "../../placement.ts";
 import { containerOf, podProblem } from "../../pod-problem.ts";
 import { type RestartBlocker, type Rollout, waiting } from "./rolling-restart.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
@@ -136,7 +140,7 @@ const VALIDATE_COMMAND = `exec mysqld --defaults-file=${POD_PATHS.run}/my.cnf --
 function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet, of: string): Pod {
   const { spec } = statefulSet;
   const { metadata: { name, namespace } } = snapshot.cluster;
-  const { annotations, labels } = sharedMetadata(spec.template);
+  const { annotations, labels } = inheritedPodMetadata(spec.template);
   return {
     apiVersion: "v1",
     kind: "Pod",
@@ -151,7 +155,7 @@ function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet,
       ...basePodSpec(spec.template),
       initContainers: [configContainer(spec.template, name, PREFLIGHT_POD_RESOURCES)],
       containers: [serverContainer(spec.template, VALIDATE_COMMAND, PREFLIGHT_POD_RESOURCES)],
-      volumes: [...spec.template.spec.volumes ?? [], ...emptyClaimVolumes(statefulSet)],
+      volumes: [...spec.template.spec.volumes ?? [], ...emptyDirsForClaimTemplates(statefulSet)],
     },
   };
 }

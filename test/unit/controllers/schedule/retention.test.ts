@@ -6,7 +6,7 @@ import type { Backup } from "../../../../src/api/backup/backup.ts";
 import { isTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { EXTRA_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
-import { findExpired } from "../../../../src/controllers/schedule/retention.ts";
+import { findExpiredBackups } from "../../../../src/controllers/schedule/retention.ts";
 import { Chance } from "../../../model/chance.ts";
 
 const DAY = 86_400_000;
@@ -34,10 +34,10 @@ function outOfTurn(days: number): Backup {
 }
 
 const expired = (backups: Backup[], keepLast: number, keepDays?: number, now = NOW) =>
-  findExpired(backups, { retention: { keepLast, keepDays }, now })
+  findExpiredBackups(backups, { retention: { keepLast, keepDays }, now })
     .map(({ metadata }) => metadata.name).sort();
 
-t.test("findExpired()", async (t) => {
+t.test("findExpiredBackups()", async (t) => {
   const five = [0, 1, 2, 3, 4].map((days) => aBackup(`d${days}`, days));
   const rows: [string, string[], string[]][] = [
     ["the last two stay", expired(five, 2), ["d2", "d3", "d4"]],
@@ -71,7 +71,7 @@ t.test("findExpired()", async (t) => {
   ];
   for (const [name, seen, names] of rows) t.strictSame(seen, names, name);
   const options = { retention: undefined, now: NOW };
-  t.strictSame(findExpired(five, options), [], "without retention all stay");
+  t.strictSame(findExpiredBackups(five, options), [], "without retention all stay");
 });
 
 t.test("whatever the history, the newest complete backups stay", async (t) => {

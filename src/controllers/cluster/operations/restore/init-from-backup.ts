@@ -15,11 +15,11 @@ import {
   type PersistentVolumeClaim,
   persistentVolumeClaims,
 } from "../../../../api/kinds.ts";
-import { restoreJobName } from "../../../../api/names.ts";
+import { initFromJobName } from "../../../../api/names.ts";
 import { parseRecoveryPoint } from "../../../../api/backup/recovery-point.ts";
 import { describeRecoveryTargetProblem } from "../../../../api/backup/recovery-target.ts";
 import type { Action } from "../../../write/apply.ts";
-import { describeMovedArchive } from "../../../backup/archive-match.ts";
+import { describeArchiveStorageChange } from "../../../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../../backup/availability.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
 import {
@@ -64,7 +64,7 @@ const INPUTS_HASH_ANNOTATION = "mysql.oracle.com/restore-inputs";
 
 /** Returns 1 for the Job NAME-restore, 2 for NAME-restore-2 and so on; 0 for any other name. */
 export function restoreJobNumber(clusterName: string, { metadata: { name } }: Job): number {
-  const first = restoreJobName(clusterName);
+  const first = initFromJobName(clusterName);
   if (name === first) return 1;
   const suffix = name.startsWith(`${first}-`) ? name.slice(first.length + 1) : "";
   return /^\d+$/.test(suffix) ? Number(suffix) : 0;
@@ -203,13 +203,13 @@ function startRestoreJob(
   }
   const source = findBackupLocation(spec, backup);
   if (source === undefined) return { ...describeUnusableBackup(snapshot, backup), actions: [] };
-  const moved = until?.latest && describeMovedArchive(backup, sourceCluster);
+  const moved = until?.latest && describeArchiveStorageChange(backup, sourceCluster);
   if (moved) return restoreStep("RestoreFailed", moved);
   if (missing.length > 0) return restoreStep("ReferenceMissing", missing.join(". "));
   const clusterName = cluster.metadata.name;
   const suffix = previous === undefined ? "" : `-${restoreJobNumber(clusterName, previous) + 1}`;
   const metadata = {
-    ...jobMetadata(restoreJobName(clusterName) + suffix, cluster, clusterName),
+    ...jobMetadata(initFromJobName(clusterName) + suffix, cluster, clusterName),
     annotations: { [INPUTS_HASH_ANNOTATION]: hashRestoreInputs(snapshot, effective) },
   };
   const { template, volumeClaimTemplates } = effective.statefulSet.spec;
