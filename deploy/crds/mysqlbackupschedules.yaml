@@ -279,7 +279,7 @@ spec:
                   properties:
                     keepLast:
                       type: integer
-                      description: "Number of complete scheduled backups to keep regardless of age. Backups taken outside the schedule for the binary log archive are not counted. Default: 1."
+                      description: "Number of complete scheduled backups to keep regardless of age. Extra backups that the operator takes to enable point-in-time recovery are not counted. Default: 1."
                       default: 1
                       format: int64
                       minimum: 1
@@ -376,6 +376,6 @@ spec:
                     - Oldest
                 outOfTurnFor:
                   type: string
-                  description: Set after an unscheduled Backup was taken because the binary log archive had none. The value is the ID of the Cluster's transaction history (epoch). No further such Backup is taken until that ID changes or the Cluster's condition Archiving is True.
+                  description: Set when the operator takes an extra Backup because point-in-time recovery has no backup to start from. The value is the ID of the Cluster's transaction history. No second extra Backup is taken until that ID changes or the Cluster's condition Archiving is True.
               default:
                 observedGeneration: -1

@@ -126,7 +126,7 @@ spec:
                   default: 9.7.4
                   x-kubernetes-validations:
                     - rule: self.matches('^(8[.]0([.](3[4-9]|[4-9][0-9]))?|8[.]4([.][0-9]+)?|9[.]7([.][0-9]+)?)(-.*)?$')
-                      message: this version of MySQL is not supported; use 8.0.34 or a newer 8.0, 8.4 or 9.7
+                      message: this version of MySQL is not supported; use MySQL 8.0 (8.0.34 or later), 8.4 or 9.7
                   maxLength: 64
                   pattern: ^[0-9]+\.[0-9]+(\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$
                 repository:
@@ -1338,7 +1338,7 @@ spec:
                       format: date-time
                     restore:
                       type: object
-                      description: The Restore that supplied this group's data. Once it is set, members no longer start on their previous data.
+                      description: The Restore that supplied this group's data. Once this field is set, starting members no longer use the data that they had before the Restore.
                       required:
                         - uid
                         - previousData
@@ -1480,7 +1480,7 @@ spec:
                               description: Name of the Pod.
                             fate:
                               type: string
-                              description: "Effect on the member: Seed, the group restarts from this member's data; received transactions that it cannot apply are dropped, after its logs are saved on its volume; Rejoin, the member rejoins automatically, because the seed member has all of its transactions; Diverges, the member has transactions that the group will lack, so it stays out of the group and keeps its data; Reclone, the member's errant transactions are saved to a file on its volume, then discarded; Differs, the member has the group's transactions but different rows; its logs are saved on its volume before it is cloned again; Absent, the member is unreachable and may hold acknowledged transactions that no other member has."
+                              description: "Effect on the member: Seed, the group restarts from this member's data; if the member received transactions that it cannot apply, they are saved on its volume and then dropped; Rejoin, the member rejoins automatically, because the seed member has all of its transactions; Diverges, the member has transactions that the group will lack, so it stays out of the group and keeps its data; Reclone, the member's errant transactions are saved to a file on its volume, then discarded; Differs, the member has the group's transactions but different rows; its logs are saved on its volume before it is cloned again; Absent, the member is unreachable and may hold acknowledged transactions that no other member has."
                               enum:
                                 - Seed
                                 - Rejoin
@@ -1496,7 +1496,7 @@ spec:
                               description: The member's transactions that the group would lack after the plan.
                             stopped:
                               type: boolean
-                              description: "For a member whose fate is Absent: whether its mysqld is known to have stopped. The plan does not run before then."
+                              description: 'For an unreachable member (fate "Absent"): whether its mysqld is known to have stopped. The plan waits until this is true.'
                         x-kubernetes-list-type: atomic
                   x-kubernetes-list-type: atomic
                 instances:
@@ -1541,7 +1541,7 @@ spec:
                         description: Version that the server reports.
                       since:
                         type: string
-                        description: When the state was first seen.
+                        description: When the instance was first seen in its current state.
                         format: date-time
                       message:
                         type: string
@@ -1583,7 +1583,7 @@ spec:
                     - name
                 warnings:
                   type: array
-                  description: Every known problem other than a missing member, the most serious first.
+                  description: The Cluster's known problems, most serious first. Missing members are not listed.
                   items:
                     type: object
                     description: One problem.
@@ -1600,7 +1600,7 @@ spec:
                   x-kubernetes-list-type: atomic
                 stopped:
                   type: string
-                  description: When all members had stopped because of spec.stopped. Cleared once all members are ONLINE again.
+                  description: When spec.stopped finished stopping the members. Cleared once all members are ONLINE again.
                   format: date-time
                 trial:
                   type: object

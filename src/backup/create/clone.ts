@@ -125,7 +125,7 @@ export async function cloneMember(
   };
 }
 
-/** Throws if a clone would miss files or rows. Runs before the clone, which can take hours. */
+/** Throws if a clone would miss files or rows. Call it ahead of the clone, which can take hours. */
 async function assertCopyable(
   options: CloneOptions,
   scratch: Session,
