@@ -82,7 +82,7 @@ t.test("a Cluster whose newest state cannot be read is left alone, and said so",
   await ended;
   t.match(
     lines.join("\n"),
-    /Cluster db\/main cannot be read \(malformed spec or status\): it is not reconciled/,
+    /Cluster db\/main cannot be read \(malformed spec or status\): the operator does not reconcile/,
   );
 });
 
