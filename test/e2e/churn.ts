@@ -62,5 +62,5 @@ export async function nothingWasKilledOrFull(t: Test, database: Database): Promi
   const restarts = (await getPods(database)).flatMap(({ status }) => status.containerStatuses ?? [])
     .filter(({ restartCount }) => restartCount > 0);
   t.strictSame(restarts, [], "no container was restarted");
-  t.notMatch(await eventsOf(database), /DiskFull|OutOfMemory|RestartObstacle|was rebooted/);
+  t.notMatch(await eventsOf(database), /DiskFull|OutOfMemory|RestartObstacle|InstanceRestarted/);
 }
