@@ -14,10 +14,9 @@ export type Extraction =
   & ({ readonly type: "dump" } | {
     readonly type: "physical";
     readonly serverVersion: string;
-    /**
-     * The point in time, and the GTID set, of the server's data after the user has run `commands`.
-     */
+    /** The point in time that the data reaches once the user has run `commands`. */
     readonly time: string;
+    /** The server's GTID set at that time. */
     readonly gtidExecuted: string;
     readonly logs: number;
   });

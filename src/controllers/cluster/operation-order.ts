@@ -43,9 +43,9 @@ type OperationInput = {
   readonly snapshot: ClusterSnapshot;
   readonly effective: EffectiveSpec;
   readonly instances: readonly Instance[];
-  /** Writes to the objects that the Pods depend on, such as Secrets and Services. */
+  /** Actions that apply the objects that the Pods depend on, such as Secrets and Services. */
   readonly prerequisites: readonly Action[];
-  /** Writes that add the Pod spec hash to Pods that an older operator created. */
+  /** Actions that add the Pod spec hash to Pods that an older operator created. */
   readonly hashBackfill: readonly Action[];
   readonly preflightActions: readonly Action[];
   readonly outdated: readonly OutdatedPod[];

@@ -13,8 +13,9 @@ import { resourcePath } from "../../../kube/resource.ts";
 import { containerOf, emptyDirsForClaimTemplates } from "../../jobs/job-pod.ts";
 
 /**
- * Returns the agent image after admission control. Returns undefined if the API server refuses the
- * dry run, for example because of a quota.
+ * Submits a member's Pod as a dry run, and returns the agent image as admission control has
+ * rewritten it. Returns undefined if the API server refuses the Pod, for example because of a
+ * quota.
  */
 export async function observeAdmittedAgentImage(
   client: KubeClient,
