@@ -1,11 +1,20 @@
-// A member that joins while somebody writes. The server applies a transaction twice, and the member goes to ERROR, when
-// what it lacked ended with a tagged transaction, as MySQL Shell writes them right before every join: src/agent/act/join-heartbeat.ts.
+// A member that joins while clients write. If the last transaction that it lacks has a tagged GTID,
+// as MySQL Shell's have, the server applies later transactions twice
+// (src/agent/act/join-heartbeat.ts). A repeated INSERT puts the member into ERROR. A repeated
+// UPDATE leaves it ONLINE with errant GTIDs.
 
-import t from "tap";
+import t, { type Test } from "tap";
 import { withJoinHeartbeat } from "../../src/agent/act/join-heartbeat.ts";
+import { ErrantTransactionObserver } from "../../src/agent/tasks/drift/errant-transactions.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
+import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
+import { readMember } from "../../src/mysql/queries.ts";
 import { openSession } from "../../src/mysql/session.ts";
+import { waitFor } from "../e2e/wait.ts";
+import { identity, up } from "../unit/agent/builders.ts";
+import { pollTask } from "../unit/agent/poll-task.ts";
+import { openTestSession } from "./mysql-session.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
@@ -13,7 +22,7 @@ t.setTimeout(800_000);
 const login = { user: "root", password: new Secret("rootpw") };
 
 /** The state that the joiner comes to, and what it has then beyond the primary. */
-async function joins(stage: Stage, pulsing: boolean): Promise<{ state: unknown; beyond: unknown }> {
+async function joins(stage: Stage, pulsing: boolean, write = "INSERT INTO app.rows_ () VALUES ()") {
   const [primary, joiner] = [stage.server(4101), stage.server(4102)];
   await joiner.query("STOP GROUP_REPLICATION");
   const tagged = "SET SESSION gtid_next = 'AUTOMATIC:mysqlsh'";
@@ -24,7 +33,7 @@ async function joins(stage: Stage, pulsing: boolean): Promise<{ state: unknown; 
   const server = { host: primary.host, port: primary.port };
   const options = { open: openSession, login: () => Promise.resolve(login), clock };
   await (pulsing ? withJoinHeartbeat(options, server, start) : start());
-  for (let n = 0; n < 5; n++) await primary.query("INSERT INTO app.rows_ VALUES ()");
+  for (let n = 0; n < 5; n++) await primary.query(write);
   const [{ executed } = {}] = await primary.query("SELECT @@global.gtid_executed executed");
   await stage.eventuallySome(
     4102,
@@ -40,14 +49,47 @@ async function joins(stage: Stage, pulsing: boolean): Promise<{ state: unknown; 
   return { state: row?.state, beyond: row?.beyond };
 }
 
-await t.test("a member that joins while somebody writes", async (t) => {
+async function formGroup(t: Test): Promise<Stage> {
   const stage = await openStage(t, 12_210);
   await stage.formCluster([4101, 4102]);
   for (const port of [4101, 4102]) await stage.manualStart(port);
   await stage.server(4101).query("CREATE DATABASE app");
-  await stage.server(4101).query("CREATE TABLE app.rows_ (id INT AUTO_INCREMENT PRIMARY KEY)");
+  await stage.server(4101).query(
+    "CREATE TABLE app.rows_ (id INT AUTO_INCREMENT PRIMARY KEY, n INT)",
+  );
   await stage.eventuallySome(4102, "information_schema.TABLES WHERE TABLE_NAME = 'rows_'");
+  await stage.server(4101).query("INSERT INTO app.rows_ (n) VALUES (0)");
+  await stage.eventuallySome(4102, "app.rows_");
+  return stage;
+}
+
+await t.test("a member that joins while somebody writes", async (t) => {
+  const stage = await formGroup(t);
   t.strictSame(await joins(stage, true), { state: "ONLINE", beyond: "" });
   const { state } = await joins(stage, false);
   t.equal(state, "ERROR", "without the pulse: this is why there is one");
+});
+
+await t.test("a member that stays ONLINE after applying updates twice is reported", async (t) => {
+  const stage = await formGroup(t);
+  const { beyond, state } = await joins(stage, false, "UPDATE app.rows_ SET n = n + 1");
+  t.equal(state, "ONLINE");
+  const session = await openTestSession(stage.server(4102), clock);
+  t.teardown(() => session.close());
+  let now = 0;
+  const fastClock = { ...clock, monotonic: () => now += 1_000 };
+  const task = new ErrantTransactionObserver({
+    clock,
+    log: silentLogger,
+    identity: identity(1),
+    login: () => Promise.resolve(login),
+    open: openSession,
+    local: { session },
+  });
+  const local = up(await readMember(session));
+  await waitFor("a finding", 60_000, async () => {
+    pollTask(task, { local }, fastClock);
+    return task.findings.length > 0 || `none; on joining it was ahead by "${beyond}"`;
+  }, 20);
+  t.match(task.findings, [{ reason: "ErrantTransactions", message: /Pod main-1/ }]);
 });

@@ -69,15 +69,6 @@ t.test("two members", async (t) => {
     await untilNoFinding();
   });
 
-  await t.test("an errant transaction on a secondary that stays ONLINE", async () => {
-    const gtid = "eeeeeeee-0000-0000-0000-000000000000:1";
-    const commit = [`SET gtid_next = '${gtid}'`, "BEGIN", "COMMIT"];
-    await secondary.session(["SET sql_log_bin = 0", ...commit]);
-    await untilFinding(/^main-1 ErrantTransactions: .*Delete the Pod main-1/);
-    await primary.session(commit);
-    await untilNoFinding();
-  });
-
   await t.test("a dump with sql_log_bin = 0, on a Cluster that is busy with writes and DDL", async (t) => {
     await primary.session(["CREATE DATABASE app", "CREATE TABLE app.t (id SERIAL)"]);
     const seen = new Set<string>();
