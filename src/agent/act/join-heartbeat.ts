@@ -25,6 +25,11 @@ import { parseAddress, type PeerOptions } from "../observe/peers.ts";
  */
 const HEARTBEAT_INTERVAL_MS = 200;
 const SQL_TIMEOUT_MS = 2_000;
+/**
+ * On a busy primary a write can time out, and the join still needs the later heartbeats. Without
+ * quorum every write hangs on the server, so this limit keeps them from piling up there.
+ */
+const MAX_FAILED_WRITES = 5;
 
 /**
  * Runs `join`, and meanwhile writes heartbeats (no-op transactions) on the server `primary`.
@@ -77,14 +82,12 @@ async function writeHeartbeats(
   const { clock, login, open } = options;
   const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
   let session: Session | undefined;
-  let writeFailed = false;
-  while (!signal.aborted && !writeFailed) {
+  let failedWrites = 0;
+  while (!signal.aborted && failedWrites < MAX_FAILED_WRITES) {
     try {
       session ??= await open({ server, login: await login(), ...timeouts, clock });
       const primary = isPrimary(await readMember(session));
-      // Stop after a failed write. Without quorum each write hangs on the server, so further writes
-      // would pile up there.
-      if (primary) await writeEmptyTransaction(session).catch(() => writeFailed = true);
+      if (primary) await writeEmptyTransaction(session).catch(() => failedWrites++);
     } catch {
       // The primary is probably restarting. The join then fails too, or goes on without heartbeats.
       session?.close();
