@@ -120,7 +120,9 @@ t.test("a Backup is complete or fails", async (t) => {
       return key.endsWith("/000000") ? Promise.resolve() : put.call(this, key, body, signal);
     };
     t.teardown(() => FolderStore.prototype.put = put);
-    await t.rejects(backUp(scratch), { message: /lost uploaded data: b-a\/data\/000000 is missing/ });
+    await t.rejects(backUp(scratch), {
+      message: /lost uploaded data: b-a\/data\/000000 is missing/,
+    });
     t.notOk(existsSync(`${folder}/store/b-a/manifest.json`), "there is no manifest");
   });
 });
