@@ -89,7 +89,7 @@ async function writeHeartbeats(
       const primary = isPrimary(await readMember(session));
       if (primary) await writeEmptyTransaction(session).catch(() => failedWrites++);
     } catch {
-      // The primary is probably restarting. The join then fails too, or goes on without heartbeats.
+      // The primary is unreachable, probably because it is restarting. Reconnect for the next write.
       session?.close();
       session = undefined;
     }
