@@ -8,6 +8,7 @@ import type { PerformOptions } from "./agent/act/call.ts";
 import { EncryptedPasswordHistory } from "./agent/tasks/accounts/password-history.ts";
 import { saveErrant } from "./agent/act/save-errant.ts";
 import { type Account, previousPasswords } from "./agent/tasks/accounts/secret-login.ts";
+import { MisnumberingRecord } from "./agent/observe/misnumbering.ts";
 import type { OpenSession } from "./agent/context.ts";
 import {
   agentDirectoryOf,
@@ -76,6 +77,8 @@ export type AgentIo = {
   /** Resolves to undefined if the spec has no binary log archive. */
   readonly openArchive: () => Promise<ArchiveLocation | undefined>;
   readonly disk: DiskIo;
+  /** Absent in the simulation, whose fake servers have no files. */
+  readonly misnumbering?: MisnumberingRecord;
   readonly serverFiles: ServerFiles;
   /** Reads accounts from the grant tables. Absent in the simulation, which has no such tables. */
   readonly readAccounts?: typeof readAccounts;
@@ -146,6 +149,7 @@ export function createAgentIo(
     },
     openArchive: () => openArchive({ clock, config, identity, settings }, log),
     disk: createDiskIo(volumeDirectory),
+    misnumbering: new MisnumberingRecord(places.dataDirectory),
     serverFiles: async () => ({
       // `by` is a hash of the mounted configuration. It tells the operator which version of the
       // configuration this result describes. Compute the hash before reading the files below. If

@@ -75,6 +75,11 @@ export type DataFacts = {
    */
   readonly conflict: string;
   /**
+   * True if the server numbers transactions differently from its group. `conflict` then has the
+   * evidence. Only the server's own agent knows this.
+   */
+  readonly isMisnumbered?: boolean;
+  /**
    * True if the marker channel of `dba.createCluster()` exists. MySQL Shell creates this
    * replication channel while it creates a cluster, and leaves it behind if it is interrupted.
    */
@@ -254,8 +259,9 @@ const EVENTS_TIMEOUT_MS = 60_000;
 export async function* readBinaryLogEvents(
   session: Session,
   name: string,
+  start = 4, // the first event follows the log's 4-byte magic number
 ): AsyncGenerator<{ type: string; info: string }> {
-  let from = 4; // the first event follows the log's 4-byte magic number
+  let from = start;
   for (;;) {
     const rows = await session.query(
       `SHOW BINLOG EVENTS IN ? FROM ${from} LIMIT ${EVENTS_PER_PAGE}`,

@@ -138,7 +138,11 @@ export async function disablePasswordExpiry(session: Session): Promise<void> {
   await session.query("ALTER USER CURRENT_USER() PASSWORD EXPIRE NEVER");
 }
 
-/** Commits an empty transaction, which uses up the group's next GTID. @throws SqlError */
+/**
+ * Commits an empty transaction, which uses up the group's next GTID. Run it on a primary only: a
+ * server outside the group logs it as an errant transaction, even with super_read_only.
+ * @throws SqlError
+ */
 export async function writeEmptyTransaction(session: Session): Promise<void> {
   await session.query("FLUSH OPTIMIZER_COSTS");
 }

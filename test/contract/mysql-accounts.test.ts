@@ -53,6 +53,7 @@ class Member {
   readonly keeper: AccountRepairTask;
   paused = false;
   rounds = 0;
+  repairs = 0;
   #now = 0;
   readonly #clock = { ...systemClock, monotonic: () => this.#now };
 
@@ -71,6 +72,7 @@ class Member {
       rootAccount: { login: () => Promise.resolve(ROOT) },
       exporter: { readAppliedPassword: () => Promise.resolve(EXPORTER.password) },
       rootRotation: { isLockedOut: true },
+      onHealthy: () => this.repairs++,
       readAccounts,
     });
   }
@@ -239,6 +241,7 @@ t.test("the accounts of a group", async (t) => {
       await sql(statement);
       const before = await executed(primary);
       await settle([reason]);
+      const { repairs } = members[0];
       t.equal(await executed(primary), before);
       const advice = members[0].keeper.findings[0]!.message.split("as an administrator: ")[1]!;
       for (const one of advice.split("; ")) {
@@ -246,6 +249,7 @@ t.test("the accounts of a group", async (t) => {
       }
       await settle();
       t.equal(await letsIn(primary, ROOT), true);
+      t.equal(members[0].repairs, repairs + 1, "root's password may be tried again at once");
     });
   }
 

@@ -6,6 +6,8 @@
 import t, { type Test } from "tap";
 import { withJoinHeartbeat } from "../../src/agent/act/join-heartbeat.ts";
 import { ErrantTransactionObserver } from "../../src/agent/tasks/drift/errant-transactions.ts";
+import { MisnumberingRecord } from "../../src/agent/observe/misnumbering.ts";
+import { GtidNumberingCheck } from "../../src/agent/tasks/drift/gtid-numbering.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -70,26 +72,102 @@ await t.test("a member that joins while somebody writes", async (t) => {
   t.equal(state, "ERROR", "without the pulse: this is why there is one");
 });
 
-await t.test("a member that stays ONLINE after applying updates twice is reported", async (t) => {
+/** Polls the numbering check on the joiner, which records its result in a temporary folder. */
+function numberingCheck(t: Test, stage: Stage) {
+  const record = new MisnumberingRecord(t.testdir());
+  const warnings: string[] = [];
+  const task = new GtidNumberingCheck({
+    clock,
+    log: { ...silentLogger, warn: (message: string) => void warnings.push(message) },
+    login: () => Promise.resolve(login),
+    open: openSession,
+    misnumbering: record,
+    local: {
+      invalidateData() {},
+      async withSession(work) {
+        const session = await openTestSession(stage.server(4102), clock);
+        return await work(session).finally(() => session.close());
+      },
+    },
+  });
+  return { record, task, warnings };
+}
+
+/** Keeps updating a row on the primary until the test ends. */
+function keepWriting(t: Test, stage: Stage): void {
+  let isStopped = false;
+  const writer = (async () => {
+    const session = await openTestSession(stage.server(4101), clock);
+    while (!isStopped) await session.query("UPDATE app.rows_ SET n = n + 1 WHERE id = 1");
+    session.close();
+  })();
+  t.teardown(() => {
+    isStopped = true;
+    return writer;
+  });
+}
+
+const probesOn = async (stage: Stage, port: number): Promise<number> => {
+  const [log] = (await stage.server(port).query("SHOW BINARY LOGS")).slice(-1);
+  const events = await stage.server(port).query(`SHOW BINLOG EVENTS IN '${log?.Log_name}'`);
+  return events.filter(({ Info }) => String(Info).includes("GTID probe")).length;
+};
+
+await t.test("a member that stays ONLINE after applying updates twice", async (t) => {
   const stage = await formGroup(t);
-  const { beyond, state } = await joins(stage, false, "UPDATE app.rows_ SET n = n + 1");
-  t.equal(state, "ONLINE");
   const session = await openTestSession(stage.server(4102), clock);
   t.teardown(() => session.close());
   let now = 0;
   const fastClock = { ...clock, monotonic: () => now += 1_000 };
-  const task = new ErrantTransactionObserver({
-    clock,
-    log: silentLogger,
-    identity: identity(1),
-    login: () => Promise.resolve(login),
-    open: openSession,
-    local: { session },
+  const view = async () => ({ isSteady: true, local: up(await readMember(session)) });
+
+  await t.test("a correct member passes the probe under load", async (t) => {
+    const { record, task, warnings } = numberingCheck(t, stage);
+    keepWriting(t, stage);
+    await waitFor("a probe", 60_000, async () => {
+      pollTask(task, await view(), fastClock);
+      return await probesOn(stage, 4102) > 0 || "none";
+    }, 20);
+    await waitFor("no further round", 60_000, async () => {
+      let isDue = false;
+      task.poll(await view() as never, { hurry() {}, startIfDue: () => isDue = true });
+      pollTask(task, await view(), fastClock);
+      return !isDue || "the check is not finished";
+    }, 20);
+    t.strictSame([await record.read(session), task.findings, warnings], ["", [], []]);
   });
-  const local = up(await readMember(session));
-  await waitFor("a finding", 60_000, async () => {
-    pollTask(task, { local }, fastClock);
-    return task.findings.length > 0 || `none; on joining it was ahead by "${beyond}"`;
-  }, 20);
-  t.match(task.findings, [{ reason: "ErrantTransactions", message: /Pod main-1/ }]);
+
+  const { beyond, state } = await joins(stage, false, "UPDATE app.rows_ SET n = n + 1");
+  t.equal(state, "ONLINE");
+
+  await t.test("is reported by its GTID set while nobody writes", async (t) => {
+    const task = new ErrantTransactionObserver({
+      clock,
+      log: silentLogger,
+      identity: identity(1),
+      login: () => Promise.resolve(login),
+      open: openSession,
+      local: { session },
+    });
+    await waitFor("a finding", 60_000, async () => {
+      pollTask(task, await view(), fastClock);
+      return task.findings.length > 0 || `none; on joining it was ahead by "${beyond}"`;
+    }, 20);
+    t.match(task.findings, [{ reason: "ErrantTransactions", message: /Pod main-1/ }]);
+  });
+
+  await t.test("is recorded as misnumbered under load, until it is cloned", async (t) => {
+    const { record, task } = numberingCheck(t, stage);
+    keepWriting(t, stage);
+    await waitFor("a record", 60_000, async () => {
+      pollTask(task, await view(), fastClock);
+      return await record.read(session) !== "" || "none";
+    }, 20);
+    const [theirs, own] = (await record.read(session)).match(/(?<=:)\d+/g) ?? [];
+    t.equal(Number(own) - Number(theirs), 1, "the first update was applied twice");
+    const clonedAt = (seconds: number) => ({ query: () => Promise.resolve([{ seconds }]) });
+    t.not(await record.read(clonedAt(Date.now() / 1000 - 60) as never), "", "an earlier clone");
+    t.equal(await record.read(clonedAt(Date.now() / 1000 + 1) as never), "", "a later clone");
+    t.equal(await record.read(session), "", "the record is deleted");
+  });
 });

@@ -82,7 +82,10 @@ async function round(t: Test, { database, writer, chance }: Round): Promise<void
       killed(),
       waitFor("all with the setting", RIGHT_MS, async () => {
         const seen = await Promise.all(PODS.map((pod) => sql(database, pod, "SELECT @@back_log")));
-        return seen.every((rows) => rows[0] === value) || seen.join();
+        if (seen.every((rows) => rows[0] === value)) return true;
+        const cluster = await getCluster(database);
+        const why = ["Ready", "Progressing"].map((type) => condition(cluster, type)?.message);
+        return [seen.join(), ...why].join("; ");
       }),
     ]);
     await waitUntilRight(database, 3, RIGHT_MS);

@@ -7,11 +7,14 @@
 // cause is that Until_after_gtids in MySQL's sql/rpl_replica_until_options.cc (8.3 to 9.7) handles
 // only untagged GTIDs.
 //
-// MySQL Shell writes tagged transactions right before a join. So during a join the agent keeps
-// writing untagged no-op transactions (heartbeats) on the primary. The last missing transaction is
-// then a heartbeat.
+// MySQL Shell writes tagged transactions right before a join. So during a join the agent watches the
+// primary, and follows every tagged transaction with an untagged no-op transaction (a heartbeat).
+// The last missing transaction is then a heartbeat. The join can still win this race, which
+// tasks/drift/gtid-numbering.ts detects.
 
+import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { readMember } from "../../mysql/queries.ts";
+import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { writeEmptyTransaction } from "../../mysql/statements.ts";
@@ -19,15 +22,18 @@ import { isPrimary } from "../decide/facts.ts";
 import { parseAddress, type PeerOptions } from "../observe/peers.ts";
 
 /**
- * Interval between heartbeats (no-op transactions with untagged GTIDs). To avoid the MySQL bug
- * described above, the last transaction before a member joins must be a heartbeat. So the interval
- * must be shorter than the pause between MySQL Shell's last write and the join.
+ * How often the primary is checked for new tagged transactions. The heartbeat must commit before the
+ * joining server contacts the group, about 200 ms after MySQL Shell's last write: from then on the
+ * group delays all commits until the server is a member.
  */
-const HEARTBEAT_INTERVAL_MS = 200;
+const POLL_INTERVAL_MS = 20;
+/** The delay after an error, and while the server is not a writable primary. */
+const RETRY_DELAY_MS = 100;
 const SQL_TIMEOUT_MS = 2_000;
 /**
  * On a busy primary a write can time out, and the join still needs the later heartbeats. Without
- * quorum every write hangs on the server, so this limit keeps them from piling up there.
+ * quorum every write hangs on the server, so this limit on consecutive failures keeps them from
+ * piling up there.
  */
 const MAX_FAILED_WRITES = 5;
 
@@ -73,7 +79,7 @@ export class AutoRejoinHeartbeat {
   }
 }
 
-// Writes a no-op transaction on the server at regular intervals, until aborted. Never throws.
+// Writes a heartbeat whenever the server has new tagged transactions, until aborted. Never throws.
 async function writeHeartbeats(
   options: PeerOptions,
   server: Endpoint,
@@ -83,17 +89,33 @@ async function writeHeartbeats(
   const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
   let session: Session | undefined;
   let failedWrites = 0;
+  /** The number of tagged transactions that a heartbeat has followed. */
+  let covered = 0n;
+  const poll = async (): Promise<number> => {
+    session ??= await open({ server, login: await login(), ...timeouts, clock });
+    const tagged = countTagged(await executedGtids(session));
+    if (tagged === covered) return POLL_INTERVAL_MS;
+    const member = await readMember(session);
+    if (!isPrimary(member) || member.superReadOnly) return RETRY_DELAY_MS;
+    failedWrites++;
+    await writeEmptyTransaction(session);
+    failedWrites = 0;
+    covered = tagged;
+    return POLL_INTERVAL_MS;
+  };
   while (!signal.aborted && failedWrites < MAX_FAILED_WRITES) {
-    try {
-      session ??= await open({ server, login: await login(), ...timeouts, clock });
-      const primary = isPrimary(await readMember(session));
-      if (primary) await writeEmptyTransaction(session).catch(() => failedWrites++);
-    } catch {
-      // The primary is unreachable, probably because it is restarting. Reconnect for the next write.
+    const delayMs = await poll().catch(() => {
+      // The primary is unreachable, probably because it is restarting. Reconnect for the next poll.
       session?.close();
       session = undefined;
-    }
-    await clock.sleep(HEARTBEAT_INTERVAL_MS, signal).catch(() => {}); // an abort ends the loop
+      return RETRY_DELAY_MS;
+    });
+    await clock.sleep(delayMs, signal).catch(() => {}); // an abort ends the loop
   }
   session?.close();
+}
+
+function countTagged(gtids: string): bigint {
+  const tagged = (parseGtidSet(gtids) ?? []).filter(({ tag }) => tag !== "");
+  return tagged.reduce((sum, { first, last }) => sum + last - first + 1n, 0n);
 }

@@ -28,7 +28,8 @@ export type AgentAction =
   | { readonly type: "start-group-replication" }
   /**
    * Stop Group Replication. A primary with a failed disk stops it so that the group elects a new
-   * primary. A member in ERROR stops it to prepare for a reboot from complete outage.
+   * primary. A member in ERROR stops it to prepare for a reboot from complete outage. A member that
+   * numbers transactions differently from its group stops it until it has been cloned.
    */
   | { readonly type: "leave-group" }
   | {
@@ -74,26 +75,6 @@ export type AgentAction =
   | { readonly type: "keep-account" };
 
 export type ActionType = AgentAction["type"];
-
-export const ACTION_TYPES = [
-  "steady",
-  "idle",
-  "wait",
-  "create-cluster",
-  "record-bootstrap",
-  "add-instance",
-  "start-group-replication",
-  "leave-group",
-  "rejoin-instance",
-  "remove-instance",
-  "apply-received",
-  "reboot-cluster",
-  "reclone-instance",
-  "remove-member",
-  "set-primary",
-  "set-label",
-  "keep-account",
-] as const satisfies readonly ActionType[];
 
 /** Whether the action changes anything, as opposed to waiting. */
 export function hasSideEffects(action: AgentAction): boolean {

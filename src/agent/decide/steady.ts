@@ -19,6 +19,10 @@ import { nameOf } from "./recovery/outage.ts";
 
 /** The next action for a healthy member. */
 export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentAction {
+  // A misnumbered member must be cloned (see tasks/drift/gtid-numbering.ts).
+  if (local.data?.isMisnumbered && !isCoordinatingPrimary(local.member)) {
+    return { type: "leave-group" };
+  }
   return waitForBacklog(local) ??
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??

@@ -9,6 +9,7 @@ import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { type LocalState, ownMemberRow, type RunningServer } from "../decide/facts.ts";
 import type { Uses } from "../context.ts";
+import type { MisnumberingRecord } from "./misnumbering.ts";
 
 type LocalOptions = Uses<"login" | "open" | "clock"> & {
   readonly server: Endpoint;
@@ -18,6 +19,8 @@ type LocalOptions = Uses<"login" | "open" | "clock"> & {
   readonly isRunning: () => Promise<boolean>;
   /** Sets `expelledIn` if a peer has shown that this member was expelled (see expulsion.ts). */
   readonly checkExpulsion: (member: MemberFacts) => MemberFacts;
+  /** Undefined in simulation tests, whose fake servers have no files. */
+  readonly misnumbering?: Pick<MisnumberingRecord, "read"> | undefined;
 };
 
 /** The local server's membership state, and when it was read. */
@@ -153,7 +156,9 @@ export class LocalObserver {
     const cached = this.#data;
     const fresh = state === "ONLINE" && cached?.key === key && now - cached.at < DATA_CACHE_TTL_MS;
     if (fresh) return cached.facts;
-    const facts = await readData(session);
+    const data = await readData(session);
+    const conflict = await this.#options.misnumbering?.read(session);
+    const facts = conflict ? { ...data, conflict, isMisnumbered: true } : data;
     this.#data = { key, at: now, facts };
     return facts;
   }

@@ -8,6 +8,7 @@ import type { Drainer } from "../act/drain.ts";
 import type { BaseContext } from "../context.ts";
 import type { LocalObserver } from "../observe/local.ts";
 import { MetadataObserver } from "../observe/metadata.ts";
+import type { MisnumberingRecord } from "../observe/misnumbering.ts";
 import type { Observer } from "../observe/observer.ts";
 import { RebootAndUpgradeChecker } from "../observe/obstacles.ts";
 import { PendingRestartChecker, type ServerFiles } from "../observe/pending.ts";
@@ -22,6 +23,7 @@ import type { LogArchive } from "./archive/archive.ts";
 import { CertificateReloader } from "./certificates.ts";
 import { ConnectionLimitRaiser } from "./connection-reserve.ts";
 import { ErrantTransactionObserver } from "./drift/errant-transactions.ts";
+import { GtidNumberingCheck } from "./drift/gtid-numbering.ts";
 import { VariableOverrideObserver } from "./drift/overrides.ts";
 import { SchemaObserver } from "./drift/schemas.ts";
 import { ElectionWeightAdjuster } from "./election-weight.ts";
@@ -57,20 +59,30 @@ export type TaskDependencies = {
   readonly readExporterPassword: () => Promise<Secret | undefined>;
   /** The data volume. Undefined in simulation tests, whose fake servers have no files. */
   readonly volume: Volume | undefined;
+  /** Undefined in simulation tests, like `volume`. */
+  readonly misnumbering: MisnumberingRecord | undefined;
   /** Reads the MySQL grant tables. Undefined in simulation tests, whose fake servers have none. */
   readonly readAccounts: typeof readAccounts | undefined;
 };
 
 export function createTasks(context: BaseContext, deps: TaskDependencies): TaskList {
   const { actor, adoptPassword, archive, drainer, local, observer, readAccounts } = deps;
-  const { readExporterPassword, rootAccount, runDirectory, serverFiles } = deps;
+  const { misnumbering, readExporterPassword, rootAccount, runDirectory, serverFiles } = deps;
   const openAs = (login: Login): Promise<Session> => local.open(() => Promise.resolve(login));
   const root = new SecretLogin({ ...context, ...rootAccount, open: openAs });
-  const agent = new SecretLogin({ ...context, ...deps.agentAccount, open: openAs });
+  // The agents' account is never locked after failed logins, so a refusal is not remembered.
+  const agent = new SecretLogin({ ...context, ...deps.agentAccount, open: openAs, retryMs: 0 });
   const rootRotation = new RootPasswordRotation({ ...context, root, openAs });
   const exporter = new ExporterAccountSync({ ...context, local, readExporterPassword });
   const accountKeeper = readAccounts &&
-    new AccountRepairTask({ ...context, rootAccount, rootRotation, exporter, readAccounts });
+    new AccountRepairTask({
+      ...context,
+      rootAccount,
+      rootRotation,
+      exporter,
+      readAccounts,
+      onHealthy: () => root.forgetRefusal(),
+    });
   const pending = new PendingRestartChecker({ ...context, serverFiles });
   const obstacles = new RebootAndUpgradeChecker({ ...context, local });
   return {
@@ -105,6 +117,7 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
       new VariableOverrideObserver({ ...context, local, serverFiles }),
       new SchemaObserver({ ...context, local }),
       new ErrantTransactionObserver({ ...context, local }),
+      ...misnumbering ? [new GtidNumberingCheck({ ...context, local, misnumbering })] : [],
       ...accountKeeper === undefined ? [] : [accountKeeper],
       new ServiceReadinessOverride(context),
       new EventSchedulerSwitch({ local }),

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import t from "tap";
-import { ACTION_TYPES } from "../../../src/agent/decide/actions.ts";
+import { ACTION_TYPES } from "./action-types.ts";
 import { decide, needsPeers } from "../../../src/agent/decide/decide.ts";
 import { WAIT_REASONS } from "../../../src/api/conditions.ts";
 import * as a from "./builders.ts";

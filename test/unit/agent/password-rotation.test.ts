@@ -10,7 +10,7 @@ import { ACCESS_DENIED, type Login, type Session, SqlError } from "../../../src/
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import { pollTask } from "./poll-task.ts";
 
-function start() {
+function start(retryMs?: number) {
   const clock = new FakeClock();
   const world = { secret: "first", server: "first", logins: 0 };
   let history: readonly string[] = [];
@@ -28,6 +28,7 @@ function start() {
     clock,
     log,
     open: openAs,
+    ...retryMs !== undefined && { retryMs },
     login: () => Promise.resolve({ user: "root", password: new Secret(world.secret) }),
     history: {
       read: () => Promise.resolve(history),
@@ -36,7 +37,7 @@ function start() {
   });
   const rotation = new RootPasswordRotation({ log, root, openAs });
   const poll = (actsForGroup: boolean): void => pollTask(rotation, { actsForGroup }, clock);
-  return { clock, poll, rotation, world };
+  return { clock, poll, root, rotation, world };
 }
 
 t.test("a new primary rotates at once, with the password that it saw as a secondary", async (t) => {
@@ -78,4 +79,22 @@ t.test("while root is locked out, no task keeps trying its password", async (t) 
   t.ok(rotation.isLockedOut);
   poll(false);
   t.notOk(rotation.isLockedOut, "only the primary knows");
+});
+
+t.test("a repaired account is tried again at once", async (t) => {
+  const { root, world } = start();
+  world.server = "overwritten";
+  await t.rejects(root.open());
+  world.server = world.secret;
+  await t.rejects(root.open(), "the refusal is remembered");
+  root.forgetRefusal();
+  await t.resolves(root.open());
+});
+
+t.test("without a retry delay, as for the agents' account, no refusal is remembered", async (t) => {
+  const { root, world } = start(0);
+  world.server = "dropped";
+  await t.rejects(root.open());
+  world.server = world.secret;
+  await t.resolves(root.open());
 });

@@ -1,7 +1,7 @@
 // The decision table in src/agent/README.md names every action and wait reason, and no others.
 
 import t from "tap";
-import { ACTION_TYPES } from "../../../src/agent/decide/actions.ts";
+import { ACTION_TYPES } from "./action-types.ts";
 import { WAIT_REASONS } from "../../../src/api/conditions.ts";
 import { quoted, read, rowsOf } from "../api/pages.ts";
 

@@ -83,6 +83,16 @@ export const MEMBER: readonly Row[] = [
     expect: { type: "keep-account" },
   },
   {
+    name: "ONLINE and misnumbered, a secondary: it leaves the group",
+    facts: a.facts(1, { local: a.up(a.member(1), a.data({ isMisnumbered: true })) }),
+    expect: { type: "leave-group" },
+  },
+  {
+    name: "ONLINE and misnumbered, the primary: it keeps serving",
+    facts: a.facts(0, { local: a.up(a.member(0), a.data({ isMisnumbered: true })) }),
+    expect: { type: "steady" },
+  },
+  {
     name: "ONLINE and well, a secondary, and the agents' password would expire",
     facts: a.facts(1, { local: a.up(a.member(1), a.data({ expires: true })) }),
     expect: { type: "steady" },

@@ -13,6 +13,7 @@ const withBacklog = (facts: Facts): Facts => ({
 const behindPurge = (ordinal: number) => ({
   outage: { ...compared(EQUAL), lackPurged: [a.addressOfOrdinal(ordinal)] },
 });
+const MISNUMBERED = a.data({ conflict: "it applied a transaction twice", isMisnumbered: true });
 const keepsFailing = { ...failed({ "reboot-cluster": 3 }, a.NOW + 1), streak: 3 };
 
 export const SEED: readonly Row[] = [
@@ -20,6 +21,11 @@ export const SEED: readonly Row[] = [
     name: "restarting the group keeps failing: the message has a remedy",
     facts: outage(0, EQUAL, { history: keepsFailing }),
     expect: { ...wait("ActionFailed"), message: "To recover by hand, set spec.paused" },
+  },
+  {
+    name: "the seed is misnumbered: it does not reboot the group",
+    facts: outage(0, EQUAL, { local: a.up(a.outside(0), MISNUMBERED) }),
+    expect: { ...wait("Diverged"), message: "its peers may have writes that it lacks" },
   },
   {
     name: "the seed has a backlog: it applies that first",

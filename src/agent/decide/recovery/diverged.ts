@@ -32,7 +32,7 @@ export function decideDiverged(
         "confirm that",
     );
   }
-  const message = describeDivergence(errant, conflict);
+  const message = describeDivergence(errant, local.data);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
   const plan = planReclone(facts, local, errant);
   // spec.recovery.diverged can allow an automatic clone only for errant transactions. If this
@@ -55,7 +55,8 @@ export function decideDiverged(
   return { type: "reclone-instance", via, errant, conflict, registered, ...approved };
 }
 
-function describeDivergence(errant: string, conflict: string): string {
+function describeDivergence(errant: string, { conflict, isMisnumbered }: DataFacts): string {
+  if (isMisnumbered) return `this member needs a clone and stays outside the group: ${conflict}`;
   const gtids = `this member has errant transactions: ${describeGtidSet(errant)}`;
   const rows = `this member's rows differ from the group's under the same GTIDs: ${conflict}. ` +
     "Compare them with the other members', repair them, then restart mysqld on this member";

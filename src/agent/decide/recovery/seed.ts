@@ -4,7 +4,7 @@
 // members against the seed's executed transactions alone, and does not start a stopped applier.
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
-import type { AgentAction } from "../actions.ts";
+import { type AgentAction, wait } from "../actions.ts";
 import type { ServerWithData } from "./diverged.ts";
 import { type Facts, isRegistered } from "../facts.ts";
 import type { Outage } from "./outage.ts";
@@ -16,9 +16,15 @@ type Seed = {
   readonly plan?: RecoveryPlan;
 };
 
+const MISNUMBERED_SEED = "this member applied a transaction twice, so its peers may have writes " +
+  "that it lacks. Give it an empty volume, or delete the file data/gtid-misnumbering on its volume " +
+  "to reboot the group from it";
+
 /** The seed's next action, once it is allowed to reboot the group. */
 export function decideSeedAction(facts: Facts, seed: Seed): AgentAction {
   const { local, outage, plan } = seed;
+  // A misnumbered member's GTID set claims transactions that only its peers may have.
+  if (local.data.isMisnumbered && plan === undefined) return wait("Diverged", MISNUMBERED_SEED);
   // Apply the relay log first, unless the applier has failed on conflicting rows. In that case the
   // recovery plan discards the relay log.
   if (outage.unapplied !== "" && local.data.conflict === "") return { type: "apply-received" };

@@ -43,6 +43,8 @@ export type AccountRepairTaskOptions =
   & {
     /** `isLockedOut` is true if the server refused every known password from root's Secret. */
     readonly rootRotation: { readonly isLockedOut: boolean };
+    /** Called when a check finds no account problem, unless the previous check found none either. */
+    readonly onHealthy: () => void;
   };
 
 const CHECK_INTERVAL_MS = 20_000;
@@ -127,6 +129,7 @@ export class AccountRepairTask implements Task {
       damaged.map(({ account, damage }) => [account.user, damage]).concat(root ? [[root]] : []),
     );
     const isConfirmed = state === this.#previousState;
+    if (state === "[]" && !isConfirmed) this.#options.onHealthy();
     this.#previousState = state;
     if (!isConfirmed && (damaged.length > 0 || root !== undefined)) return RECHECK_DELAY_MS;
     const isPaused = round.view.cluster?.paused === true;

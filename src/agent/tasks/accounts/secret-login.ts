@@ -50,6 +50,8 @@ type SecretLoginOptions = Account & {
   readonly open: (login: Login) => Promise<Session>;
   readonly clock: Clock;
   readonly log: Logger;
+  /** Overrides RETRY_AFTER_REFUSAL_MS. */
+  readonly retryMs?: number;
 };
 
 const MAX_HISTORY_LENGTH = 5;
@@ -68,6 +70,11 @@ export class SecretLogin {
 
   constructor(options: SecretLoginOptions) {
     this.#options = options;
+  }
+
+  /** Lets the next login try a refused password again. Call it when the account has been repaired. */
+  forgetRefusal(): void {
+    this.#refused = undefined;
   }
 
   /** Adds the Secret's current password to the history, for use in the next rotation. */
@@ -123,7 +130,7 @@ export class SecretLogin {
     login: Login,
     before: readonly string[],
   ): Promise<{ session: Session; isChanged: boolean }> {
-    const { clock, open } = this.#options;
+    const { clock, open, retryMs = RETRY_AFTER_REFUSAL_MS } = this.#options;
     const password = login.password.reveal();
     const refused = this.#refused;
     if (refused?.password === password && clock.monotonic() < refused.until) throw refused.error;
@@ -138,7 +145,7 @@ export class SecretLogin {
           return { session: await open(login), isChanged: true };
         }
       }
-      this.#refused = { password, until: clock.monotonic() + RETRY_AFTER_REFUSAL_MS, error };
+      this.#refused = { password, until: clock.monotonic() + retryMs, error };
       throw error;
     }
   }

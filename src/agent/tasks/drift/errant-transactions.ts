@@ -3,8 +3,9 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
+import { executedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { readUnknownGtids } from "../../../mysql/replication/applier.ts";
-import { readData, readMember, subtractGtids } from "../../../mysql/queries.ts";
+import { readMember, subtractGtids } from "../../../mysql/queries.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { Uses } from "../../context.ts";
 import { addressOf, isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
@@ -68,7 +69,7 @@ export class ErrantTransactionObserver implements Task {
     const { log } = this.#options;
     let primary: Session | undefined;
     try {
-      const { executed } = await readData(session);
+      const executed = await executedGtids(session);
       primary = await openPeer(address, this.#options);
       const unknown = await readUnknownGtids(primary, executed);
       if (!isCoordinatingPrimary(await readMember(primary))) return RECHECK_DELAY_MS;

@@ -1,0 +1,53 @@
+// Finds out which GTID each member gives to one transaction. Members assign GTIDs independently of
+// each other, and only their binary logs show the result.
+
+import { readBinaryLogEvents } from "../queries.ts";
+import { parseGtidSet } from "../replication/gtid.ts";
+import type { Gtid } from "../replication/gtid-set.ts";
+import type { Session } from "../session.ts";
+import { fileOf, type LogPosition, readLogPosition } from "./binary-logs.ts";
+
+/** A search ends without a result after this many events. */
+const MAX_EVENTS = 200_000;
+
+/**
+ * Commits a transaction that changes no data and that `findProbe` can recognise by `id`. Run it on a
+ * primary only, like `writeEmptyTransaction`.
+ * @throws SqlError
+ */
+export async function writeProbe(session: Session, id: number): Promise<void> {
+  await session.query(probeStatement(id));
+}
+
+/**
+ * Returns the probe's GTID on this server, or undefined if the binary logs after `start` do not
+ * contain the probe.
+ * @throws SqlError
+ */
+export async function findProbe(
+  session: Session,
+  id: number,
+  start: LogPosition,
+): Promise<Gtid | undefined> {
+  const { numbers } = await readLogPosition(session);
+  let events = 0;
+  let gtidEvent = "";
+  for (const number of numbers.filter((one) => one >= start.number)) {
+    const from = number === start.number ? start.position : undefined;
+    for await (const { info, type } of readBinaryLogEvents(session, fileOf(number), from)) {
+      if (type.startsWith("Gtid")) gtidEvent = info;
+      if (type === "Query" && info === probeStatement(id)) return parseGtidEvent(gtidEvent);
+      if (++events === MAX_EVENTS) return undefined;
+    }
+  }
+  return undefined;
+}
+
+function probeStatement(id: number): string {
+  return `FLUSH /* GTID probe ${id} */ OPTIMIZER_COSTS`;
+}
+
+function parseGtidEvent(info: string): Gtid | undefined {
+  const [gtid] = parseGtidSet(/'([^']+)'/.exec(info)?.[1] ?? "") ?? [];
+  return gtid && { source: gtid.source, number: gtid.first };
+}

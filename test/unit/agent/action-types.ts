@@ -1,0 +1,23 @@
+// Every action type, for the tests that check that none is forgotten.
+
+import type { ActionType } from "../../../src/agent/decide/actions.ts";
+
+export const ACTION_TYPES = [
+  "steady",
+  "idle",
+  "wait",
+  "create-cluster",
+  "record-bootstrap",
+  "add-instance",
+  "start-group-replication",
+  "leave-group",
+  "rejoin-instance",
+  "remove-instance",
+  "apply-received",
+  "reboot-cluster",
+  "reclone-instance",
+  "remove-member",
+  "set-primary",
+  "set-label",
+  "keep-account",
+] as const satisfies readonly ActionType[];
