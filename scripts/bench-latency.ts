@@ -11,8 +11,8 @@ import { type Pod, pods } from "../src/api/kinds.ts";
 import { silentLogger as log } from "../src/base/log.ts";
 import { systemClock as clock } from "../src/base/clock.ts";
 import type { KubeClient } from "../src/kube/client.ts";
-import { StoreWriter } from "../src/kube/store.ts";
-import type { WatcherEvent } from "../src/kube/watcher.ts";
+import { WritableObjectCache } from "../src/kube/store.ts";
+import type { CacheUpdateEvent } from "../src/kube/watcher.ts";
 import { watch } from "../src/kube/watch.ts";
 
 const MAX_RATIO = 1.3;
@@ -42,14 +42,14 @@ function pod(n: number): Pod & { apiVersion: string; kind: string } {
 
 /** Returns the milliseconds until a new client's store has synced. */
 async function sync(client: KubeClient): Promise<number> {
-  const writer = new StoreWriter<Pod>();
+  const writer = new WritableObjectCache<Pod>();
   const start = clock.monotonic();
   const stop = new AbortController();
   const cancelTimeout = clock.setTimer(
     120_000,
     () => stop.abort(new Error("not synchronised in time")),
   );
-  const take = (event: WatcherEvent<Pod>): void => {
+  const take = (event: CacheUpdateEvent<Pod>): void => {
     writer.handle(event);
     if (writer.synced) stop.abort();
   };

@@ -13,8 +13,8 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { PERMANENT_FAILURE_EXIT_CODE } from "./api/agent/pod-paths.ts";
-import { setBackgroundTimer, systemClock } from "./base/clock.ts";
-import { abortReason, describeError, TerminalError } from "./base/errors.ts";
+import { setUnrefTimer, systemClock } from "./base/clock.ts";
+import { createAbortError, describeError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
 import { type Command, type OfflineCommand, parseCommandLine, UsageError } from "./cli/config.ts";
 
@@ -33,7 +33,7 @@ exitWhenIdle(await main());
 function exitWhenIdle(code: number): void {
   process.exitCode = code;
   disableCompilers();
-  setBackgroundTimer(FORCED_EXIT_DELAY_MS, () => process.exit(code));
+  setUnrefTimer(FORCED_EXIT_DELAY_MS, () => process.exit(code));
 }
 
 function disableCompilers(): void {
@@ -115,7 +115,7 @@ function abortOnSignals(log: Logger): AbortSignal {
     process.on(name, () => {
       if (controller.signal.aborted) process.exit(EXIT_CODE_FAILURE);
       log.info("stopping", { signal: name });
-      controller.abort(abortReason(name));
+      controller.abort(createAbortError(name));
     });
   }
   return controller.signal;

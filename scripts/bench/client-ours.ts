@@ -7,8 +7,8 @@ import { type Pod, pods } from "../../src/api/kinds.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { connect } from "../../src/kube/client.ts";
-import { StoreWriter } from "../../src/kube/store.ts";
-import type { WatcherEvent } from "../../src/kube/watcher.ts";
+import { WritableObjectCache } from "../../src/kube/store.ts";
+import type { CacheUpdateEvent } from "../../src/kube/watcher.ts";
 import { watch } from "../../src/kube/watch.ts";
 import { counter, driverArguments, say, serveCommands } from "./driver.ts";
 
@@ -16,7 +16,7 @@ const { kubeconfig, namespace, marker } = driverArguments();
 const deferred = process.argv.length < 6;
 say(`version src/kube, Node.js ${process.version} ${process.execArgv.join(" ")}`);
 
-const writer = new StoreWriter<Pod>();
+const writer = new WritableObjectCache<Pod>();
 const count = counter(marker);
 serveCommands(() => writer.list());
 
@@ -24,7 +24,7 @@ const access = { kubeconfig, env: {}, log, clock };
 const connection = await loadConnection(access);
 const client = connect(connection, { userAgent: "bench", log, clock });
 const forever = new AbortController().signal;
-const take = (event: WatcherEvent<Pod>): void => {
+const take = (event: CacheUpdateEvent<Pod>): void => {
   const changes = writer.handle(event);
   if (event.type === "initDone") say("synced");
   else for (const { after } of changes) if (after) count(after);

@@ -9,15 +9,15 @@ import type { Logger } from "../base/log.ts";
 import { Secret } from "../base/secret.ts";
 import type { Connection, Credentials } from "../kube/dispatcher.ts";
 import { runExecPlugin, type RunProgram, type UserCredential } from "./exec-plugin.ts";
-import { type ConfigLookupOptions, findServerAccess } from "./find-access.ts";
-import type { InlineOrFileSource, ServerAccessSettings } from "./kubeconfig.ts";
-import { chooseProxy, openTunnel } from "./proxy.ts";
+import { findApiServerAccess, type KubeconfigLookupOptions } from "./find-access.ts";
+import type { ApiServerAccessSettings, InlineOrFileSource } from "./kubeconfig.ts";
+import { chooseProxy, openProxyTunnel } from "./proxy.ts";
 import { RenewableCredential } from "./renewable.ts";
 
 const REREAD_INTERVAL_MS = 10_000;
 const MIN_PLUGIN_RUN_INTERVAL_MS = 5_000;
 
-export type AccessOptions = ConfigLookupOptions & {
+export type ApiServerAccessOptions = KubeconfigLookupOptions & {
   /** Overrides the API server's address from the kubeconfig or the Pod's environment. */
   master?: string | undefined;
   clock: Clock;
@@ -27,14 +27,17 @@ export type AccessOptions = ConfigLookupOptions & {
 };
 
 /** Throws if no API server is configured, or if the configuration is invalid or unsupported. */
-export async function loadConnection(options: AccessOptions): Promise<Connection> {
-  const access = await findServerAccess(options);
+export async function loadConnection(options: ApiServerAccessOptions): Promise<Connection> {
+  const access = await findApiServerAccess(options);
   if (!options.master) return connectionOf(access, options);
   // Drop the kubeconfig's `tls-server-name`, because it belongs to the address that is overridden.
   return connectionOf({ ...access, server: options.master, serverName: undefined }, options);
 }
 
-function connectionOf(access: ServerAccessSettings, options: AccessOptions): Connection {
+function connectionOf(
+  access: ApiServerAccessSettings,
+  options: ApiServerAccessOptions,
+): Connection {
   const { server, namespace, headers, insecure, proxyUrl } = access;
   const { clock, env, log } = options;
   const url = URL.canParse(server) ? new URL(server) : undefined;
@@ -56,7 +59,7 @@ function connectionOf(access: ServerAccessSettings, options: AccessOptions): Con
     ...(proxy && {
       dial: async () => {
         const { tls } = await credentials.current();
-        return await openTunnel(proxy, url, { ca: tls.ca, clock });
+        return await openProxyTunnel(proxy, url, { ca: tls.ca, clock });
       },
     }),
     credentials: () => credentials.current(),
@@ -64,11 +67,11 @@ function connectionOf(access: ServerAccessSettings, options: AccessOptions): Con
   };
 }
 
-type CredentialSources = Partial<Omit<ServerAccessSettings, "server" | "namespace">>;
+type CredentialSources = Partial<Omit<ApiServerAccessSettings, "server" | "namespace">>;
 
 function credentialsOf(
   access: CredentialSources,
-  options: AccessOptions,
+  options: ApiServerAccessOptions,
 ): RenewableCredential<Credentials> {
   const plugin = pluginOf(access, options);
   let fromPlugin: UserCredential | undefined;
@@ -113,12 +116,12 @@ async function readToken(
 
 function pluginOf(
   { exec, ca }: CredentialSources,
-  { env, run, ...deps }: AccessOptions,
+  { env, run, ...deps }: ApiServerAccessOptions,
 ): RenewableCredential<UserCredential> | undefined {
   if (!exec) return undefined;
   if (!run) {
     throw new Error(
-      `the credential plugin ${exec.command} cannot be run, because this command does not support credential plugins`,
+      `the credential plugin ${exec.command} cannot be run, because this program does not support credential plugins here; use a token or a client certificate in the kubeconfig`,
     );
   }
   return new RenewableCredential(
@@ -135,9 +138,9 @@ function pluginOf(
 }
 
 /**
- * Returns the credentials `now`, but keeps the existing objects for whatever has not changed. If
- * nothing changed, the result is `old`. If only the token changed, the result contains `old.tls`.
- * Callers can then detect a change with `===`.
+ * Returns credentials equal to `now`, reusing the unchanged parts of `old` so that callers can
+ * detect a change with `===`. If nothing changed, the result is `old` itself. If only the token
+ * changed, the result contains `old.tls`.
  */
 function reuseUnchanged(old: Credentials, now: Credentials): Credentials {
   if (!isDeepStrictEqual(old.tls, now.tls)) return now;

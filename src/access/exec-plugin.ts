@@ -65,7 +65,7 @@ export async function runExecPlugin(
   const result = await run({
     file: plugin.command,
     args: plugin.args,
-    env: { ...Object.fromEntries(given), KUBERNETES_EXEC_INFO: renderExecInfo(plugin) },
+    env: { ...Object.fromEntries(given), KUBERNETES_EXEC_INFO: renderExecInfoEnvValue(plugin) },
     timeoutMs: PLUGIN_TIMEOUT_MS,
     killAfterMs: 5_000,
   }, new AbortController().signal);
@@ -84,7 +84,7 @@ export async function runExecPlugin(
  * Pure: builds the JSON for the plugin's environment variable KUBERNETES_EXEC_INFO. It always tells
  * the plugin not to prompt for input.
  */
-export function renderExecInfo({ apiVersion, cluster }: ExecPlugin): string {
+export function renderExecInfoEnvValue({ apiVersion, cluster }: ExecPlugin): string {
   return JSON.stringify({
     apiVersion,
     kind: "ExecCredential",
@@ -99,7 +99,9 @@ export function parseExecCredential(
   what: string,
 ): UserCredential & { expiresAt: number | undefined } {
   const answer = parseJson(stdout);
-  if (answer === undefined) throw new Error(`${what}: its output is not JSON`);
+  if (answer === undefined) {
+    throw new Error(`${what} must print an ExecCredential, but its output is not JSON`);
+  }
   const parsed = credentialSchema.safeParse(answer);
   if (!parsed.success) {
     const issue = parsed.error.issues[0];
@@ -120,7 +122,9 @@ export function parseExecCredential(
   if (!token && !cert) throw new Error(`${what} returned neither a token nor a client certificate`);
   const expiresAt = parseTime(status.expirationTimestamp ?? undefined);
   if (status.expirationTimestamp && expiresAt === undefined) {
-    throw new Error(`${what}: its expirationTimestamp is not a valid time`);
+    throw new Error(
+      `${what} returned a credential whose expirationTimestamp is not a valid time in RFC 3339 format`,
+    );
   }
   const pair = cert && key ? { cert, key } : {};
   return { token: token ? new Secret(token) : undefined, ...pair, expiresAt };
@@ -128,7 +132,7 @@ export function parseExecCredential(
 
 function describeExit({ code, stderr, timedOut, error }: Awaited<ReturnType<RunProgram>>): string {
   if (error) return "it could not be started";
-  if (timedOut) return `it did not exit within ${PLUGIN_TIMEOUT_MS} ms`;
+  if (timedOut) return `the plugin did not exit within ${PLUGIN_TIMEOUT_MS} ms`;
   const output = stderr.trim().slice(-1000);
   return `it exited with code ${code}${output ? `: ${output}` : ""}`;
 }

@@ -4,11 +4,11 @@ import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { decodeText } from "../base/text.ts";
-import { parseKubeconfig, type ServerAccessSettings } from "./kubeconfig.ts";
+import { type ApiServerAccessSettings, parseKubeconfig } from "./kubeconfig.ts";
 
 const SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-export type ConfigLookupOptions = {
+export type KubeconfigLookupOptions = {
   kubeconfig?: string | undefined;
   env: Readonly<Record<string, string | undefined>>;
   serviceAccountDir?: string;
@@ -19,9 +19,9 @@ export type ConfigLookupOptions = {
  * `kubeconfig` option (the file must exist), $KUBECONFIG, the Pod's service account, or the file
  * ~/.kube/config.
  */
-export async function findServerAccess(
-  options: ConfigLookupOptions,
-): Promise<ServerAccessSettings> {
+export async function findApiServerAccess(
+  options: KubeconfigLookupOptions,
+): Promise<ApiServerAccessSettings> {
   const { env, kubeconfig } = options;
   if (kubeconfig) return await fromKubeconfigs([kubeconfig]);
   if (env.KUBECONFIG) {
@@ -35,7 +35,7 @@ export async function findServerAccess(
 async function fromKubeconfigs(
   paths: string[],
   { mustExist = true } = {},
-): Promise<ServerAccessSettings> {
+): Promise<ApiServerAccessSettings> {
   const files = [];
   for (const path of new Set(paths)) {
     try {
@@ -52,9 +52,9 @@ async function fromKubeconfigs(
 }
 
 async function inCluster(
-  env: ConfigLookupOptions["env"],
+  env: KubeconfigLookupOptions["env"],
   dir = SERVICE_ACCOUNT_DIR,
-): Promise<ServerAccessSettings> {
+): Promise<ApiServerAccessSettings> {
   const host = env.KUBERNETES_SERVICE_HOST ?? "";
   const authority = host.includes(":") ? `[${host}]` : host; // an IPv6 address needs brackets
   const file = await readFile(join(dir, "namespace"), "utf8").catch(() => ""); // the file is optional

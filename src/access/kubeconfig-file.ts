@@ -5,16 +5,16 @@
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
 
-export type ConfigFile = { path: string; directory: string; text: string };
+export type KubeconfigFile = { path: string; directory: string; text: string };
 
 /**
  * A cluster, user or context of a kubeconfig. Relative paths in its fields are resolved against
  * `directory`.
  */
 export type KubeconfigEntry<F> = { name: string; fields: F; directory: string };
-export type ClusterFields = z.infer<typeof clusterSchema>;
-export type UserFields = z.infer<typeof userSchema>;
-export type ContextFields = z.infer<typeof contextSchema>;
+export type KubeconfigClusterFields = z.infer<typeof clusterSchema>;
+export type KubeconfigUserFields = z.infer<typeof userSchema>;
+export type KubeconfigContextFields = z.infer<typeof contextSchema>;
 
 const text = z.string().nullish();
 const texts = z.array(z.string()).nullish();
@@ -72,16 +72,20 @@ const fileSchema = z.looseObject({
 });
 
 export type CurrentContext = {
-  cluster: KubeconfigEntry<ClusterFields>;
-  user: KubeconfigEntry<UserFields> | undefined;
+  cluster: KubeconfigEntry<KubeconfigClusterFields>;
+  user: KubeconfigEntry<KubeconfigUserFields> | undefined;
   namespace: string;
 };
 
 /** Returns the cluster, user and namespace of the current context. Errors name the faulty file. */
-export function readCurrentContext(files: readonly ConfigFile[]): CurrentContext {
+export function readCurrentContext(files: readonly KubeconfigFile[]): CurrentContext {
   const parsed = files.map((file) => ({ directory: file.directory, config: parseFile(file) }));
   const where = `kubeconfig ${files.map((file) => file.path).join(", ")}`;
-  type Lists = { clusters: ClusterFields; users: UserFields; contexts: ContextFields };
+  type Lists = {
+    clusters: KubeconfigClusterFields;
+    users: KubeconfigUserFields;
+    contexts: KubeconfigContextFields;
+  };
   const find = <K extends keyof Lists>(kind: K, name: string): KubeconfigEntry<Lists[K]> => {
     for (const { config, directory } of parsed) {
       const entry = config[kind]?.find((candidate) => candidate.name === name);
@@ -102,7 +106,7 @@ export function readCurrentContext(files: readonly ConfigFile[]): CurrentContext
   };
 }
 
-function parseFile(file: ConfigFile): z.infer<typeof fileSchema> {
+function parseFile(file: KubeconfigFile): z.infer<typeof fileSchema> {
   let document: unknown;
   try {
     // Like kubectl: only the first document is read, and the last of duplicate keys wins.

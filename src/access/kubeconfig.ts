@@ -5,17 +5,17 @@ import { resolve } from "node:path";
 import { Secret } from "../base/secret.ts";
 import type { ExecPlugin } from "./exec-plugin.ts";
 import {
-  type ClusterFields,
-  type ConfigFile,
+  type KubeconfigClusterFields,
   type KubeconfigEntry,
+  type KubeconfigFile,
+  type KubeconfigUserFields,
   readCurrentContext,
-  type UserFields,
 } from "./kubeconfig-file.ts";
 
 /** Where a token, key or certificate comes from: inline in the kubeconfig, or from a file. */
 export type InlineOrFileSource = { inline: Secret } | { file: string };
 
-export type ServerAccessSettings = {
+export type ApiServerAccessSettings = {
   server: string;
   namespace: string;
   ca?: InlineOrFileSource | undefined;
@@ -38,7 +38,7 @@ export type ServerAccessSettings = {
 };
 
 /** Returns the access settings of the current context. Errors name the faulty entry. */
-export function parseKubeconfig(files: readonly ConfigFile[]): ServerAccessSettings {
+export function parseKubeconfig(files: readonly KubeconfigFile[]): ApiServerAccessSettings {
   const { cluster, user, namespace } = readCurrentContext(files);
   const access = { ...clusterAccess(cluster), ...(user && userAccess(user, cluster)), namespace };
   if (!cluster.fields["disable-compression"]) return access;
@@ -46,24 +46,26 @@ export function parseKubeconfig(files: readonly ConfigFile[]): ServerAccessSetti
 }
 
 function clusterAccess(
-  cluster: KubeconfigEntry<ClusterFields>,
-): Omit<ServerAccessSettings, "namespace"> {
+  cluster: KubeconfigEntry<KubeconfigClusterFields>,
+): Omit<ApiServerAccessSettings, "namespace"> {
   const { server, "proxy-url": proxyUrl, "tls-server-name": serverName } = cluster.fields;
   const what = `cluster ${cluster.name} of the kubeconfig`;
   if (!server) throw new Error(`${what} has no server`);
   const ca = source("certificate-authority", cluster);
   const insecure = Boolean(cluster.fields["insecure-skip-tls-verify"]);
   if (insecure && ca) {
-    throw new Error(`${what} has a certificate authority and insecure-skip-tls-verify; remove one`);
+    throw new Error(
+      `${what} sets both a certificate authority and insecure-skip-tls-verify; remove one of the two settings`,
+    );
   }
   const secret = proxyUrl ? new Secret(proxyUrl) : undefined;
   return { server, insecure, ca, serverName: serverName || undefined, proxyUrl: secret };
 }
 
 function userAccess(
-  user: KubeconfigEntry<UserFields>,
-  cluster: KubeconfigEntry<ClusterFields>,
-): Partial<ServerAccessSettings> {
+  user: KubeconfigEntry<KubeconfigUserFields>,
+  cluster: KubeconfigEntry<KubeconfigClusterFields>,
+): Partial<ApiServerAccessSettings> {
   const what = `user ${user.name} of the kubeconfig`;
   const unsupported = ["auth-provider", "username"].find((field) => user.fields[field] ?? false);
   if (unsupported) {
@@ -85,7 +87,7 @@ function userAccess(
 }
 
 function tokenSource(
-  { fields, directory }: KubeconfigEntry<UserFields>,
+  { fields, directory }: KubeconfigEntry<KubeconfigUserFields>,
 ): InlineOrFileSource | undefined {
   if (fields.tokenFile) return { file: resolve(directory, fields.tokenFile) };
   return fields.token ? { inline: new Secret(fields.token) } : undefined;
@@ -95,8 +97,8 @@ const EXEC_API = "client.authentication.k8s.io/";
 const EXEC_EXTENSION = "client.authentication.k8s.io/exec";
 
 function execPlugin(
-  user: KubeconfigEntry<UserFields>,
-  cluster: KubeconfigEntry<ClusterFields>,
+  user: KubeconfigEntry<KubeconfigUserFields>,
+  cluster: KubeconfigEntry<KubeconfigClusterFields>,
 ): ExecPlugin | undefined {
   const { exec } = user.fields;
   if (!exec) return undefined;
@@ -109,7 +111,9 @@ function execPlugin(
     );
   }
   if (interactiveMode === "Always") {
-    throw new Error(`${what} has interactiveMode Always, and there is no terminal; use a token`);
+    throw new Error(
+      `${what} has interactiveMode Always, and there is no terminal for the plugin's prompts; authenticate with a token instead`,
+    );
   }
   return {
     apiVersion,
@@ -125,7 +129,9 @@ function execPlugin(
  * Builds the field `spec.cluster` of the ExecCredential that is passed to a credential plugin. If
  * the CA certificate is in a separate file, the caller reads that file and adds its content.
  */
-function clusterInfo({ fields }: KubeconfigEntry<ClusterFields>): Record<string, unknown> {
+function clusterInfo(
+  { fields }: KubeconfigEntry<KubeconfigClusterFields>,
+): Record<string, unknown> {
   const own = fields.extensions?.find(({ name }) => name === EXEC_EXTENSION);
   return {
     server: fields.server,
@@ -140,9 +146,9 @@ function clusterInfo({ fields }: KubeconfigEntry<ClusterFields>): Record<string,
 
 /** Returns the Impersonate-* HTTP headers, or undefined if impersonation is not configured. */
 function impersonation(
-  fields: UserFields,
+  fields: KubeconfigUserFields,
   what: string,
-): ServerAccessSettings["headers"] | undefined {
+): ApiServerAccessSettings["headers"] | undefined {
   const { as: user, "as-uid": uid, "as-groups": groups, "as-user-extra": extra } = fields;
   const more = Object.entries(extra ?? {});
   if (!user) {

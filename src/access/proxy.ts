@@ -69,7 +69,7 @@ const MAX_HEAD_BYTES = 16_384;
  * Opens a tunnel to the API server through the proxy. The certificate of an HTTPS proxy may also be
  * signed by `ca`, the Kubernetes cluster's certificate authority.
  */
-export function openTunnel(
+export function openProxyTunnel(
   proxy: URL,
   server: URL,
   { ca, clock }: { ca: string | undefined; clock: Clock },
@@ -89,7 +89,7 @@ export function openTunnel(
       () => fail(`no answer within ${TUNNEL_TIMEOUT_MS} ms`),
     );
     socket.on("error", (cause) => fail("no connection", cause));
-    socket.on("close", () => fail("it closed the connection"));
+    socket.on("close", () => fail("the proxy closed the connection"));
     socket.write(renderConnect(proxy, target));
     readHead(socket, (head, rest) => {
       const [, status] = /^HTTP\/1\.[01] (\d{3})/.exec(head) ?? [];

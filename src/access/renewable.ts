@@ -20,9 +20,9 @@ export class RenewableCredential<T extends object> {
   #lastError = "";
 
   /**
-   * `load` fetches the credential. A credential that the server rejects is reloaded only if it is
-   * at least `minIntervalMs` old. Reloading sooner would most likely give another rejected
-   * credential.
+   * `load` fetches the credential. `minIntervalMs` is the minimum time between a load and a reload
+   * after a rejection. An earlier reload would most likely return a credential that is rejected
+   * too.
    */
   constructor(
     load: (refused: boolean) => Promise<ValueWithLifetime<T>>,

@@ -12,8 +12,8 @@ import {
   logsFolder,
   parseCatalogEntry,
 } from "../api/backup/log-archive.ts";
-import { listKeys, type ObjectStore } from "../objectstore/object-store.ts";
-import { getText, putJson } from "../objectstore/records.ts";
+import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
+import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
 import { decodeManifest, type Manifest, manifestKey } from "./manifest.ts";
 
@@ -43,7 +43,7 @@ export async function registerBackup(
   const root = archiveRootOfBackup(folder);
   await syncCatalog({ store, root, key }, signal);
   const record: ArchivePosition = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
-  await putJson(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
+  await putJsonObject(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
 }
 
 /**
@@ -57,14 +57,14 @@ export async function syncCatalog(
 ): Promise<Catalog> {
   // List the catalog entries first and the backups second. In the opposite order, the entry of a
   // backup that finishes between the two listings would be deleted as stale.
-  const stale = new Set(await listKeys(store, `${catalogFolder(root)}/`, signal));
+  const stale = new Set(await listObjectKeys(store, `${catalogFolder(root)}/`, signal));
   const entries: CatalogEntry[] = [];
   const unknown: string[] = [];
   for await (const found of store.list(`${root}/backups/`, signal)) {
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
     if (found.key !== manifestKey(folder)) continue;
     stale.delete(catalogKey(folder));
-    const listed = parseCatalogEntry(await getText(store, catalogKey(folder), signal));
+    const listed = parseCatalogEntry(await getObjectText(store, catalogKey(folder), signal));
     if (listed !== undefined) {
       entries.push(listed);
       continue;
@@ -78,7 +78,7 @@ export async function syncCatalog(
       until: manifest.copiedAt,
       gtids: manifest.gtidExecuted,
     };
-    await putJson(store, { key: catalogKey(folder), record }, signal);
+    await putJsonObject(store, { key: catalogKey(folder), record }, signal);
     entries.push(record);
   }
   for (const entry of stale) await store.delete(entry, signal);

@@ -13,7 +13,7 @@ import { createProgressLogger } from "../base/progress.ts";
 import { readEnableEventStatements } from "../mysql/scheduled-events.ts";
 import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
-import { type ObjectStore, PART_BYTES, StoreError } from "../objectstore/object-store.ts";
+import { MULTIPART_PART_BYTES, type ObjectStore, StoreError } from "../objectstore/object-store.ts";
 import { chooseDonor, choosePrimary } from "./create/donor.ts";
 import {
   assertDumpComplete,
@@ -153,14 +153,14 @@ async function* splitIntoParts(
   source: AsyncIterable<Buffer>,
   count: (part: Buffer) => void,
 ): AsyncGenerator<Buffer> {
-  const part = Buffer.alloc(PART_BYTES);
+  const part = Buffer.alloc(MULTIPART_PART_BYTES);
   let length = 0;
   for await (const chunk of source) {
     for (let at = 0; at < chunk.length;) {
       const copied = chunk.copy(part, length, at);
       at += copied;
       length += copied;
-      if (length < PART_BYTES) continue;
+      if (length < MULTIPART_PART_BYTES) continue;
       count(part);
       yield part;
       length = 0;
@@ -258,7 +258,7 @@ async function* readVerifiedParts(
     total,
   });
   for (const [index, hash] of checked.hashes.entries()) {
-    const from = index * PART_BYTES;
+    const from = index * MULTIPART_PART_BYTES;
     const part = await store.getPart(path, from, signal);
     if (part === undefined || sha256(part) !== hash) {
       throw new StoreError(`the dump at ${path} changed in the storage while it was loaded`);
@@ -301,11 +301,11 @@ async function* downloadParts(
   path: string,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
-  for (let from = 0;; from += PART_BYTES) {
+  for (let from = 0;; from += MULTIPART_PART_BYTES) {
     const part = await store.getPart(path, from, signal);
     if (part === undefined) throw new Error(`there is no dump at ${path}`);
     if (part.length > 0) yield part;
-    if (part.length < PART_BYTES) return;
+    if (part.length < MULTIPART_PART_BYTES) return;
   }
 }
 

@@ -9,7 +9,11 @@
 
 import { z } from "zod";
 import { parseJson } from "../base/json.ts";
-import { type EncryptionKey, seal, unseal } from "../objectstore/seal.ts";
+import {
+  compressAndEncrypt,
+  decryptAndDecompress,
+  type EncryptionKey,
+} from "../objectstore/seal.ts";
 
 /** The version of the stored format. A backup with a newer version is rejected. */
 const FORMAT_VERSION = 1;
@@ -79,7 +83,7 @@ export const chunkName = (number: number): string => `data/${String(number).padS
 export async function encodeManifest(manifest: Manifest, key?: EncryptionKey): Promise<Buffer> {
   const text = Buffer.from(JSON.stringify(manifest));
   if (key === undefined) return text;
-  const sealed = (await seal(text, "manifest", key)).toString("base64");
+  const sealed = (await compressAndEncrypt(text, "manifest", key)).toString("base64");
   return Buffer.from(JSON.stringify({ format: FORMAT_VERSION, key: key.id, sealed }));
 }
 
@@ -102,7 +106,11 @@ export async function decodeManifest(data: Buffer, key?: EncryptionKey): Promise
       "it is encrypted with a key that encryptionKeySecret lacks: add it to that Secret, under any name",
     );
   }
-  const text = await unseal(Buffer.from(sealed.data.sealed, "base64"), "manifest", key);
+  const text = await decryptAndDecompress(
+    Buffer.from(sealed.data.sealed, "base64"),
+    "manifest",
+    key,
+  );
   return manifestSchema.parse(JSON.parse(text.toString()));
 }
 

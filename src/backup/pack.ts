@@ -11,7 +11,11 @@ import { createProgressLogger } from "../base/progress.ts";
 import { syncFolder } from "../objectstore/folder.ts";
 import { type ObjectStore, toUploadBody } from "../objectstore/object-store.ts";
 import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
-import { type EncryptionKey, seal, unseal } from "../objectstore/seal.ts";
+import {
+  compressAndEncrypt,
+  decryptAndDecompress,
+  type EncryptionKey,
+} from "../objectstore/seal.ts";
 
 export type BackupLocation = {
   readonly store: ObjectStore;
@@ -56,7 +60,7 @@ export async function pack(
       if (bytesRead !== length) throw new Error(`${path} became shorter while it was copied`);
     }
     const name = chunkName(number);
-    const sealed = toUploadBody(await seal(data, name, key));
+    const sealed = toUploadBody(await compressAndEncrypt(data, name, key));
     chunks[number] = { bytes: sealed.data.length, sha256: sealed.sha256 };
     await store.put(`${folder}/${name}`, sealed, signal);
     count(data.length);
@@ -91,7 +95,7 @@ export async function unpack(
         `${folder}/${name} is damaged: its SHA-256 differs from the manifest's`,
       );
     }
-    const data = await unseal(sealed, name, key);
+    const data = await decryptAndDecompress(sealed, name, key);
     for (const { path, position, offset, length } of layout.piecesOf(number)) {
       const file = await open(join(directory, path), "r+");
       const { bytesWritten } = await file.write(data, offset, length, position)

@@ -5,8 +5,8 @@ import { type ArchivedLog, logsFolder } from "../api/backup/log-archive.ts";
 import { type Clock, formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/replication/gtid-set.ts";
-import { deleteKeys } from "../objectstore/object-store.ts";
-import { putJson } from "../objectstore/records.ts";
+import { deleteObjects } from "../objectstore/object-store.ts";
+import { putJsonObject } from "../objectstore/records.ts";
 import { listEpochs, readLogRecords } from "./point-in-time/archive-index.ts";
 import { type CatalogLocation, syncCatalog } from "./catalog.ts";
 
@@ -58,7 +58,7 @@ export async function pruneLogs(
       // No backup uses this archive folder (epoch). Keep it only if it is the newest one, which may
       // still get its first backup.
       if (epoch === epochs.at(-1)?.epoch) continue;
-      await deleteKeys(store, { keys, first: "/alive" }, signal);
+      await deleteObjects(store, { keys, first: "/alive" }, signal);
       count += logs.length;
       continue;
     }
@@ -72,7 +72,7 @@ export async function pruneLogs(
       // Record the GTID set of the pruned logs. A backup that is still running may turn out to need
       // these logs. The record lets the agent leave such a backup out of the recovery window.
       const record = { until: formatTime(clock.now()), gtids };
-      await putJson(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
+      await putJsonObject(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
     }
     for (const { chunks, folder } of unneeded) {
       // Delete the log's file `end.json` last. If this Job is interrupted, a restore or a retry

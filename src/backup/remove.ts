@@ -4,7 +4,7 @@
 
 import { archiveRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
-import { deleteKeys, listKeys } from "../objectstore/object-store.ts";
+import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
 import { pruneLogs } from "./prune.ts";
 import { openStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
 
@@ -21,8 +21,8 @@ export async function removeBackup(options: RemoveOptions, signal: AbortSignal):
   const { clock, log, path } = options;
   const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
-    const keys = await listKeys(store, `${path}-`, signal);
-    await deleteKeys(store, { keys, first: "/manifest.json" }, signal);
+    const keys = await listObjectKeys(store, `${path}-`, signal);
+    await deleteObjects(store, { keys, first: "/manifest.json" }, signal);
     await store.discardParts(path, signal);
     await store.delete(path, signal);
     const root = archiveRootOfBackup(path);

@@ -7,9 +7,13 @@ import { assertNever } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { exists, FolderStore, ignoreNotFound } from "../objectstore/folder.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
-import { credentialsProvider } from "../objectstore/s3-keys.ts";
+import { createS3CredentialsProvider } from "../objectstore/s3-keys.ts";
 import { type S3BucketConfig, S3Store } from "../objectstore/s3.ts";
-import { deriveEncryptionKey, type EncryptionKey, MIN_KEY_LENGTH } from "../objectstore/seal.ts";
+import {
+  deriveEncryptionKey,
+  type EncryptionKey,
+  MIN_ENCRYPTION_KEY_LENGTH,
+} from "../objectstore/seal.ts";
 
 export type StorageOptions = {
   readonly storage: StorageProvider;
@@ -61,7 +65,7 @@ function openS3Store(
       ca: s3.caBundle === undefined ? undefined : decodeCaBundle(s3.caBundle),
       headers: encryptionHeaders(s3.serverSideEncryption),
     },
-    keys: credentialsProvider({ directory, region, env, clock }),
+    keys: createS3CredentialsProvider({ directory, region, env, clock }),
     retryMs,
     clock,
     log: options.log,
@@ -104,7 +108,7 @@ export async function readKeys(directory: string | undefined): Promise<Encryptio
   // Skip the kubelet's internal entries in a Secret volume, whose names start with "..".
   for (const name of names.filter((one) => !one.startsWith(".."))) {
     const text = (await readFile(`${directory}/${name}`, "utf8")).trim();
-    if (text.length >= MIN_KEY_LENGTH) keys.push(deriveEncryptionKey(text));
+    if (text.length >= MIN_ENCRYPTION_KEY_LENGTH) keys.push(deriveEncryptionKey(text));
   }
   return keys;
 }

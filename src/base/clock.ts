@@ -40,7 +40,7 @@ function setTimer(ms: number, run: () => void): () => void {
 }
 
 /** A timer that does not keep the process alive. */
-export function setBackgroundTimer(ms: number, run: () => void): void {
+export function setUnrefTimer(ms: number, run: () => void): void {
   timers.setTimeout(run, ms).unref();
 }
 
@@ -71,7 +71,7 @@ const TIMER_TOLERANCE_MS = 20;
  * Returns the milliseconds from `nowMs` to the next multiple of `everyMs`. Polling loops that sleep
  * this long wake up together, so the process wakes up less often and uses less CPU time.
  */
-export function msUntilNextTick(nowMs: number, everyMs: number): number {
+export function msUntilNextIntervalBoundary(nowMs: number, everyMs: number): number {
   const left = everyMs - nowMs % everyMs;
   return left < TIMER_TOLERANCE_MS ? left + everyMs : left;
 }
@@ -81,7 +81,8 @@ export const systemClock: Clock = {
   monotonic: () => performance.now(),
   random: () => Math.random(),
   sleep: (ms, signal) => sleepUsingTimer(setTimer, ms, signal),
-  rest: (ms, signal) => sleepUsingTimer(setTimer, msUntilNextTick(performance.now(), ms), signal),
+  rest: (ms, signal) =>
+    sleepUsingTimer(setTimer, msUntilNextIntervalBoundary(performance.now(), ms), signal),
   setTimer,
 };
 
@@ -161,7 +162,7 @@ export function untilAborted(signal: AbortSignal): Promise<void> {
 }
 
 /** Settles like the promise, or rejects with the signal's reason if that is aborted first. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+export function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(signal.reason);
     if (signal.aborted) stop();
@@ -173,7 +174,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
 /**
  * Calls `run` in the next iteration of the event loop, after the callbacks that are already due.
  */
-export function runInNextLoopIteration(run: () => void): void {
+export function runInNextEventLoopTurn(run: () => void): void {
   setImmediate(run);
 }
 

@@ -41,16 +41,16 @@ function safeJson(value: object): string {
 }
 
 /**
- * True for a programming error. An error with a `code` property, or an AbortError, is expected and
- * does not count as one.
+ * True if the error indicates a bug in this program. An AbortError or an error with a `code`
+ * property is an expected failure, not a bug.
  */
-export function isBug(error: unknown): boolean {
-  return !(error instanceof Error && ("code" in error || isAbort(error)));
+export function isProgrammingError(error: unknown): boolean {
+  return !(error instanceof Error && ("code" in error || isAbortError(error)));
 }
 
 /** Log fields for an error: its description, and its stack if it is a programming error. */
-export function errorFields(error: unknown): { err: string; stack?: string | undefined } {
-  const bug = isBug(error) && error instanceof Error;
+export function errorLogFields(error: unknown): { err: string; stack?: string | undefined } {
+  const bug = isProgrammingError(error) && error instanceof Error;
   return { err: describeError(error), ...(bug && { stack: error.stack }) };
 }
 
@@ -59,12 +59,12 @@ export function assertNever(value: never): never {
   throw new Error(`unexpected value: ${JSON.stringify(value)}`);
 }
 
-/** True for a cancellation: AbortController.abort() without a reason, or with abortReason(). */
-export function isAbort(error: unknown): boolean {
+/** True for a cancellation: AbortController.abort() without a reason, or with createAbortError(). */
+export function isAbortError(error: unknown): boolean {
   return error instanceof Error && error.name === "AbortError";
 }
 
 /** Creates an AbortError with a message, to pass to AbortController.abort(). */
-export function abortReason(message: string): Error {
+export function createAbortError(message: string): Error {
   return new DOMException(message, "AbortError");
 }

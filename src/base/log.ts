@@ -6,26 +6,26 @@
 
 import { type Clock, formatMicroTime } from "./clock.ts";
 import { describeError } from "./errors.ts";
-import { isSecretName, redact } from "./secret.ts";
+import { isCredentialFieldName, redact } from "./secret.ts";
 
-export type Fields = Record<string, unknown>;
-export type Level = "debug" | "info" | "warn" | "error";
+export type LogFields = Record<string, unknown>;
+export type LogLevel = "debug" | "info" | "warn" | "error";
 
 /**
  * A structured logger. Use `debug` for routine steps, `info` for changes, `warn` for problems that
  * the program handles itself, and `error` for problems that need a person's attention.
  */
 export interface Logger {
-  debug(msg: string, fields?: Fields): void;
-  info(msg: string, fields?: Fields): void;
-  warn(msg: string, fields?: Fields): void;
-  error(msg: string, fields?: Fields): void;
+  debug(msg: string, fields?: LogFields): void;
+  info(msg: string, fields?: LogFields): void;
+  warn(msg: string, fields?: LogFields): void;
+  error(msg: string, fields?: LogFields): void;
   /** A logger that adds these fields to every record. */
-  with(fields: Fields): Logger;
+  with(fields: LogFields): Logger;
 }
 
 export interface LoggerOptions {
-  level: Level;
+  level: LogLevel;
   format: "json" | "text";
   /** Receives each line, without the newline. */
   write: (line: string) => void;
@@ -37,7 +37,7 @@ export interface LoggerOptions {
  * log a message only once. To bound memory, the predicate forgets all texts once it has stored
  * `capacity` of them.
  */
-export function createDuplicateFilter(capacity = 1000): (text: string) => boolean {
+export function createFirstOccurrenceCheck(capacity = 1000): (text: string) => boolean {
   const known = new Set<string>();
   return (text) => {
     if (known.has(text)) return false;
@@ -47,12 +47,12 @@ export function createDuplicateFilter(capacity = 1000): (text: string) => boolea
   };
 }
 
-const LEVEL_SEVERITY: Record<Level, number> = { debug: 0, info: 1, warn: 2, error: 3 };
+const LEVEL_SEVERITY: Record<LogLevel, number> = { debug: 0, info: 1, warn: 2, error: 3 };
 
 /** A logger that writes records of at least the given level. */
 export function createLogger(options: LoggerOptions): Logger {
-  const build = (bound: Fields): Logger => {
-    const at = (level: Level) => (msg: string, fields: Fields = {}): void => {
+  const build = (bound: LogFields): Logger => {
+    const at = (level: LogLevel) => (msg: string, fields: LogFields = {}): void => {
       if (LEVEL_SEVERITY[level] < LEVEL_SEVERITY[options.level]) return;
       const time = formatMicroTime(options.clock.now()).replace("000Z", "Z");
       options.write(FORMATS[options.format](time, level, { msg, ...bound, ...fields }));
@@ -69,9 +69,9 @@ export function createLogger(options: LoggerOptions): Logger {
 }
 
 const FORMATS = {
-  json: (time: string, level: Level, fields: Fields): string =>
+  json: (time: string, level: LogLevel, fields: LogFields): string =>
     stringify({ time, level, ...fields }),
-  text: (time: string, level: Level, { msg, ...rest }: Fields): string => {
+  text: (time: string, level: LogLevel, { msg, ...rest }: LogFields): string => {
     const pairs = Object.entries(rest).map(([name, value]) => {
       const text = unquote(stringify({ [name]: value }), name);
       return `${name}=${text}`;
@@ -87,10 +87,10 @@ function unquote(json: string, name: string): string {
   return /^"[^\s"\\]*"$/.test(value) ? value.slice(1, -1) : value;
 }
 
-function stringify(record: Fields): string {
+function stringify(record: LogFields): string {
   const ancestors: unknown[] = [];
   return JSON.stringify(record, function (this: unknown, name: string, value: unknown) {
-    if (isSecretName(name) && typeof value === "string") return "[redacted]";
+    if (isCredentialFieldName(name) && typeof value === "string") return "[redacted]";
     if (typeof value === "string") return redact(value);
     if (value instanceof Error) return describeError(value);
     if (typeof value === "bigint") return String(value);

@@ -145,9 +145,9 @@ export class MetricRegistry {
   }
 
   /**
-   * Registers a callback that sets metric values at scrape time, before each render(). `computed`
-   * is an optional gauge that the callback fills from scratch. It is cleared after each render() to
-   * save memory.
+   * Registers the callback `collect`, which sets metric values before each scrape. If the callback
+   * sets all values of a gauge each time, pass that gauge as `computed`. The gauge is then cleared
+   * after each scrape to save memory.
    */
   beforeRender(collect: () => void, computed?: Gauge): void {
     this.#collectors.push({ collect, computed });
@@ -163,7 +163,11 @@ export class MetricRegistry {
 
   #register(kind: Kind, name: string, shape: MetricDefinition): Metric {
     const metric = this.#metrics.get(name) ?? new Metric(kind, name, shape);
-    if (metric.kind !== kind) throw new Error(`metric ${name} is already a ${metric.kind}`);
+    if (metric.kind !== kind) {
+      throw new Error(
+        `cannot register metric ${name} as a ${kind}: it is already a ${metric.kind}`,
+      );
+    }
     this.#metrics.set(name, metric);
     return metric;
   }

@@ -2,8 +2,8 @@
 
 export type PrefetchOptions<T> = {
   /**
-   * The limit on concurrent loads, as the sum of their items' weights (see `weigh`). An item that
-   * alone exceeds the limit is still loaded.
+   * The maximum total weight of the items that are loaded at the same time (see `weigh`). A single
+   * item that is heavier than this limit is still loaded.
    */
   readonly limit: number;
   /** Returns how much an item counts towards `limit`, such as its size. Defaults to 1. */

@@ -5,7 +5,7 @@ import type { Logger } from "./log.ts";
 
 const LOG_INTERVAL_MS = 10_000;
 
-export type ProgressOptions = {
+export type ProgressLoggerOptions = {
   readonly clock: Clock;
   readonly log: Logger;
   /** The log message, such as "downloading the backup". */
@@ -16,7 +16,7 @@ export type ProgressOptions = {
 };
 
 /** Returns a function to call with the amount of work done so far. It logs that amount. */
-export function createProgressLogger(options: ProgressOptions): (done: number) => void {
+export function createProgressLogger(options: ProgressLoggerOptions): (done: number) => void {
   const { activity, clock, log, total, unit } = options;
   let loggedAt = clock.monotonic();
   return (done) => {

@@ -24,7 +24,8 @@ export class PeriodicRunner {
     this.#dueAt = Infinity;
     void round().then((delayMs) => {
       this.#isRunning = false;
-      // If hurry() was called during the round, keep the earlier due time that it set.
+      // hurry() may have requested an earlier start while this round was running. Keep the earlier
+      // of the two times.
       this.#dueAt = Math.min(this.#dueAt, this.#clock.monotonic() + delayMs);
     });
   }

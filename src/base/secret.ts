@@ -56,7 +56,7 @@ export function redact(text: string): string {
 }
 
 /** True if a field's name, such as "password", shows that its value is a credential. */
-export function isSecretName(name: string): boolean {
+export function isCredentialFieldName(name: string): boolean {
   return /^(.*(password|passwd|privatekey)|(access|bearer|session)?[-_]?token|authorization)$/i
     .test(name);
 }

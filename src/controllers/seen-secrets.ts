@@ -5,7 +5,7 @@
 import { type Secret, secrets } from "../api/kinds.ts";
 import type { Clock } from "../base/clock.ts";
 import type { KubeClient } from "../kube/client.ts";
-import { describeRef, type ObjectRef } from "../kube/resource.ts";
+import { describeObjectRef, type ObjectRef } from "../kube/resource.ts";
 
 type Seen = { readonly secret: Secret; readonly at: number };
 
@@ -29,7 +29,7 @@ export class SecretKeysCache {
     { bypassCache, ...ref }: ObjectRef & { readonly bypassCache: boolean },
     signal: AbortSignal,
   ): Promise<Secret | undefined> {
-    const key = describeRef(secrets, ref);
+    const key = describeObjectRef(secrets, ref);
     const now = this.#clock.monotonic();
     for (const [old, { at }] of this.#seen) {
       if (now - at < this.#keepMs) break;

@@ -55,7 +55,7 @@ const MAX_MESSAGE_LENGTH = 2048;
  * Parses an error response's body. A body that is not a Status object, such as a proxy's HTML page,
  * is returned as the Status's `message`.
  */
-export function parseStatus(body: string): Status {
+export function parseApiErrorStatus(body: string): Status {
   const parsed = parseJson(body) as Status | null | undefined;
   return parsed?.kind === "Status" ? parsed : { message: body.slice(0, MAX_MESSAGE_LENGTH).trim() };
 }
@@ -77,5 +77,5 @@ export const isNotFound = (error: unknown): boolean =>
  * True if the error says that the API server does not serve the requested kind. Unlike the 404 for
  * a missing object, this 404 has no object name in its details.
  */
-export const isUnknownKind = (error: unknown): boolean =>
+export const isUnknownKindError = (error: unknown): boolean =>
   error instanceof ApiError && error.httpStatus === 404 && !isNotFound(error);

@@ -5,14 +5,14 @@
 import { backoffDelay } from "../base/backoff.ts";
 import { parseTime } from "../base/clock.ts";
 import { parseJson } from "../base/json.ts";
-import { ApiError, parseStatus } from "./api-error.ts";
+import { ApiError, parseApiErrorStatus } from "./api-error.ts";
 import type { Connection } from "./dispatcher.ts";
 import type { KubeObject } from "./object.ts";
 import { ResourceClient } from "./objects.ts";
 import { describeRequest, type KubeRequest } from "./request.ts";
 import type { ResourceType } from "./resource.ts";
 import { Transport, TransportError } from "./transport.ts";
-import type { PoolName, TransportOptions, TransportResponse } from "./transport.ts";
+import type { ConnectionPoolName, TransportOptions, TransportResponse } from "./transport.ts";
 
 const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_ATTEMPTS = 4;
@@ -21,7 +21,7 @@ const MAX_RETRY_AFTER_MS = 300_000;
 
 export type ClientOptions = TransportOptions & {
   /** The connection pool that this client uses. Watches always use the "watch" pool instead. */
-  pool?: PoolName;
+  pool?: ConnectionPoolName;
   /** The timeout for a complete response, or for the response headers of a watch. */
   limitMs?: number;
   /** Called right before each write is sent. It can throw to prevent the write. */
@@ -41,7 +41,7 @@ export class KubeClient {
   }
 
   /** Returns a client that uses the given connection pool. Watches still use the "watch" pool. */
-  withPool(pool: PoolName): KubeClient {
+  withPool(pool: ConnectionPoolName): KubeClient {
     return new KubeClient(this.#transport, { ...this.#options, pool });
   }
 
@@ -112,7 +112,7 @@ export class KubeClient {
 
   async #toApiError(request: KubeRequest, response: TransportResponse): Promise<ApiError> {
     return new ApiError(`cannot ${describeRequest(request)}`, response.status, {
-      status: parseStatus(await response.text()),
+      status: parseApiErrorStatus(await response.text()),
       retryAfterMs: parseRetryAfter(response.header("retry-after"), this.#options.clock.now()),
     });
   }

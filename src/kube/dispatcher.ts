@@ -7,7 +7,7 @@ import { Agent, buildConnector } from "undici";
 import type { Clock } from "../base/clock.ts";
 import type { Secret } from "../base/secret.ts";
 
-export type TlsMaterial = {
+export type TlsSettings = {
   ca?: string | undefined;
   cert?: string | undefined;
   key?: string | undefined;
@@ -15,7 +15,7 @@ export type TlsMaterial = {
   insecure: boolean;
 };
 
-export type Credentials = { readonly tls: TlsMaterial; readonly token?: Secret | undefined };
+export type Credentials = { readonly tls: TlsSettings; readonly token?: Secret | undefined };
 
 /** The address of an API server and the credentials for it, as found by src/access. */
 export interface Connection {
@@ -26,9 +26,9 @@ export interface Connection {
   /** Opens a tunnel to the server. Set only if a proxy is used. */
   readonly dial?: () => Promise<Duplex>;
   /**
-   * Returns the current credentials. It is called for every request. It must return the same object
-   * while the credentials are unchanged, and the same `tls` object while the TLS settings are
-   * unchanged. A different `tls` object makes the client open new connections.
+   * Returns the current credentials, and is called for every request. The client detects changes by
+   * object identity, so unchanged credentials must be returned as the same object. The same applies
+   * to their `tls` field: a new `tls` object makes the client open new connections.
    */
   credentials(): Promise<Credentials>;
   /**
@@ -52,7 +52,7 @@ export class NotConnectedError extends Error {
 /** Creates an undici Agent, a pool of connections to the API server with these TLS settings. */
 export function createConnectionPool(
   connection: Connection,
-  tls: TlsMaterial,
+  tls: TlsSettings,
   pingOptions: PingOptions,
 ): Agent {
   const { clock, deadMs, pingMs } = pingOptions;
@@ -60,10 +60,10 @@ export function createConnectionPool(
   // commas, which would merge two Impersonate-Group headers into one group.
   const allowH2 = !Object.values(connection.headers ?? {}).some(Array.isArray);
   const connect = connector(connection, tls, allowH2);
-  // Use undici's Agent, which opens a new connection after an HTTP/2 GOAWAY. undici's Client would
-  // make new requests wait until the running ones end.
-  // The number of connections is unlimited, so undici opens another when a connection has no free
-  // stream. With a limit, requests would silently queue behind watches.
+  // Use undici's Agent rather than its Client. After an HTTP/2 GOAWAY, the Agent opens a new
+  // connection, whereas the Client blocks new requests until the running ones end.
+  // Do not limit the number of connections. With a limit, long-running watches could occupy all
+  // HTTP/2 streams and block other requests.
   return new Agent({
     allowH2,
     // Disable undici's timeouts. Every request has its own deadline, and a watch can be idle for
@@ -78,8 +78,8 @@ export function createConnectionPool(
     h2Options: { pingInterval: pingMs, connectionWindowSize: 16 << 20 },
     connect: (to: buildConnector.Options, callback: buildConnector.Callback) =>
       connect(to, (...[cause, socket]) => {
-        // Pass undici a NotConnectedError instead of the original error. If undici gets certain of
-        // its own error types here, it leaves the request pending forever.
+        // Wrap the error in a NotConnectedError. Some of undici's own error types, if passed to
+        // this callback, would leave the request pending forever.
         if (cause) return callback(new NotConnectedError("no connection", { cause }), null);
         if ((socket as TLSSocket).alpnProtocol === "h2") {
           destroyWhenUnresponsive(socket, clock, deadMs);
@@ -91,7 +91,7 @@ export function createConnectionPool(
 
 function connector(
   { dial }: Connection,
-  { serverName, insecure, ...material }: TlsMaterial,
+  { serverName, insecure, ...material }: TlsSettings,
   allowH2: boolean,
 ): buildConnector.connector {
   const direct = buildConnector({
@@ -132,11 +132,11 @@ function loadSystemCas(): string[] | undefined {
 }
 
 /**
- * Destroys an HTTP/2 socket that has received nothing for `deadMs`. Otherwise a dead peer would go
- * unnoticed for 15 minutes. undici does not react when its PINGs go unanswered, and TCP keepalive
- * is inactive while those PINGs are unacknowledged.
- * The function counts consecutive checks that found no new data, instead of measuring elapsed time.
- * A healthy connection is therefore not closed when this process resumes from a suspend.
+ * Destroys an HTTP/2 socket that has received nothing for `deadMs`. Without this, a dead server
+ * would go unnoticed for 15 minutes: undici ignores unanswered PINGs, and TCP sends no keepalive
+ * probes while it is still retransmitting a PING.
+ * The silence is measured by counting periodic checks, not by reading a clock. Time during which
+ * this process was suspended therefore does not count.
  */
 function destroyWhenUnresponsive(socket: Socket, clock: Clock, deadMs: number): void {
   let bytes = -1;
@@ -146,7 +146,7 @@ function destroyWhenUnresponsive(socket: Socket, clock: Clock, deadMs: number): 
     idleChecks = socket.bytesRead === bytes ? idleChecks + 1 : 0;
     bytes = socket.bytesRead;
     if (idleChecks < IDLE_CHECKS) cancel = clock.setTimer(deadMs / IDLE_CHECKS, check);
-    else socket.destroy(new Error(`the peer did not answer a ping for ${deadMs} ms`));
+    else socket.destroy(new Error(`the API server did not answer a ping for ${deadMs} ms`));
   };
   socket.once("close", () => cancel());
   check();

@@ -13,7 +13,7 @@ const CHUNK_BYTES = 256 << 10;
  * Yields the decompressed body, which may be several concatenated gzip streams. Throws if the body
  * cannot be read, is not gzip or is truncated. The body is closed if the caller stops iterating.
  */
-export async function* inflate(body: Readable): AsyncGenerator<Uint8Array> {
+export async function* decompressGzipStream(body: Readable): AsyncGenerator<Uint8Array> {
   const inflated = createGunzip({ chunkSize: CHUNK_BYTES });
   inflated.once("close", () => body.destroy());
   pipeline(body, inflated, () => {}); // errors are thrown to the code that iterates over `inflated`

@@ -1,9 +1,9 @@
-// Lazy parsing of watch events: only the metadata is parsed when an event arrives. Pure.
+// Pure: parses only the metadata of a watch event when the event arrives. This more than halves the
+// CPU time per event (`bench.sh watch`).
 //
-// managedFields make up almost half of an object and are never read here. Spec and status make up
-// most of the remainder, and many versions of an object are replaced before anything reads them.
-// So managedFields are skipped, and spec and status stay unparsed bytes (`rest`) until the object
-// is read from the store. This more than halves the CPU time per event (`bench.sh watch`).
+// managedFields are skipped, because they make up almost half of an object and are never used. Spec
+// and status are kept as unparsed bytes, called `rest`, until the object is read from the cache.
+// Many versions of an object are replaced before that happens.
 
 import type { KubeObject } from "./object.ts";
 
@@ -23,21 +23,20 @@ const CLOSING_BRACE = 0x7d;
 const CLOSING_BRACKET = 0x5d;
 
 /**
- * Parses an event up to its object's spec, and returns the remaining bytes as `rest`. This works
- * for the field order of the API server's built-in kinds, metadata before spec. For any other line
- * it returns undefined, and the caller parses the line in full.
+ * Parses a watch event up to the object's spec, and returns the remaining bytes unparsed as `rest`.
+ * The metadata must come before the spec, as it does in built-in kinds. Otherwise the result is
+ * undefined, and the caller parses the entire line.
  *
- * Proof that a byte search cuts at the right places:
- * 1. Quotes inside a JSON string are escaped, so the two searched keys match only real keys.
- * 2. The text before the spec key becomes valid JSON by adding `}}` only if that key is nested
- *    exactly two objects deep. The inner object is `object`, because `type` is the only other field.
- * 3. managedFields is an array of objects that contain no arrays, so it ends at the first `}]`. If
- *    that match is inside a string or ends an inner array, quotes or brackets are left unpaired and
- *    the parse fails.
- * 4. If another field named managedFields was cut out, the placeholder is missing from the object's
- *    metadata, which is checked.
+ * The function searches the bytes for the keys "managedFields" and "spec". A false match is
+ * harmless:
+ * 1. Text inside a JSON string cannot match, because its quotes are escaped.
+ * 2. If "spec" matches at the wrong depth, the text before it plus `}}` is not valid JSON.
+ * 3. managedFields is cut out up to the first `}]`. If that is not its real end, the remaining text
+ * is not valid JSON.
+ * 4. The removed managedFields is replaced by a placeholder. If the placeholder does not appear in
+ * the object's metadata, the wrong field was removed, and the result is undefined.
  */
-export function parseEventLazily(line: Buffer): RawWatchEvent | undefined {
+export function parseWatchEventLazily(line: Buffer): RawWatchEvent | undefined {
   const cutStart = line.indexOf(`${MANAGED_FIELDS_KEY}[{`);
   const hasCut = cutStart >= 0;
   const cutEnd = hasCut ? endOfObjectArray(line, cutStart) : 0;
@@ -72,7 +71,7 @@ function endOfObjectArray(line: Buffer, from: number): number {
 }
 
 /**
- * Parses the spec and status that parseEventLazily() left unparsed in `rest`.
+ * Parses the spec and status that parseWatchEventLazily() left unparsed in `rest`.
  * @throws if the bytes are not JSON, or if spec or status is not an object
  */
 export function parseSpecAndStatus(rest: Buffer): object {
@@ -83,12 +82,14 @@ export function parseSpecAndStatus(rest: Buffer): object {
 }
 
 /**
- * Copies an object's unparsed spec and status (`rest`) before they are cached. `rest` is a slice of
- * a network chunk, so caching it directly would keep the entire chunk in memory. The copy is
- * written into `previous`, the buffer of the object's previous version, if it fits. This reduces
- * garbage collection for objects that change often.
+ * Copies an object's unparsed spec and status (`rest`) for the cache. Without a copy, `rest` would
+ * keep the entire network chunk that contains it in memory. `previous` is the buffer of the
+ * object's previous version. It is reused if it is large enough, which reduces garbage collection.
  */
-export function copyUnparsedJson(rest: Buffer | undefined, previous?: Buffer): Buffer | undefined {
+export function copyUnparsedSpecAndStatus(
+  rest: Buffer | undefined,
+  previous?: Buffer,
+): Buffer | undefined {
   if (!rest || rest.length === rest.buffer.byteLength) return rest; // `rest` shares no memory, so needs no copy
   const copy = previous && previous.buffer.byteLength >= rest.length
     ? Buffer.from(previous.buffer, 0, rest.length)

@@ -3,8 +3,13 @@
 
 import { isNotFound } from "./api-error.ts";
 import type { KubeObject } from "./object.ts";
-import { acceptHeader, buildQuery, type KubeRequest, type ObjectSelector } from "./request.ts";
-import { apiVersion, describeRef, type ObjectRef, resourcePath } from "./resource.ts";
+import {
+  buildMetadataOnlyAcceptHeader,
+  buildQueryParams,
+  type KubeRequest,
+  type ObjectSelector,
+} from "./request.ts";
+import { apiVersion, describeObjectRef, type ObjectRef, resourcePath } from "./resource.ts";
 import type { ObjectOrSubresourceRef, ResourceType } from "./resource.ts";
 import { TransportError } from "./transport.ts";
 
@@ -42,23 +47,26 @@ export type PatchOptions = WriteOptions & { body: unknown; contentType?: "merge"
 export type DeleteOptions = { uid?: string; resourceVersion?: string };
 
 /** The part of KubeClient that this file uses. */
-export type RequestSender = {
+export type KubeRequestSender = {
   raw<R = unknown>(request: KubeRequest, signal: AbortSignal): Promise<R>;
 };
 
 /** The API calls (get, list, create, apply, patch, replace, delete) for objects of one kind. */
 export class ResourceClient<T extends KubeObject> {
-  readonly #client: RequestSender;
+  readonly #client: KubeRequestSender;
   readonly #type: ResourceType<T>;
 
-  constructor(client: RequestSender, type: ResourceType<T>) {
+  constructor(client: KubeRequestSender, type: ResourceType<T>) {
     this.#client = client;
     this.#type = type;
   }
 
   /** Returns the object, or undefined if it does not exist. */
   async get(target: ObjectOrSubresourceRef, signal: AbortSignal): Promise<T | undefined> {
-    const request = { ...this.#request("GET", "get", target), headers: acceptHeader(this.#type) };
+    const request = {
+      ...this.#request("GET", "get", target),
+      headers: buildMetadataOnlyAcceptHeader(this.#type),
+    };
     return await this.#client.raw<T>(request, signal).catch(ifNotFound(undefined));
   }
 
@@ -72,8 +80,8 @@ export class ResourceClient<T extends KubeObject> {
       what: `list ${plural}`,
       method: "GET",
       path: resourcePath(this.#type, { namespace }),
-      query: buildQuery({ labelSelector, fieldSelector, limit, continue: continueToken }),
-      headers: acceptHeader(this.#type, "List"),
+      query: buildQueryParams({ labelSelector, fieldSelector, limit, continue: continueToken }),
+      headers: buildMetadataOnlyAcceptHeader(this.#type, "List"),
     }, signal);
     const { resourceVersion, continue: more } = list.metadata ?? {};
     const isWrong = metadataOnly && list.kind !== "PartialObjectMetadataList";
@@ -135,7 +143,7 @@ export class ResourceClient<T extends KubeObject> {
     verb: string,
     target: ObjectOrSubresourceRef,
   ): KubeRequest {
-    const what = `${verb} ${describeRef(this.#type, target)}`;
+    const what = `${verb} ${describeObjectRef(this.#type, target)}`;
     return { method, what, path: resourcePath(this.#type, target), query: {}, headers: {} };
   }
 }
@@ -151,7 +159,7 @@ function buildWrite(
 ): Pick<KubeRequest, "query" | "headers" | "body"> {
   const how = { fieldManager, force, dryRun: dryRun ? "All" : undefined };
   return {
-    query: buildQuery({ ...how, fieldValidation: "Strict" }),
+    query: buildQueryParams({ ...how, fieldValidation: "Strict" }),
     headers: { "content-type": `application/${contentType}` },
     body: JSON.stringify(body),
   };

@@ -34,17 +34,26 @@ export function buildWatchRequest(
   const always = { watch: 1, allowWatchBookmarks: true, labelSelector, fieldSelector };
   const initial = { sendInitialEvents: true, resourceVersionMatch: "NotOlderThan" };
   const begin = from.resourceVersion === undefined ? initial : {};
-  const query = buildQuery({ ...always, ...from, ...begin });
-  return { what: `watch ${path}`, method: "GET", path, query, headers: acceptHeader(type) };
+  const query = buildQueryParams({ ...always, ...from, ...begin });
+  return {
+    what: `watch ${path}`,
+    method: "GET",
+    path,
+    query,
+    headers: buildMetadataOnlyAcceptHeader(type),
+  };
 }
 
 /** If `type.metadataOnly` is set, returns an Accept header that requests only object metadata. */
-export function acceptHeader(type: ResourceType, list: "List" | "" = ""): Record<string, string> {
+export function buildMetadataOnlyAcceptHeader(
+  type: ResourceType,
+  list: "List" | "" = "",
+): Record<string, string> {
   if (!type.metadataOnly) return {};
   return { accept: `application/json;as=PartialObjectMetadata${list};g=meta.k8s.io;v=v1` };
 }
 
-export function buildQuery(query: Record<string, unknown>): Record<string, string> {
+export function buildQueryParams(query: Record<string, unknown>): Record<string, string> {
   const given = Object.entries(query).filter(([, value]) => value !== undefined);
   return Object.fromEntries(given.map(([name, value]) => [name, String(value)]));
 }

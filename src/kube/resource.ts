@@ -38,7 +38,7 @@ export const apiVersion = ({ group, version }: ResourceType): string =>
   group === "" ? version : `${group}/${version}`;
 
 /** Names an object in messages, such as "StatefulSet db/main". */
-export function describeRef(type: ResourceType, ref: Partial<ObjectRef>): string {
+export function describeObjectRef(type: ResourceType, ref: Partial<ObjectRef>): string {
   const path = [ref.namespace, ref.name].filter((part) => part !== undefined).join("/");
   return `${type.kind} ${path}`.trim();
 }
@@ -63,7 +63,11 @@ export function resourcePath(
 
 function pathSegment(text: string): string {
   if (text === "" || text === "." || text === ".." || /[/%]/.test(text)) {
-    throw new Error(`${JSON.stringify(text)} cannot be part of an API path`);
+    throw new Error(
+      `${
+        JSON.stringify(text)
+      } cannot be part of an API path, because it is not a valid Kubernetes name`,
+    );
   }
   return encodeURIComponent(text);
 }

@@ -10,17 +10,17 @@
 // Cached objects are shared and must not be modified.
 
 import { describeError } from "../base/errors.ts";
-import { copyUnparsedJson, parseSpecAndStatus } from "./lazy-json.ts";
+import { copyUnparsedSpecAndStatus, parseSpecAndStatus } from "./lazy-json.ts";
 import type { KubeObject } from "./object.ts";
 import { compareResourceVersions } from "./resource.ts";
-import type { ObjectEvent, WatcherEvent } from "./watcher.ts";
+import type { CacheUpdateEvent, WatchedObjectEvent } from "./watcher.ts";
 
 /**
  * The read-only interface of the cache of watched objects. Keys are "namespace/name", or "name" for
  * cluster-scoped objects.
  */
 export type Store<T extends KubeObject> = Pick<
-  StoreWriter<T>,
+  WritableObjectCache<T>,
   "get" | "list" | "byIndex" | "unreadable" | "synced"
 >;
 
@@ -29,7 +29,7 @@ export type Store<T extends KubeObject> = Pick<
  * update has both. If the new version is malformed, `unreadable` gives the reason, and `after` may
  * contain nothing but the valid metadata fields.
  */
-export type StoreChange<T> = {
+export type CachedObjectChange<T> = {
   key: string;
   before?: T | undefined;
   after?: T | undefined;
@@ -37,8 +37,8 @@ export type StoreChange<T> = {
 };
 
 // The index functions of a store, by index name. They are declared with method syntax, because
-// TypeScript then accepts Indexes<Pod> where Indexes<KubeObject> is expected.
-export type Indexes<T> = Record<string, { of(object: T): readonly string[] }["of"]>;
+// TypeScript then accepts IndexFunctions<Pod> where IndexFunctions<KubeObject> is expected.
+export type IndexFunctions<T> = Record<string, { of(object: T): readonly string[] }["of"]>;
 
 export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
@@ -47,24 +47,24 @@ export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
 type Entry<T extends KubeObject> = {
   /** The last version of the object that was not malformed. */
   valid?: T | undefined;
-  /** The still unparsed JSON of the spec and status that belong to the object in `valid`. */
+  /** The object's spec and status as JSON bytes, if they have not been parsed yet. */
   rest?: Buffer | undefined;
   indexKeys: string[];
   newest: T;
   unreadable?: string;
 };
 
-export class StoreWriter<T extends KubeObject> {
+export class WritableObjectCache<T extends KubeObject> {
   readonly #entries = new Map<string, Entry<T>>();
-  readonly #indexes: Indexes<T>;
+  readonly #indexes: IndexFunctions<T>;
   readonly #indexed = new Map<string, Set<string>>(); // maps "index\0value" to a non-empty set of object keys
   /** The relists in progress, by namespace ("" for all namespaces). */
-  readonly #incoming = new Map<string, Map<string, ObjectEvent<T>>>();
+  readonly #incoming = new Map<string, Map<string, WatchedObjectEvent<T>>>();
   readonly #unsynced: Set<string>; // namespaces whose first list has not completed
   #lastRead: { entry: Entry<T>; parsed: T } | undefined;
 
   /** The store expects one watch for each entry of `namespaces`. "" stands for all namespaces. */
-  constructor(indexes: Indexes<T> = {}, namespaces: readonly string[] = [""]) {
+  constructor(indexes: IndexFunctions<T> = {}, namespaces: readonly string[] = [""]) {
     this.#indexes = indexes;
     this.#unsynced = new Set(namespaces);
   }
@@ -100,21 +100,24 @@ export class StoreWriter<T extends KubeObject> {
   }
 
   /** Applies one event of a namespace's watch and returns the changes that readers can now see. */
-  handle(event: WatcherEvent<T>, namespace = ""): StoreChange<T>[] {
+  handle(event: CacheUpdateEvent<T>, namespace = ""): CachedObjectChange<T>[] {
     const incoming = this.#incoming.get(namespace);
     if (event.type === "initDone") return this.#swap(namespace, incoming ?? new Map());
     if (event.type === "init") this.#incoming.set(namespace, new Map());
     else if (!incoming) return this.#set(keyOf(event.object), event);
     else if (event.type === "delete") incoming.delete(keyOf(event.object));
-    else incoming.set(keyOf(event.object), { ...event, rest: copyUnparsedJson(event.rest) });
+    else {incoming.set(keyOf(event.object), {
+        ...event,
+        rest: copyUnparsedSpecAndStatus(event.rest),
+      });}
     return [];
   }
 
-  // Returns the object with its spec and status parsed. Only the most recently parsed object is
-  // cached, because a parsed object takes several times the memory of its JSON text. Caching more
-  // through WeakRefs would keep every parsed object until the next full garbage collection.
-  // If parsing fails, the object is marked as unreadable, and there is no older version to fall
-  // back on. This is acceptable because the API server sends valid JSON.
+  // Returns the object with its spec and status parsed. Only the latest result is kept, because a
+  // parsed object takes several times the memory of its JSON text. WeakRefs would not help, because
+  // they are cleared only by a full garbage collection.
+  // If parsing fails, the object is marked as unreadable and no older version is returned. That
+  // should not happen, because the API server sends valid JSON.
   #withDeferred(entry: Entry<T>): T | undefined {
     const { valid, rest } = entry;
     if (rest === undefined || valid === undefined) return valid;
@@ -129,7 +132,7 @@ export class StoreWriter<T extends KubeObject> {
     }
   }
 
-  #swap(namespace: string, incoming: Map<string, ObjectEvent<T>>): StoreChange<T>[] {
+  #swap(namespace: string, incoming: Map<string, WatchedObjectEvent<T>>): CachedObjectChange<T>[] {
     this.#incoming.delete(namespace);
     this.#unsynced.delete(namespace);
     const prefix = namespace === "" ? "" : `${namespace}/`;
@@ -138,7 +141,7 @@ export class StoreWriter<T extends KubeObject> {
       .flatMap((key) => this.#set(key, incoming.get(key)));
   }
 
-  #set(key: string, event: ObjectEvent<T> | undefined): StoreChange<T>[] {
+  #set(key: string, event: WatchedObjectEvent<T> | undefined): CachedObjectChange<T>[] {
     const entry = this.#entries.get(key);
     const before = entry?.valid ?? entry?.newest;
     if (event?.type !== "apply") {
@@ -162,7 +165,7 @@ export class StoreWriter<T extends KubeObject> {
   // Builds the cache entry for a new version of an object. If that version is malformed or an index
   // function throws, the entry keeps the last valid version.
   #buildEntry(
-    { object, rest, unreadable: why }: ObjectEvent<T>,
+    { object, rest, unreadable: why }: WatchedObjectEvent<T>,
     last: Entry<T> | undefined,
   ): Entry<T> {
     try {
@@ -171,7 +174,7 @@ export class StoreWriter<T extends KubeObject> {
         return {
           newest: object,
           valid: object,
-          rest: copyUnparsedJson(rest, last?.rest),
+          rest: copyUnparsedSpecAndStatus(rest, last?.rest),
           indexKeys,
         };
       }
@@ -184,7 +187,7 @@ export class StoreWriter<T extends KubeObject> {
   #indexKeys(object: T): string[] {
     return Object.entries(this.#indexes).flatMap(([index, valuesOf]) =>
       valuesOf(object).map((value) => `${index}\0${value}`)
-    ).slice(); // the copy uses less memory than the over-allocated array from flatMap()
+    ).slice(); // slice() saves memory, because flatMap() returns an array with spare capacity
   }
 
   #replace(key: string, entry: Entry<T> | undefined, next: Entry<T> | undefined): void {

@@ -7,20 +7,20 @@
 import diagnostics from "node:diagnostics_channel";
 import type { ClientHttp2Stream } from "node:http2";
 import type { Agent, Dispatcher } from "undici";
-import { type Clock, runInNextLoopIteration, startDeadline, unlessAborted } from "../base/clock.ts";
-import { abortReason, describeError } from "../base/errors.ts";
-import { createDuplicateFilter, type Logger } from "../base/log.ts";
+import { type Clock, raceWithAbort, runInNextEventLoopTurn, startDeadline } from "../base/clock.ts";
+import { createAbortError, describeError } from "../base/errors.ts";
+import { createFirstOccurrenceCheck, type Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
-import type { Connection, Credentials, TlsMaterial } from "./dispatcher.ts";
+import type { Connection, Credentials, TlsSettings } from "./dispatcher.ts";
 import { createConnectionPool, NotConnectedError } from "./dispatcher.ts";
-import { inflate } from "./inflate.ts";
+import { decompressGzipStream } from "./inflate.ts";
 import { describeRequest, type KubeRequest } from "./request.ts";
 
 /**
  * The name of a connection pool. Watches, ordinary requests and Lease requests each have their own
  * pool, so that they cannot delay each other.
  */
-export type PoolName = "watch" | "request" | "lease";
+export type ConnectionPoolName = "watch" | "request" | "lease";
 
 /**
  * The error for a request that got no complete response. The API server may still have executed the
@@ -46,16 +46,16 @@ export type TransportOptions = {
  * `limitMs` is the request's timeout. If the response is read with text(), the timeout covers the
  * entire body. If it is streamed with chunks(), the timeout ends when streaming starts.
  */
-export type SendOptions = { pool: PoolName; signal: AbortSignal; limitMs: number };
+export type SendRequestOptions = { pool: ConnectionPoolName; signal: AbortSignal; limitMs: number };
 
 /** A response whose headers have arrived. The caller must read the body with text() or chunks(). */
 export type TransportResponse = Awaited<ReturnType<Transport["send"]>>;
 
-// Works around a bug in undici 8.8–8.12.4. If a request is aborted in the same event loop tick in
-// which it was dispatched, undici does not reset its HTTP/2 stream. When the response arrives,
-// Node.js creates an orphaned stream, whose 'error' event would crash the process. The listener
-// below resets such streams. An orphaned stream is recognised by its `:status` header, which a real
-// request never has.
+// Works around a bug in the HTTP client undici 8.8–8.12.4. If a request is sent and aborted in the
+// same event loop tick, undici does not reset its HTTP/2 stream. When the response arrives, Node.js
+// creates a stream that belongs to no request, and an error on that stream would crash the process.
+// The listener below resets such streams. It recognises them by the `:status` header, which only
+// responses have.
 type StreamCreatedMessage = { stream: ClientHttp2Stream; headers?: Record<string, unknown> };
 diagnostics.subscribe("http2.client.stream.created", (message) => {
   const { stream, headers } = message as StreamCreatedMessage;
@@ -67,9 +67,9 @@ export class Transport {
   readonly #connection: Connection;
   readonly #options: TransportOptions & { pingMs: number; deadMs: number };
   readonly #url: URL;
-  readonly #warn: ReturnType<typeof createWarningLogger>;
-  readonly #agents = new Map<PoolName, Agent>();
-  #tls: TlsMaterial | undefined;
+  readonly #warn: ReturnType<typeof createApiWarningLogger>;
+  readonly #agents = new Map<ConnectionPoolName, Agent>();
+  #tls: TlsSettings | undefined;
   readonly #active = new Set<(reason: Error) => void>();
   #closed = false;
 
@@ -77,11 +77,11 @@ export class Transport {
     this.#connection = connection;
     this.#options = { pingMs: 10_000, deadMs: 25_000, ...options };
     this.#url = new URL(connection.server);
-    this.#warn = createWarningLogger(options.log);
+    this.#warn = createApiWarningLogger(options.log);
   }
 
   /** Sends and waits for status and headers. Rejects with signal.reason or a TransportError. */
-  async send(request: KubeRequest, how: SendOptions) {
+  async send(request: KubeRequest, how: SendRequestOptions) {
     const limit = startDeadline(this.#options.clock, how.limitMs, how.signal);
     const fail = (cause: unknown): never => {
       limit.clear();
@@ -99,7 +99,7 @@ export class Transport {
       /** Streams the body. The stream is closed if the caller stops iterating. */
       chunks: () => {
         limit.disarm();
-        if (headers["content-encoding"] === "gzip") return inflate(body);
+        if (headers["content-encoding"] === "gzip") return decompressGzipStream(body);
         return body[Symbol.asyncIterator]() as AsyncGenerator<Uint8Array>;
       },
     };
@@ -108,23 +108,23 @@ export class Transport {
   /** Aborts all requests and closes all connections. */
   async close(): Promise<void> {
     this.#closed = true;
-    for (const abort of this.#active) abort(abortReason("the client was closed"));
+    for (const abort of this.#active) abort(createAbortError("the client was closed"));
     // Wait for the aborted streams to close before closing their connections. Otherwise undici
     // fails an assertion on Deno.
     await new Promise<void>((resolve) =>
-      runInNextLoopIteration(() => runInNextLoopIteration(resolve))
+      runInNextEventLoopTurn(() => runInNextEventLoopTurn(resolve))
     );
     await Promise.all([...this.#agents.values()].map((agent) => agent.destroy()));
   }
 
   // A request that got 401 was not executed, so it is safe to resend with renewed credentials.
-  async #exchange(request: KubeRequest, how: SendOptions): Promise<Dispatcher.ResponseData> {
+  async #exchange(request: KubeRequest, how: SendRequestOptions): Promise<Dispatcher.ResponseData> {
     // Getting the credentials can hang on a token file or a credential plugin, so the request's
     // timeout applies to this step too.
-    const used = await unlessAborted(this.#connection.credentials(), how.signal);
+    const used = await raceWithAbort(this.#connection.credentials(), how.signal);
     const answer = await this.#dispatch(request, how, used);
     if (answer.statusCode !== 401) return answer;
-    const renewed = await unlessAborted(this.#connection.renew(used), how.signal);
+    const renewed = await raceWithAbort(this.#connection.renew(used), how.signal);
     if (renewed === used) return answer;
     await answer.body.text();
     return await this.#dispatch(request, how, renewed);
@@ -132,14 +132,14 @@ export class Transport {
 
   async #dispatch(
     request: KubeRequest,
-    { pool, signal }: SendOptions,
+    { pool, signal }: SendRequestOptions,
     { tls, token }: Credentials,
   ): Promise<Dispatcher.ResponseData> {
     signal.throwIfAborted();
     // Delay an abort by one event loop turn. undici mishandles a request that is aborted in the
     // tick in which it was dispatched (see the workaround at the top of this file).
     const controller = new AbortController();
-    const abort = (reason: Error): void => runInNextLoopIteration(() => controller.abort(reason));
+    const abort = (reason: Error): void => runInNextEventLoopTurn(() => controller.abort(reason));
     const release = (): boolean => this.#active.delete(abort);
     this.#active.add(abort);
     signal.addEventListener("abort", () => abort(signal.reason), { once: true });
@@ -172,7 +172,7 @@ export class Transport {
     }
   }
 
-  #agent(pool: PoolName, tls: TlsMaterial): Agent {
+  #agent(pool: ConnectionPoolName, tls: TlsSettings): Agent {
     if (this.#closed) throw new Error("the client was closed");
     if (tls !== this.#tls) {
       // The TLS settings have changed, so new requests get new connections. Running watches keep
@@ -206,15 +206,15 @@ export class Transport {
  * Pure: extracts the messages from a Warning header such as `299 - "a text", 299 - "another"`. Only
  * warnings with code 299 come from Kubernetes. Other codes come from HTTP caches and are ignored.
  */
-export function parseWarnings(header: string): string[] {
+export function parseWarningHeader(header: string): string[] {
   return [...header.matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g)]
     .map(([, quoted = ""]) => quoted.replace(/\\(.)/g, "$1"));
 }
 
 /** Returns a function that logs the warnings of a response, each distinct text only once. */
-export function createWarningLogger(log: Logger) {
-  const isNew = createDuplicateFilter();
+export function createApiWarningLogger(log: Logger) {
+  const isNew = createFirstOccurrenceCheck();
   return (header = "", request: string): void =>
-    parseWarnings(header).filter(isNew)
+    parseWarningHeader(header).filter(isNew)
       .forEach((warning) => log.warn("API server warning", { request, warning }));
 }

@@ -2,26 +2,31 @@
 // decides how to react. Messages never quote an object, because it may be a Secret.
 
 import { ApiError } from "./api-error.ts";
-import { parseEventLazily, type RawWatchEvent } from "./lazy-json.ts";
+import { parseWatchEventLazily, type RawWatchEvent } from "./lazy-json.ts";
 import type { KubeObject, ObjectMeta, Status } from "./object.ts";
 import { apiVersion, type ResourceType } from "./resource.ts";
-import type { ObjectEvent, RequestEndReason, WatcherInput } from "./watcher.ts";
+import type { ListOrWatchEndReason, WatchedObjectEvent, WatchStateInput } from "./watcher.ts";
 
 /**
  * Parses one line of a watch stream into an input for the state machine in watcher.ts. If
  * `deferred` is true, spec and status may stay unparsed (see lazy-json.ts). Never throws: for an
  * invalid line, it returns an input of type "ended" or "skipped".
  */
-export function parseLine<T extends KubeObject>(
+export function parseWatchLine<T extends KubeObject>(
   type: ResourceType<T>,
   line: Buffer,
   deferred = false,
-): WatcherInput<T> {
+): WatchStateInput<T> {
   let wire: RawWatchEvent;
   try {
-    wire = (deferred ? parseEventLazily(line) : undefined) ?? JSON.parse(line.toString()) ?? {};
+    wire = (deferred ? parseWatchEventLazily(line) : undefined) ?? JSON.parse(line.toString()) ??
+      {};
   } catch {
-    return { type: "ended", how: "broken", why: `a line of ${line.length} bytes is not JSON` };
+    return {
+      type: "ended",
+      how: "broken",
+      why: `a line of ${line.length} bytes is not JSON, so it is not a valid watch event`,
+    };
   }
   const { kind, metadata } = wire.object ?? {};
   switch (wire.type) {
@@ -38,7 +43,7 @@ export function parseLine<T extends KubeObject>(
           why: `expected kind ${wanted} but received ${kind}`,
         };
       }
-      const event = validateObject(type, wire.object);
+      const event = validateWatchedObject(type, wire.object);
       if (event.type === "skipped") return event;
       if (wire.type === "DELETED") event.type = "delete";
       if (wire.rest !== undefined) event.rest = wire.rest;
@@ -56,12 +61,12 @@ export function parseLine<T extends KubeObject>(
       return classifyErrorEvent(wire.object as Status);
     default: // some proxies send a bare Status without the event envelope
       if (wire.kind === "Status") return classifyErrorEvent(wire as Status);
-      return { type: "skipped", why: `an event of type ${String(wire.type)}` };
+      return { type: "skipped", why: `a watch event has the unknown type ${String(wire.type)}` };
   }
 }
 
 // Classifies a watch event of type ERROR. After such an event, changes may have been missed.
-function classifyErrorEvent(status: Status | undefined): WatcherInput<never> {
+function classifyErrorEvent(status: Status | undefined): WatchStateInput<never> {
   const { code, reason, message } = status ?? {};
   const gone = code === 410 || reason === "Expired" || reason === "Gone";
   const how = gone ? "gone" : code === 429 ? "busy" : "broken";
@@ -69,7 +74,7 @@ function classifyErrorEvent(status: Status | undefined): WatcherInput<never> {
 }
 
 /** Classifies a failed list or watch request. */
-export function classifyError(error: unknown): RequestEndReason {
+export function classifyListOrWatchError(error: unknown): ListOrWatchEndReason {
   const code = error instanceof ApiError ? error.httpStatus : 0;
   if (code === 410) return "gone";
   if (code === 400 || code === 422) return "refused";
@@ -100,15 +105,15 @@ const METADATA_CHECKS: readonly [keyof ObjectMeta, Check][] = [
  * Validates a received object. A malformed object is returned with the reason in `unreadable`. An
  * object without a name is skipped.
  */
-export function validateObject<T extends KubeObject>(
+export function validateWatchedObject<T extends KubeObject>(
   type: ResourceType<T>,
   raw: unknown,
-): ObjectEvent<T> | WatcherInput<T> & { type: "skipped" } {
+): WatchedObjectEvent<T> | WatchStateInput<T> & { type: "skipped" } {
   const object = raw as T & { spec?: unknown; status?: unknown } | null | undefined;
   const metadata = object?.metadata as Record<string, unknown> | null | undefined;
   const hasName = isText(metadata?.name) && (!type.namespaced || isText(metadata?.namespace));
   if (!object || !metadata || !hasName) {
-    return { type: "skipped", why: `an object of kind ${type.kind} without a name` };
+    return { type: "skipped", why: `a received ${type.kind} has no metadata.name` };
   }
   const malformed = METADATA_CHECKS.filter(([field, fits]) => !fits(metadata[field]));
   for (const [field] of malformed) metadata[field] = undefined;

@@ -3,18 +3,23 @@
 // machine.
 
 import { backoffDelay } from "../base/backoff.ts";
-import { type Clock, type Deadline, runInNextLoopIteration, startDeadline } from "../base/clock.ts";
+import { type Clock, type Deadline, runInNextEventLoopTurn, startDeadline } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
-import { createDuplicateFilter, type Logger } from "../base/log.ts";
+import { createFirstOccurrenceCheck, type Logger } from "../base/log.ts";
 import { ApiError } from "./api-error.ts";
 import type { KubeClient } from "./client.ts";
 import { LineDecoder } from "../base/lines.ts";
 import type { KubeObject } from "./object.ts";
 import { buildWatchRequest, type ObjectSelector } from "./request.ts";
-import { describeRef, type ResourceType } from "./resource.ts";
-import { classifyError, parseLine, validateObject } from "./watch-input.ts";
-import { startStreamingList, stepWatcher } from "./watcher.ts";
-import type { WatcherCommand, WatcherEvent, WatcherInput, WatcherStep } from "./watcher.ts";
+import { describeObjectRef, type ResourceType } from "./resource.ts";
+import { classifyListOrWatchError, parseWatchLine, validateWatchedObject } from "./watch-input.ts";
+import { nextWatchTransition, startStreamingList } from "./watcher.ts";
+import type {
+  CacheUpdateEvent,
+  WatcherCommand,
+  WatchStateInput,
+  WatchTransition,
+} from "./watcher.ts";
 
 export type WatchOptions<T extends KubeObject> = ObjectSelector & {
   client: KubeClient;
@@ -22,7 +27,7 @@ export type WatchOptions<T extends KubeObject> = ObjectSelector & {
   log: Logger;
   clock: Clock;
   /** Receives every event in order. Must not throw. */
-  take: (event: WatcherEvent<T>) => void;
+  take: (event: CacheUpdateEvent<T>) => void;
   /**
    * If true, an object's spec and status are not parsed if that can be avoided. Their raw JSON is
    * passed in the event's `rest` field.
@@ -67,8 +72,8 @@ class WatchDriver<T extends KubeObject> {
   readonly #options: WatchOptions<T>;
   readonly #signal: AbortSignal;
   readonly #log: Logger;
-  readonly #isNew = createDuplicateFilter();
-  #step: WatcherStep<T> = startStreamingList();
+  readonly #isNew = createFirstOccurrenceCheck();
+  #step: WatchTransition<T> = startStreamingList();
   #attempt = 0;
   #lastBackoffAt = -Infinity;
   #retryAfterMs = 0;
@@ -78,7 +83,7 @@ class WatchDriver<T extends KubeObject> {
   constructor(options: WatchOptions<T>, signal: AbortSignal) {
     this.#options = options;
     this.#signal = signal;
-    this.#log = options.log.with({ watch: describeRef(options.type, options) });
+    this.#log = options.log.with({ watch: describeObjectRef(options.type, options) });
   }
 
   /**
@@ -95,7 +100,11 @@ class WatchDriver<T extends KubeObject> {
       } catch (error) {
         this.#signal.throwIfAborted();
         this.#retryAfterMs = error instanceof ApiError ? error.retryAfterMs ?? 0 : 0;
-        this.#feed({ type: "ended", how: classifyError(error), why: describeError(error) });
+        this.#feed({
+          type: "ended",
+          how: classifyListOrWatchError(error),
+          why: describeError(error),
+        });
       }
     }
   }
@@ -104,7 +113,7 @@ class WatchDriver<T extends KubeObject> {
     const { client, type } = this.#options;
     const options = { ...this.#options, continueToken, limit: paged ? PAGE_SIZE : undefined };
     const { items, ...page } = await client.of(type).list(options, this.#signal);
-    const read = items.map((item) => validateObject(type, item));
+    const read = items.map((item) => validateWatchedObject(type, item));
     for (const one of read) if (one.type === "skipped") this.#report(one.why);
     this.#feed({ type: "page", events: read.filter((one) => one.type !== "skipped"), ...page });
   }
@@ -148,18 +157,18 @@ class WatchDriver<T extends KubeObject> {
         let bookmarked = false;
         for (const line of decoder.push(chunk)) {
           this.#signal.throwIfAborted();
-          const input = parseLine(type, line, deferred);
+          const input = parseWatchLine(type, line, deferred);
           if (!this.#feed(input)) return; // the watch has ended: ignore its remaining lines
           if (isCompressed && !this.#isInitial) return this.#reopenUncompressed();
           if (!this.#isInitial) changes++;
           bookmarked ||= input.type === "bookmark" && !this.#isInitial;
         }
-        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // starts only with the first bookmark, because a server without bookmarks can be idle for long
+        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // enable the idle timeout only now: a server that sends no bookmarks can be silent for long and still be healthy
         // Restarting the idle timer costs more than parsing a chunk, so restart it only after a
         // bookmark or once per YIELD_INTERVAL_MS. The timer may thus fire up to one interval early.
         if (!bookmarked && clock.monotonic() - yieldedAt < YIELD_INTERVAL_MS) continue;
         deadline.restart(Math.min(idleMs, endsAt - clock.monotonic()));
-        if (changes < BATCH_THRESHOLD) await new Promise<void>(runInNextLoopIteration);
+        if (changes < BATCH_THRESHOLD) await new Promise<void>(runInNextEventLoopTurn);
         else await clock.sleep(BATCH_PAUSE_MS, deadline.signal);
         changes = 0;
         yieldedAt = clock.monotonic();
@@ -188,14 +197,16 @@ class WatchDriver<T extends KubeObject> {
    * costs more than it saves. The metrics do not count this as a restart.
    */
   #reopenUncompressed(): void {
-    this.#advance(stepWatcher(this.#step.state, { type: "ended", how: "closed", why: "listed" }));
+    this.#advance(
+      nextWatchTransition(this.#step.state, { type: "ended", how: "closed", why: "listed" }),
+    );
   }
 
   /**
    * Feeds one input to the state machine. Returns true if the caller should keep reading the
    * stream.
    */
-  #feed(input: WatcherInput<T>): boolean {
+  #feed(input: WatchStateInput<T>): boolean {
     if (input.type === "skipped") this.#report(input.why);
     if (input.type === "ended") {
       const { how, why } = input;
@@ -207,23 +218,23 @@ class WatchDriver<T extends KubeObject> {
       this.#log.debug("watch restarting", { why: this.#why });
       this.#options.onRestart?.(this.#why);
     }
-    return this.#advance(stepWatcher(this.#step.state, input));
+    return this.#advance(nextWatchTransition(this.#step.state, input));
   }
 
-  #advance(step: WatcherStep<T>): boolean {
+  #advance(step: WatchTransition<T>): boolean {
     const { take, type } = this.#options;
     for (const event of step.events) {
       if ("unreadable" in event) {
-        this.#report(`${describeRef(type, event.object.metadata)}: ${event.unreadable}`);
+        this.#report(`${describeObjectRef(type, event.object.metadata)}: ${event.unreadable}`);
       }
       take(event);
     }
-    this.#step = step; // set last, so that the events are delivered again if take() throws
+    this.#step = step; // saved only after delivery, so that the events are delivered again if the consumer throws
     return step.command.type === "read";
   }
 
-  // Reports an event or object that could not be parsed. Each is counted in the metrics, but each
-  // distinct message is logged only once.
+  // Reports an event or object that could not be parsed. The metric counts every occurrence, but a
+  // repeated message is logged only once.
   #report(what: string): void {
     this.#options.onUnreadable?.(what);
     if (this.#isNew(what)) {

@@ -15,9 +15,9 @@ import { compareResourceVersions } from "./resource.ts";
  * An event for the store. The objects sent between "init" and "initDone" are a complete list, and
  * replace the store's content.
  */
-export type WatcherEvent<T> = { type: "init" } | { type: "initDone" } | ObjectEvent<T>;
+export type CacheUpdateEvent<T> = { type: "init" } | { type: "initDone" } | WatchedObjectEvent<T>;
 
-export type ObjectEvent<T> = {
+export type WatchedObjectEvent<T> = {
   type: "apply" | "delete";
   object: T;
   /** The unparsed spec and status, if parsing is deferred. Copy the buffer before keeping it. */
@@ -42,15 +42,15 @@ export type WatcherState = { phase: "streaming" } | { phase: "listing"; paged: b
  *   refused  the server rejects this kind of request
  *   broken   changes may have been missed, so a relist is needed
  */
-export type RequestEndReason = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
+export type ListOrWatchEndReason = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
 
-export type WatcherInput<T> =
-  | { type: "page"; events: ObjectEvent<T>[] } & Omit<ListPage<T>, "items">
-  | { type: "changed"; event: ObjectEvent<T>; resourceVersion: string | undefined }
+export type WatchStateInput<T> =
+  | { type: "page"; events: WatchedObjectEvent<T>[] } & Omit<ListPage<T>, "items">
+  | { type: "changed"; event: WatchedObjectEvent<T>; resourceVersion: string | undefined }
   | { type: "bookmark"; resourceVersion: string; initialEventsEnd: boolean }
   // An event of an unknown type, or an object without a name.
   | { type: "skipped"; why: string }
-  | { type: "ended"; how: RequestEndReason; why: string };
+  | { type: "ended"; how: ListOrWatchEndReason; why: string };
 
 export type WatcherCommand =
   | { type: "list"; continueToken: string | undefined; paged: boolean }
@@ -58,20 +58,23 @@ export type WatcherCommand =
   | { type: "watch"; resourceVersion: string | undefined; backoff: boolean }
   | { type: "read" };
 
-export type WatcherStep<T> = {
+export type WatchTransition<T> = {
   state: WatcherState;
-  events: WatcherEvent<T>[];
+  events: CacheUpdateEvent<T>[];
   command: WatcherCommand;
 };
 
 /** Starts a new streaming list. The store discards any incomplete earlier list. */
-export function startStreamingList<T>(backoff = false): WatcherStep<T> {
+export function startStreamingList<T>(backoff = false): WatchTransition<T> {
   const command = { type: "watch", resourceVersion: undefined, backoff } as const;
   return { state: { phase: "streaming" }, events: [{ type: "init" }], command };
 }
 
 /** Returns the next state, the events for the store and the next command. */
-export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): WatcherStep<T> {
+export function nextWatchTransition<T>(
+  state: WatcherState,
+  input: WatchStateInput<T>,
+): WatchTransition<T> {
   switch (input.type) {
     case "page": {
       const { events, continueToken, resourceVersion } = input;
@@ -81,9 +84,9 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
       return watchAgain(watching(resourceVersion), false, [...events, { type: "initDone" }]);
     }
     case "changed":
-      // Drop an event that is older than the watch's resourceVersion. An event with an equal
-      // resourceVersion is not a duplicate, because several deletions can share one. This happens
-      // when an etcd lease expires and etcd deletes all its keys at once.
+      // Drop an event that is older than the watch's resourceVersion. Keep an event with an equal
+      // resourceVersion, because several deletions can share one version. For example, etcd deletes
+      // all keys of an expired etcd lease in one transaction.
       if (compareWithCurrent(input.resourceVersion, state) < 0) return read(state);
       return read(advance(state, input.resourceVersion), input.event);
     case "bookmark":
@@ -98,7 +101,7 @@ export function stepWatcher<T>(state: WatcherState, input: WatcherInput<T>): Wat
   }
 }
 
-function recover<T>(state: WatcherState, how: RequestEndReason): WatcherStep<T> {
+function recover<T>(state: WatcherState, how: ListOrWatchEndReason): WatchTransition<T> {
   if (state.phase === "watching" && (how === "closed" || how === "short" || how === "busy")) {
     // Back off if the server closed the watch at once without sending anything new.
     return watchAgain(state, how === "busy" || (how === "short" && !state.moved));
@@ -112,7 +115,7 @@ function recover<T>(state: WatcherState, how: RequestEndReason): WatcherStep<T> 
   return startStreamingList(true);
 }
 
-function list<T>(paged: boolean): WatcherStep<T> {
+function list<T>(paged: boolean): WatchTransition<T> {
   const command = { type: "list", continueToken: undefined, paged } as const;
   return { state: { phase: "listing", paged }, events: [{ type: "init" }], command };
 }
@@ -135,15 +138,15 @@ function advance(state: WatcherState, to: string | undefined): WatcherState {
   return to !== undefined && compareWithCurrent(to, state) > 0 ? watching(to) : state;
 }
 
-function read<T>(state: WatcherState, ...events: WatcherEvent<T>[]): WatcherStep<T> {
+function read<T>(state: WatcherState, ...events: CacheUpdateEvent<T>[]): WatchTransition<T> {
   return { state, events, command: { type: "read" } };
 }
 
 function watchAgain<T>(
   state: Watching,
   backoff: boolean,
-  events: WatcherEvent<T>[] = [],
-): WatcherStep<T> {
+  events: CacheUpdateEvent<T>[] = [],
+): WatchTransition<T> {
   const command = { type: "watch", resourceVersion: state.resourceVersion, backoff } as const;
   return { state: { ...state, moved: false }, events, command };
 }

@@ -4,8 +4,8 @@ import { mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promis
 import { dirname, join } from "node:path";
 import {
   assertValidObjectKey,
+  MULTIPART_PART_BYTES,
   type ObjectStore,
-  PART_BYTES,
   type StoredObject,
   StoreError,
   type UploadBody,
@@ -65,8 +65,8 @@ export class FolderStore implements ObjectStore {
     return this.#try("read", key, async () => {
       const file = await open(this.#pathOf(key)).catch(ignoreNotFound);
       try {
-        const part = Buffer.alloc(PART_BYTES);
-        const found = await file?.read(part, 0, PART_BYTES, from);
+        const part = Buffer.alloc(MULTIPART_PART_BYTES);
+        const found = await file?.read(part, 0, MULTIPART_PART_BYTES, from);
         return found && part.subarray(0, found.bytesRead);
       } finally {
         await file?.close();
@@ -131,7 +131,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ENOSPC: "the volume is full: expand it or delete old backups",
   EDQUOT: "the volume's quota is used up: raise the quota or delete old backups",
   EROFS: "the volume is mounted read-only: use a writable PersistentVolumeClaim",
-  EACCES: "UID 27 (mysql) has no permission: change the folder's owner or mode",
+  EACCES: "UID 27 (mysql) has no permission: change the backup folder's owner or mode",
 };
 
 /**

@@ -17,14 +17,14 @@ export interface ObjectStore {
   /** Returns the object's content, or undefined if it does not exist. @throws StoreError */
   get(key: string, signal: AbortSignal): Promise<Buffer | undefined>;
   /**
-   * Stores the parts atomically as one object. Every part except the last is PART_BYTES long.
+   * Stores the parts atomically as one object. Every part except the last is MULTIPART_PART_BYTES long.
    * @throws StoreError
    */
   putParts(key: string, parts: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void>;
   /** Deletes the parts that an interrupted putParts() has already stored. @throws StoreError */
   discardParts(key: string, signal: AbortSignal): Promise<void>;
   /**
-   * Reads up to PART_BYTES from the offset `from`. Returns undefined if the object does not exist.
+   * Reads up to MULTIPART_PART_BYTES from the offset `from`. Returns undefined if the object does not exist.
    * @throws StoreError
    */
   getPart(key: string, from: number, signal: AbortSignal): Promise<Buffer | undefined>;
@@ -42,7 +42,7 @@ export interface ObjectStore {
 }
 
 /** The size of the parts in which a large object is uploaded and downloaded. */
-export const PART_BYTES = 16 * 2 ** 20;
+export const MULTIPART_PART_BYTES = 16 * 2 ** 20;
 
 /**
  * A storage operation failed. The message names the storage, the object, the cause and a remedy.
@@ -58,12 +58,16 @@ const VALID_KEY = /^[A-Za-z0-9_-][A-Za-z0-9._-]*(\/[A-Za-z0-9_-][A-Za-z0-9._-]*)
 /** @throws if the key is unsafe, for example if it has `..`, an empty segment or a space */
 export function assertValidObjectKey(key: string): void {
   if (!VALID_KEY.test(key)) {
-    throw new StoreError(`${JSON.stringify(key)} cannot be the key of an object`);
+    throw new StoreError(
+      `${
+        JSON.stringify(key)
+      } is not a valid object key: use only letters, digits, ".", "_" and "-" between slashes, and do not start a segment with "."`,
+    );
   }
 }
 
 /** Lists all keys that start with the prefix. @throws StoreError */
-export async function listKeys(
+export async function listObjectKeys(
   store: ObjectStore,
   prefix: string,
   signal: AbortSignal,
@@ -74,11 +78,12 @@ export async function listKeys(
 }
 
 /**
- * Deletes the objects with these keys, starting with the keys that end in the suffix `first`.
- * Deleting a backup's manifest first ensures that a partly deleted backup does not look complete.
+ * Deletes the objects with these keys. Keys that end in the suffix `first` are deleted before the
+ * others. Callers use this to delete a backup's manifest first, so that a partly deleted backup
+ * does not look complete.
  * @throws StoreError
  */
-export async function deleteKeys(
+export async function deleteObjects(
   store: ObjectStore,
   { keys, first }: { readonly keys: readonly string[]; readonly first: string },
   signal: AbortSignal,

@@ -3,7 +3,7 @@
 import { type ObjectStore, toUploadBody } from "./object-store.ts";
 
 /** Stores `record` as JSON under the key. @throws StoreError */
-export async function putJson(
+export async function putJsonObject(
   store: ObjectStore,
   { key, record }: { readonly key: string; readonly record: object },
   signal: AbortSignal,
@@ -12,7 +12,7 @@ export async function putJson(
 }
 
 /** Returns the object's content as text, or undefined if it does not exist. @throws StoreError */
-export async function getText(
+export async function getObjectText(
   store: ObjectStore,
   key: string,
   signal: AbortSignal,

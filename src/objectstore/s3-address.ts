@@ -10,17 +10,17 @@ export type BucketAddress = {
   readonly forcePathStyle: boolean;
 };
 
-export type RequestTarget = {
+export type S3RequestUrlParts = {
   readonly protocol: string;
   readonly host: string;
   readonly path: string;
 };
 
 /** Returns the protocol, host and path for an object's key, or for the bucket if `key` is "". */
-export function buildRequestTarget(
+export function buildS3RequestUrlParts(
   { bucket, endpoint, forcePathStyle }: BucketAddress,
   key: string,
-): RequestTarget {
+): S3RequestUrlParts {
   const { host, pathname, protocol } = endpoint;
   const base = pathname.replace(/\/$/, "");
   return forcePathStyle
@@ -36,18 +36,18 @@ const AWS_S3_HOST =
   /^s3(-external-1|[.-](dualstack\.)?[a-z]{2}(-[a-z]+){1,2}-\d)?\.amazonaws\.com(\.cn)?$/;
 
 /**
- * Returns the redirect's target if it is safe to follow. It must have the same origin, or name the
- * same bucket and key at another AWS S3 host. Following any other redirect could send the session
- * token and the backup data to a third party.
+ * Returns the redirect's target if it is safe to follow. A target is safe if it has the same origin
+ * as the request, or names the same bucket and key at another AWS S3 host. Any other target could
+ * give the session token and the backup data to a third party.
  */
-export function redirectTarget(
-  from: RequestTarget,
+export function resolveSafeRedirect(
+  from: S3RequestUrlParts,
   to: URL,
   bucket: string,
-): RequestTarget | undefined {
+): S3RequestUrlParts | undefined {
   const target = { protocol: to.protocol, host: to.host, path: to.pathname };
   if (to.protocol === from.protocol && to.host === from.host) return target;
-  const isAws = ({ host, path }: RequestTarget): boolean =>
+  const isAws = ({ host, path }: S3RequestUrlParts): boolean =>
     host.startsWith(`${bucket}.`) && AWS_S3_HOST.test(host.slice(bucket.length + 1)) ||
     AWS_S3_HOST.test(host) && `${path}/`.startsWith(`/${bucket}/`);
   const isSame = to.protocol === "https:" && isAws(from) && isAws(target) &&
@@ -69,8 +69,8 @@ export function classifyNetworkError(
   }
   if (!forcePathStyle && /altname/i.test(seen)) {
     const why = bucket.includes(".")
-      ? "no wildcard certificate covers a bucket name with dots"
-      : "the certificate does not cover the bucket's name as part of the host name";
+      ? "the bucket's name contains dots, so the endpoint's wildcard certificate does not cover the bucket's host name"
+      : "the endpoint's certificate does not cover a host name that starts with the bucket's name";
     return { isTransient: false, remedy: `${pathStyle}, because ${why}` };
   }
   if (/certificate|altname/i.test(seen)) {

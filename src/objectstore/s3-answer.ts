@@ -3,7 +3,7 @@
 // storage sends its own 200 and 404, and S3 can send an error inside a 200.
 
 import type { UploadBody } from "./object-store.ts";
-import { elementText, findListingProblem, rootElementName } from "./s3-xml.ts";
+import { findListingProblem, findXmlElementText, rootElementName } from "./s3-xml.ts";
 
 export type S3Request = {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
@@ -38,7 +38,7 @@ export type S3Failure = {
 };
 
 /** What a response means: success, a missing object or a failure. */
-export type ClassifiedResponse =
+export type S3ResponseOutcome =
   | { readonly type: "done"; readonly answer: S3Response }
   | { readonly type: "missing" }
   | S3Failure;
@@ -74,7 +74,7 @@ const TRANSIENT_CODES = new Set([
 /**
  * True if retrying a request to S3 or AWS STS may succeed after this HTTP status and error code.
  */
-export function isTransient(status: number, code: string): boolean {
+export function isTransientS3Error(status: number, code: string): boolean {
   if (TRANSIENT_CODES.has(code) || /Throttl|TooManyRequests/.test(code)) return true;
   return TRANSIENT_STATUSES.has(status) || status >= 500 && status !== NOT_IMPLEMENTED;
 }
@@ -87,14 +87,14 @@ const REMEDIES: Readonly<Record<string, string>> = {
   AccessDenied: "allow these credentials to get, put, delete and list objects in the bucket",
   ExpiredToken: "renew the credentials' Secret",
   RequestTimeTooSkewed: "synchronise the node's clock",
-  AuthorizationHeaderMalformed: "correct the region",
-  PermanentRedirect: "correct region and endpoint",
+  AuthorizationHeaderMalformed: "set the field region to the bucket's region",
+  PermanentRedirect: "set the fields region and endpoint to the bucket's region and endpoint",
 };
 const NOT_S3_REMEDY = "check that the endpoint is the S3 API, and check any proxy in front of it";
 const BUCKET_IN_ENDPOINT_REMEDY =
-  "the endpoint must not contain the bucket or a folder: set those in the fields bucket and prefix";
+  "the endpoint must not contain the bucket or a folder: put the bucket's name in the field bucket and the folder in the field prefix";
 
-export function classifyResponse(call: S3Request, answer: S3Response): ClassifiedResponse {
+export function classifyS3Response(call: S3Request, answer: S3Response): S3ResponseOutcome {
   const { body, status } = answer;
   if (status === RANGE_NOT_SATISFIABLE && call.range !== undefined) return { type: "done", answer };
   const isObject = call.method === "GET" && call.key !== "";
@@ -110,9 +110,9 @@ export function classifyResponse(call: S3Request, answer: S3Response): Classifie
 function classifyErrorResponse(
   { key, method, query }: S3Request,
   { body, status }: S3Response,
-): ClassifiedResponse {
+): S3ResponseOutcome {
   const text = body.toString();
-  const code = elementText(text, "Code");
+  const code = findXmlElementText(text, "Code");
   const isUpload = query?.["uploadId"] !== undefined;
   const canBeMissing = status === 404 && key !== "" && (method === "GET" || method === "DELETE");
   if (canBeMissing && (code === "NoSuchKey" || isUpload && code === "NoSuchUpload")) {
@@ -123,19 +123,19 @@ function classifyErrorResponse(
       type: "failed",
       // A 404 without an S3 error code is retried, because an ingress in front of the storage
       // returns 404 while its route or backend is being replaced.
-      isTransient: status === 404 || status < 300 || isTransient(status, code),
+      isTransient: status === 404 || status < 300 || isTransientS3Error(status, code),
       seen: `${status} ${excerpt(text)}`.trim(),
       remedy: status === 404 ? NOT_S3_REMEDY : undefined,
       mayBeMissing: canBeMissing && !isUpload,
     };
   }
-  // If a listing fails with NoSuchKey, the storage has interpreted the bucket's name as an object
-  // key.
+  // If a listing fails with NoSuchKey, the storage has mistaken the bucket's name for an object
+  // key. This happens when the endpoint already contains a bucket or folder.
   const isMisaddressed = key === "" && code === "NoSuchKey";
   return {
     type: "failed",
-    isTransient: isTransient(status, code),
-    seen: `${status} ${code} ${elementText(text, "Message").slice(0, 200)}`.trim(),
+    isTransient: isTransientS3Error(status, code),
+    seen: `${status} ${code} ${findXmlElementText(text, "Message").slice(0, 200)}`.trim(),
     remedy: isMisaddressed ? BUCKET_IN_ENDPOINT_REMEDY : REMEDIES[code],
   };
 }
@@ -166,7 +166,7 @@ const OBJECT_HEADERS = ["etag", "last-modified", "x-amz-request-id"];
 
 function objectProblem({ range }: S3Request, answer: S3Response): string | undefined {
   const { body, headers, status } = answer;
-  if (isHtmlPage(answer)) return "the response is an HTML page";
+  if (isHtmlPage(answer)) return "the response is an HTML page instead of the requested object";
   if (!OBJECT_HEADERS.some((name) => name in headers)) return "the response is not an S3 object";
   const sent = headers["content-range"];
   if (sent === undefined) {
@@ -179,7 +179,9 @@ function objectProblem({ range }: S3Request, answer: S3Response): string | undef
   const wantedLast = Math.min(wanted.last, (size ?? Infinity) - 1);
   const isWanted = first === wanted.first && last === wantedLast &&
     body.length === wantedLast - wanted.first + 1;
-  return isWanted ? undefined : `the response has ${body.length} bytes of the range "${sent}"`;
+  return isWanted
+    ? undefined
+    : `expected bytes ${wanted.first}-${wantedLast} of the object, and received ${body.length} bytes of the range "${sent}"`;
 }
 
 function resultProblem(
@@ -189,14 +191,20 @@ function resultProblem(
   const text = answer.body.toString();
   if (key === "") return findListingProblem(text, query["prefix"] ?? "");
   if ("uploads" in query) {
-    return elementText(text, "UploadId") === "" ? "the response has no UploadId" : undefined;
+    return findXmlElementText(text, "UploadId") === ""
+      ? "the response to starting a multipart upload has no UploadId"
+      : undefined;
   }
   if (method === "POST") {
     const isComplete = /<\/CompleteMultipartUpload\w*>\s*$/.test(text);
-    return isComplete ? undefined : "the response does not confirm the upload";
+    return isComplete
+      ? undefined
+      : "the response does not confirm that the multipart upload is complete";
   }
   const hasEtag = "etag" in answer.headers;
-  if ("partNumber" in query && !hasEtag) return "the response has no ETag";
+  if ("partNumber" in query && !hasEtag) {
+    return "the response to uploading a part has no ETag header";
+  }
   if (text.trim() === "" || method === "PUT" && hasEtag && !isHtmlPage(answer)) return undefined;
   return `the response is not from S3: ${excerpt(text)}`;
 }

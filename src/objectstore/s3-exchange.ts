@@ -32,8 +32,9 @@ export async function sendHttpRequest(
   const total = startDeadline(clock, TOTAL_TIMEOUT_MS, signal);
   const idle = startDeadline(clock, idleMs, total.signal);
   let isOver = false;
-  // Sends a large body in slices, and restarts the idle timeout for each. undici requests the next
-  // slice only after the socket has accepted the previous one.
+  // Splits a large request body into slices, and restarts the idle timeout at each slice. The HTTP
+  // client (undici) takes the next slice only after the socket has accepted the previous one, so
+  // each slice shows that the upload is progressing.
   function* slices(data: Buffer): Generator<Buffer> {
     for (let at = 0; at < data.length && !isOver; at += SLICE_BYTES) {
       idle.restart(idleMs);

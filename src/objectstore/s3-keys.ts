@@ -8,11 +8,11 @@ import { type Clock, parseTime } from "../base/clock.ts";
 import { describeError } from "../base/errors.ts";
 import { Secret } from "../base/secret.ts";
 import { StoreError } from "./object-store.ts";
-import { isTransient } from "./s3-answer.ts";
-import { elementText } from "./s3-xml.ts";
+import { isTransientS3Error } from "./s3-answer.ts";
+import { findXmlElementText } from "./s3-xml.ts";
 import type { S3Credentials } from "./s3-signature.ts";
 
-export type CredentialsOptions = {
+export type S3CredentialsOptions = {
   /** The mount path of the credentials Secret, if there is one. */
   readonly directory?: string | undefined;
   readonly region: string;
@@ -35,7 +35,9 @@ const RENEW_MARGIN_MS = 300_000;
 const TIMEOUTS = { headersTimeout: 10_000, bodyTimeout: 10_000 };
 
 /** Returns the function that S3Store calls for credentials before each request. */
-export function credentialsProvider(options: CredentialsOptions): () => Promise<S3Credentials> {
+export function createS3CredentialsProvider(
+  options: S3CredentialsOptions,
+): () => Promise<S3Credentials> {
   const { clock, directory, env } = options;
   if (directory !== undefined) return () => readKeys(directory);
   const fetchTemporary = env["AWS_WEB_IDENTITY_TOKEN_FILE"] !== undefined
@@ -97,7 +99,7 @@ const WEB_IDENTITY = "the web identity";
 const POD_IDENTITY = "the Pod's identity";
 
 async function fetchWithWebIdentity(
-  { env, region }: CredentialsOptions,
+  { env, region }: S3CredentialsOptions,
 ): Promise<TemporaryCredentials> {
   const token = await readFile(env["AWS_WEB_IDENTITY_TOKEN_FILE"] ?? "", "utf8");
   const form = new URLSearchParams({
@@ -114,16 +116,18 @@ async function fetchWithWebIdentity(
     body: form.toString(),
   });
   return checkCredentials(WEB_IDENTITY, status, {
-    accessKey: elementText(xml, "AccessKeyId"),
-    secretKey: elementText(xml, "SecretAccessKey"),
-    sessionToken: elementText(xml, "SessionToken"),
-    expiration: elementText(xml, "Expiration"),
-    code: elementText(xml, "Code"),
-    message: elementText(xml, "Message"),
+    accessKey: findXmlElementText(xml, "AccessKeyId"),
+    secretKey: findXmlElementText(xml, "SecretAccessKey"),
+    sessionToken: findXmlElementText(xml, "SessionToken"),
+    expiration: findXmlElementText(xml, "Expiration"),
+    code: findXmlElementText(xml, "Code"),
+    message: findXmlElementText(xml, "Message"),
   });
 }
 
-async function fetchWithPodIdentity(env: CredentialsOptions["env"]): Promise<TemporaryCredentials> {
+async function fetchWithPodIdentity(
+  env: S3CredentialsOptions["env"],
+): Promise<TemporaryCredentials> {
   const file = env["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"];
   const authorization = file === undefined ? undefined : (await readFile(file, "utf8")).trim();
   const url = env["AWS_CONTAINER_CREDENTIALS_FULL_URI"] ?? "";
@@ -165,7 +169,9 @@ function checkCredentials(
   if (status !== 200 || !accessKey || !secretKey || !sessionToken || expiresAt === undefined) {
     const why = status === 200 ? "without complete credentials" : message;
     const seen = `cannot get S3 credentials for ${source}: ${status} ${why}`.trim();
-    if (status === 200 || isTransient(status, code)) throw new CredentialsUnavailableError(seen);
+    if (status === 200 || isTransientS3Error(status, code)) {
+      throw new CredentialsUnavailableError(seen);
+    }
     throw new StoreError(
       `${seen}; check the ServiceAccount's role and that role's trust policy`,
     );

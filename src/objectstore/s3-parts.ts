@@ -4,9 +4,9 @@
 // them up, the upload ID is stored in a second object, "KEY.upload". The next upload or deletion of
 // the same key reads that ID and aborts the unfinished upload.
 
-import { PART_BYTES, StoreError, toUploadBody } from "./object-store.ts";
+import { MULTIPART_PART_BYTES, StoreError, toUploadBody } from "./object-store.ts";
 import { RANGE_NOT_SATISFIABLE, type S3Request, type S3Response } from "./s3-answer.ts";
-import { elementText } from "./s3-xml.ts";
+import { findXmlElementText } from "./s3-xml.ts";
 
 /**
  * Sends an S3 request and retries transient failures. Resolves to undefined if a GET or DELETE
@@ -32,7 +32,7 @@ export async function putParts(
 ): Promise<void> {
   await discardParts(send, key);
   const begun = await send({ method: "POST", key, query: { uploads: "" }, headers });
-  const uploadId = elementText(String(begun?.body), "UploadId");
+  const uploadId = findXmlElementText(String(begun?.body), "UploadId");
   const record = { method: "PUT", key: uploadIdKey(key), headers } as const;
   await send({ ...record, body: toUploadBody(Buffer.from(uploadId)) });
   const etags: string[] = [];
@@ -40,7 +40,9 @@ export async function putParts(
     for await (const part of parts) {
       const partNumber = String(etags.length + 1);
       if (etags.length === MAX_PARTS) {
-        throw new StoreError(`${key} has more than ${MAX_PARTS} parts of ${PART_BYTES} bytes`);
+        throw new StoreError(
+          `object ${key} is too large for S3: an upload can have at most ${MAX_PARTS} parts of ${MULTIPART_PART_BYTES} bytes`,
+        );
       }
       const query = { partNumber, uploadId };
       const answer = await send({ method: "PUT", key, query, body: toUploadBody(part) });
@@ -72,17 +74,17 @@ function renderParts(etags: readonly string[]): string {
   return `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`;
 }
 
-/** Reads up to PART_BYTES of an object from the offset `from`. @throws StoreError */
+/** Reads up to MULTIPART_PART_BYTES of an object from the offset `from`. @throws StoreError */
 export async function getPart(
   send: Send,
   key: string,
   from: number,
 ): Promise<Buffer | undefined> {
-  const range = { first: from, last: from + PART_BYTES - 1 };
+  const range = { first: from, last: from + MULTIPART_PART_BYTES - 1 };
   const answer = await send({ method: "GET", key, range });
   if (answer === undefined) return undefined;
   if (answer.status === RANGE_NOT_SATISFIABLE) return Buffer.alloc(0);
   // Some services ignore the range and send the whole object.
   const isPart = "content-range" in answer.headers;
-  return isPart ? answer.body : answer.body.subarray(from, from + PART_BYTES);
+  return isPart ? answer.body : answer.body.subarray(from, from + MULTIPART_PART_BYTES);
 }

@@ -16,7 +16,7 @@ export type UnsignedRequest = {
   readonly host: string;
   /** The URL path, already percent-encoded. */
   readonly path: string;
-  /** The query string, as returned by encodeQuery(). */
+  /** The query string, as returned by encodeCanonicalQueryString(). */
   readonly query: string;
   readonly headers: Readonly<Record<string, string>>;
   /** SHA-256 of the body, hexadecimal. */
@@ -58,7 +58,7 @@ function hmac(key: string | Buffer, text: string): Buffer {
 }
 
 /** The canonical query string: encoded and sorted, as the signature requires. */
-export function encodeQuery(query: Readonly<Record<string, string>>): string {
+export function encodeCanonicalQueryString(query: Readonly<Record<string, string>>): string {
   return Object.entries(query).map(([name, value]) => `${encodePart(name)}=${encodePart(value)}`)
     .sort().join("&");
 }

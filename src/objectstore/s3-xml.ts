@@ -3,30 +3,30 @@
 import type { StoredObject } from "./object-store.ts";
 
 /** Returns the objects on one page of a listing, and the continuation token for the next page. */
-export function parseListing(xml: string): {
+export function parseObjectListing(xml: string): {
   readonly objects: readonly StoredObject[];
   readonly next: string | undefined;
 } {
   const objects = [...xml.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, item = ""]) => ({
-    key: elementText(item, "Key"),
-    bytes: parseInt(elementText(item, "Size"), 10),
+    key: findXmlElementText(item, "Key"),
+    bytes: parseInt(findXmlElementText(item, "Size"), 10),
   }));
   return { objects, next: parseContinuationToken(xml) };
 }
 
 /** Returns the continuation token for the next page of a listing, or undefined on the last page. */
 export function parseContinuationToken(xml: string): string | undefined {
-  return elementText(xml, "IsTruncated") === "true"
-    ? elementText(xml, "NextContinuationToken")
+  return findXmlElementText(xml, "IsTruncated") === "true"
+    ? findXmlElementText(xml, "NextContinuationToken")
     : undefined;
 }
 
 /**
  * Returns the folders (CommonPrefixes) on one page of a listing, without their trailing slashes.
  */
-export function parseFolders(xml: string): string[] {
+export function parseListedFolders(xml: string): string[] {
   return [...xml.matchAll(/<CommonPrefixes>(.*?)<\/CommonPrefixes>/gs)]
-    .map(([, item = ""]) => elementText(item, "Prefix").replace(/\/$/, ""));
+    .map(([, item = ""]) => findXmlElementText(item, "Prefix").replace(/\/$/, ""));
 }
 
 /**
@@ -37,17 +37,23 @@ export function findListingProblem(xml: string, prefix: string): string | undefi
   const root = rootElementName(xml);
   if (!/^List(Bucket|Objects)/.test(root)) return "the response is not a listing of objects";
   const isClosed = new RegExp(`(</${root}>|<${root}(\\s[^<>]*)?/>)$`).test(xml.trimEnd());
-  const { next, objects } = parseListing(xml);
+  const { next, objects } = parseObjectListing(xml);
   if (!isClosed || objects.length !== xml.split("<Contents>").length - 1) {
-    return "the listing is cut off";
+    return "the listing is cut off before the end of its XML document";
   }
-  if (next === "") return "the listing is truncated and has no continuation token";
+  if (next === "") {
+    return "the object listing announces another page but has no continuation token to fetch that page";
+  }
   if (objects.some(({ bytes, key }) => key === "" || !Number.isSafeInteger(bytes))) {
-    return "an entry of the listing lacks its key or size";
+    return "an entry in the bucket's object listing lacks its key or size";
   }
-  // Callers delete what is listed, so a listing that ignores the prefix is dangerous.
+  // Reject a listing that has keys outside the prefix, because callers may delete every listed
+  // object.
   const stray = objects.find(({ key }) => !key.startsWith(prefix));
-  return stray && `the listing has ${JSON.stringify(stray.key)}, which is outside the prefix`;
+  return stray &&
+    `the object listing contains the key ${
+      JSON.stringify(stray.key)
+    }, which is outside the prefix that was requested`;
 }
 
 /** The name of a document's outermost element; "" if the text does not begin with one. */
@@ -64,7 +70,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
 };
 
 /** Returns the text of the first XML element with this name, or "" if there is none. */
-export function elementText(xml: string, element: string): string {
+export function findXmlElementText(xml: string, element: string): string {
   const [, text = ""] = new RegExp(`<${element}>([^<]*)</${element}>`).exec(xml) ?? [];
   return text.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (whole, decimal, hexadecimal, name) => {
     if (name !== undefined) return ENTITIES[name] ?? whole;

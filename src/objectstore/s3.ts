@@ -18,23 +18,27 @@ import {
 } from "./object-store.ts";
 import {
   type BucketAddress,
-  buildRequestTarget,
+  buildS3RequestUrlParts,
   classifyNetworkError,
-  redirectTarget,
-  type RequestTarget,
+  resolveSafeRedirect,
+  type S3RequestUrlParts,
 } from "./s3-address.ts";
 import {
-  type ClassifiedResponse,
-  classifyResponse,
+  classifyS3Response,
   type S3Failure,
   type S3Request,
   type S3Response,
+  type S3ResponseOutcome,
 } from "./s3-answer.ts";
 import { sendHttpRequest } from "./s3-exchange.ts";
 import { CredentialsUnavailableError } from "./s3-keys.ts";
 import { discardParts, getPart, putParts } from "./s3-parts.ts";
-import { buildSignedHeaders, encodeQuery, type S3Credentials } from "./s3-signature.ts";
-import { parseContinuationToken, parseFolders, parseListing } from "./s3-xml.ts";
+import {
+  buildSignedHeaders,
+  encodeCanonicalQueryString,
+  type S3Credentials,
+} from "./s3-signature.ts";
+import { parseContinuationToken, parseListedFolders, parseObjectListing } from "./s3-xml.ts";
 
 export type S3BucketConfig = {
   readonly bucket: string;
@@ -103,12 +107,13 @@ export class S3Store implements ObjectStore {
     const call: S3Request = { method: "PUT", key, body, headers: this.#headers };
     const answer = await this.#call(call, signal);
     if (answer?.headers["etag"] !== undefined) return;
-    // The response has no ETag, so verify the upload by reading the object back. A proxy may merely
-    // have stripped the header. But some proxies answer every request with an empty 200 response
-    // without forwarding it, and then nothing was stored.
+    // The response has no ETag, which can have two causes. A proxy may have removed the header,
+    // which is harmless. Or a proxy answered 200 without forwarding the request, so nothing was
+    // stored. Read the object back to find out.
     if ((await this.get(key, signal))?.equals(body.data)) return;
     throw this.#error(call, {
-      seen: "the request was accepted, but the object cannot be read back",
+      seen:
+        "the storage accepted the upload, but reading the object back did not return the uploaded data",
       remedy: "check any proxy in front of the storage",
     });
   }
@@ -143,13 +148,15 @@ export class S3Store implements ObjectStore {
   }
 
   async *list(prefix: string, signal: AbortSignal): AsyncGenerator<StoredObject> {
-    for await (const page of this.#pages({ prefix }, signal)) yield* parseListing(page).objects;
+    for await (const page of this.#pages({ prefix }, signal)) {
+      yield* parseObjectListing(page).objects;
+    }
   }
 
   async folders(prefix: string, signal: AbortSignal): Promise<string[]> {
     const folders: string[] = [];
     for await (const page of this.#pages({ prefix, delimiter: "/" }, signal)) {
-      folders.push(...parseFolders(page));
+      folders.push(...parseListedFolders(page));
     }
     return folders.filter((folder) => folder.startsWith(prefix));
   }
@@ -171,7 +178,10 @@ export class S3Store implements ObjectStore {
       token = parseContinuationToken(page);
       if (token !== undefined && tokens.has(token)) {
         const remedy = "check that the storage and any proxy in front of it support ListObjectsV2";
-        throw this.#error(call, { seen: "the listing repeats a page", remedy });
+        throw this.#error(call, {
+          seen: "the object listing repeats a page instead of continuing with the next page",
+          remedy,
+        });
       }
       if (token !== undefined) tokens.add(token);
       yield page;
@@ -213,17 +223,17 @@ export class S3Store implements ObjectStore {
   }
 
   /**
-   * True if a listing proves that the object does not exist. This check is needed because some
-   * proxies replace the storage's 404 response with their own error page.
+   * Lists the bucket and returns true if the object is not in it. A 404 response alone does not
+   * always prove this, because some proxies replace the storage's 404 with their own error page.
    */
   async #isUnlisted(key: string, thisTry: Attempt): Promise<boolean> {
     const verdict = await this.#attempt(listCall({ prefix: key }), thisTry);
     if (verdict.type !== "done") return false;
-    const { next, objects } = parseListing(String(verdict.answer.body));
+    const { next, objects } = parseObjectListing(String(verdict.answer.body));
     return next === undefined && objects.every((object) => object.key !== key);
   }
 
-  async #attempt(call: S3Request, thisTry: Attempt): Promise<ClassifiedResponse> {
+  async #attempt(call: S3Request, thisTry: Attempt): Promise<S3ResponseOutcome> {
     try {
       return await this.#follow(call, thisTry);
     } catch (cause) {
@@ -237,17 +247,17 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  /** Sends the S3 request, and follows the redirects that redirectTarget() considers safe. */
-  async #follow(call: S3Request, thisTry: Attempt): Promise<ClassifiedResponse> {
-    let target = buildRequestTarget(this.#address, call.key);
+  /** Sends the S3 request, and follows the redirects that resolveSafeRedirect() considers safe. */
+  async #follow(call: S3Request, thisTry: Attempt): Promise<S3ResponseOutcome> {
+    let target = buildS3RequestUrlParts(this.#address, call.key);
     for (let redirects = 0;; redirects++) {
       const answer = await this.#send(call, target, thisTry);
       const { location } = answer.headers;
       if (answer.status < 300 || answer.status >= 400 || location === undefined) {
-        return classifyResponse(call, answer);
+        return classifyS3Response(call, answer);
       }
       const to = new URL(location, `${target.protocol}//${target.host}${target.path}`);
-      const next = redirectTarget(target, to, this.#address.bucket);
+      const next = resolveSafeRedirect(target, to, this.#address.bucket);
       if (
         next === undefined || !REDIRECT_STATUSES.has(answer.status) || redirects === MAX_REDIRECTS
       ) {
@@ -264,13 +274,13 @@ export class S3Store implements ObjectStore {
 
   async #send(
     call: S3Request,
-    target: RequestTarget,
+    target: S3RequestUrlParts,
     { idleMs, signal }: Attempt,
   ): Promise<S3Response> {
     const { clock, keys, place: { region } } = this.#options;
     const { method, range, body = EMPTY_BODY } = call;
     const { host, path, protocol } = target;
-    const query = encodeQuery(call.query ?? {});
+    const query = encodeCanonicalQueryString(call.query ?? {});
     const headers = {
       ...call.headers,
       ...(range && { range: `bytes=${range.first}-${range.last}` }),

@@ -1,6 +1,6 @@
-// Prepares data for backup storage. To "seal" data is to compress it and, if there is an encryption
-// key, to encrypt it. The object's name is authenticated with the data, so one encrypted object
-// cannot be swapped for another.
+// Compresses data for backup storage and, if there is an encryption key, encrypts it. The result is
+// called "sealed" data. Decryption also checks the object's name, so one encrypted object cannot be
+// swapped for another.
 
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
@@ -12,7 +12,7 @@ export type EncryptionKey = { readonly bytes: Buffer; readonly id: string };
 const CIPHER = "aes-256-gcm";
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-export const MIN_KEY_LENGTH = 32;
+export const MIN_ENCRYPTION_KEY_LENGTH = 32;
 /**
  * Use a low zstd compression level. On database files, higher levels take four times the CPU time
  * and save no space.
@@ -27,9 +27,9 @@ const decompress = promisify(zstdDecompress) as (data: Buffer) => Promise<Buffer
 
 /** Derives the encryption key from the text in a Secret. @throws if the text is too short */
 export function deriveEncryptionKey(text: string): EncryptionKey {
-  if (text.length < MIN_KEY_LENGTH) {
+  if (text.length < MIN_ENCRYPTION_KEY_LENGTH) {
     throw new Error(
-      `the encryption key has ${text.length} characters but needs at least ${MIN_KEY_LENGTH}: generate one with openssl rand -base64 32`,
+      `the encryption key has ${text.length} characters but needs at least ${MIN_ENCRYPTION_KEY_LENGTH}: generate one with openssl rand -base64 32`,
     );
   }
   const derive = (purpose: string, length: number) =>
@@ -38,7 +38,11 @@ export function deriveEncryptionKey(text: string): EncryptionKey {
 }
 
 /** Compresses the data, and encrypts it if `key` is given. `name` is the stored object's name. */
-export async function seal(data: Buffer, name: string, key?: EncryptionKey): Promise<Buffer> {
+export async function compressAndEncrypt(
+  data: Buffer,
+  name: string,
+  key?: EncryptionKey,
+): Promise<Buffer> {
   const packed = await compress(data, ZSTD_OPTIONS);
   if (key === undefined) return packed;
   const nonce = randomBytes(NONCE_BYTES);
@@ -54,13 +58,13 @@ const ZSTD_MAGIC = 0xfd2fb528;
  * binary log archive can have different keys, because users can add, change or remove the key at
  * any time.
  */
-export async function unsealWithAnyKey(
+export async function decryptAndDecompressWithAnyKey(
   data: Buffer,
   name: string,
   keys: readonly EncryptionKey[],
 ): Promise<Buffer | undefined> {
   for (const key of isEncrypted(data) ? keys : [undefined, ...keys]) {
-    const opened = await unseal(data, name, key).catch(() => undefined);
+    const opened = await decryptAndDecompress(data, name, key).catch(() => undefined);
     if (opened !== undefined) return opened;
   }
   return undefined;
@@ -70,7 +74,11 @@ export const isEncrypted = (data: Buffer): boolean =>
   data.length >= NONCE_BYTES + TAG_BYTES && data.readUInt32LE(0) !== ZSTD_MAGIC;
 
 /** Decrypts and decompresses. @throws if the data is damaged, or the name or the key is wrong */
-export async function unseal(data: Buffer, name: string, key?: EncryptionKey): Promise<Buffer> {
+export async function decryptAndDecompress(
+  data: Buffer,
+  name: string,
+  key?: EncryptionKey,
+): Promise<Buffer> {
   if (key === undefined) return await decompress(data);
   const end = data.length - TAG_BYTES;
   const cipher = createDecipheriv(CIPHER, key.bytes, data.subarray(0, NONCE_BYTES))

@@ -2,16 +2,16 @@
 // workqueue. The loop is level-triggered: the reconcile function gets a key and reads the current
 // state from the stores (caches). Workers start when all stores that they need are synced.
 //
-// classifyReconcile() decides when a key is retried. A reconcile that fails can shorten its backoff
+// classifyReconcileOutcome() decides when a key is retried. A reconcile that fails can shorten its backoff
 // with retryWithin().
 
 import { startDeadline, untilAborted } from "../base/clock.ts";
-import { errorFields, isBug, TerminalError } from "../base/errors.ts";
+import { errorLogFields, isProgrammingError, TerminalError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { ResourceType } from "../kube/resource.ts";
-import type { StoreChange } from "../kube/store.ts";
-import { reconcileMetrics, type ReconcileResultLabel } from "./metrics.ts";
+import type { CachedObjectChange } from "../kube/store.ts";
+import { type ReconcileResultLabel, registerReconcileMetrics } from "./metrics.ts";
 import type { Stores } from "./stores.ts";
 import { Workqueue, type WorkqueueOptions } from "./workqueue.ts";
 
@@ -30,7 +30,10 @@ type ReconcileContext = {
 /** A watched kind, with a function that maps each of its objects to the keys to reconcile. */
 export interface WatchSource<T extends KubeObject = KubeObject> {
   type: ResourceType<T>;
-  /** Declared as a method, so that WatchSource<Pod> is assignable to WatchSource. */
+  /**
+   * Returns the keys to reconcile when this object changes. The method syntax lets TypeScript
+   * accept a WatchSource<Pod> as a WatchSource.
+   */
   keys(object: T): readonly string[];
 }
 
@@ -55,7 +58,7 @@ export interface ControllerOptions extends WorkqueueOptions {
  * The result or error of one reconcile. `expired` is true if the reconcile timed out, and `aborted`
  * is true if the controller is shutting down.
  */
-export type ReconcileAttempt =
+export type ReconcileResultOrError =
   | { result: ReconcileResult }
   | { error: unknown; expired: boolean; aborted: boolean };
 
@@ -63,8 +66,8 @@ export type ReconcileAttempt =
  * Classifies a reconcile for the metrics, and decides whether to requeue its key: not at all, with
  * backoff, or after a number of milliseconds.
  */
-export function classifyReconcile(
-  outcome: ReconcileAttempt,
+export function classifyReconcileOutcome(
+  outcome: ReconcileResultOrError,
 ): { end: ReconcileResultLabel; again: "no" | "backoff" | number } {
   if ("result" in outcome) {
     const { requeueAfterMs } = outcome.result;
@@ -75,7 +78,7 @@ export function classifyReconcile(
   if (expired) return { end: "timeout", again: "backoff" };
   if (aborted) return { end: "aborted", again: "no" };
   if (error instanceof TerminalError) return { end: "terminal", again: "no" };
-  return { end: isBug(error) ? "panic" : "error", again: "backoff" };
+  return { end: isProgrammingError(error) ? "panic" : "error", again: "backoff" };
 }
 
 export class Controller {
@@ -83,13 +86,13 @@ export class Controller {
   readonly #log: Logger;
   readonly #queue: Workqueue;
   readonly #reasons = new Map<string, string>(); // why each waiting key was first queued
-  readonly #recordStart: ReturnType<typeof reconcileMetrics>;
+  readonly #recordStart: ReturnType<typeof registerReconcileMetrics>;
 
   constructor(options: ControllerOptions) {
     this.#options = options;
     this.#log = options.log.with({ controller: options.name });
     this.#queue = new Workqueue(options);
-    this.#recordStart = reconcileMetrics(options);
+    this.#recordStart = registerReconcileMetrics(options);
     for (const source of options.sources) {
       options.stores.follow(source.type, (change) => this.#onChange(source, change));
     }
@@ -114,7 +117,7 @@ export class Controller {
     await this.#queue.shutDown();
   }
 
-  #onChange(source: WatchSource, { before, after }: StoreChange<KubeObject>): void {
+  #onChange(source: WatchSource, { before, after }: CachedObjectChange<KubeObject>): void {
     const { kind } = source.type;
     const reason = `${kind} ${before && after ? "changed" : after ? "appeared" : "gone"}`;
     try {
@@ -122,7 +125,7 @@ export class Controller {
       for (const key of new Set(keys)) this.enqueue(key, reason);
     } catch (error) {
       // A bug in keys() must not stop the controller from handling other events.
-      this.#log.error("cannot map a watch event to keys", { kind, ...errorFields(error) });
+      this.#log.error("cannot map a watch event to keys", { kind, ...errorLogFields(error) });
     }
   }
 
@@ -142,24 +145,24 @@ export class Controller {
     const recordEnd = this.#recordStart();
     const retryWithin = (ms: number): void => this.#queue.addAfter(key, ms);
     const outcome = await this.#attempt(key, { log, reason, retryWithin }, signal);
-    const { end, again } = classifyReconcile(outcome);
+    const { end, again } = classifyReconcileOutcome(outcome);
     if (again === "backoff") this.#queue.addRateLimited(key);
     else this.#queue.forget(key);
     if (typeof again === "number") this.#queue.addAfter(key, again);
     recordEnd(end);
     if ("result" in outcome || end === "aborted") return;
-    if (end === "terminal") log.error("reconcile failed, not retrying", errorFields(outcome.error));
-    else log.warn("reconcile failed", errorFields(outcome.error));
+    if (end === "terminal") {
+      log.error("reconcile failed, not retrying", errorLogFields(outcome.error));
+    } else log.warn("reconcile failed", errorLogFields(outcome.error));
   }
 
-  // Runs one reconcile with a timeout. On a timeout, the reconcile's signal is aborted before
-  // another worker can take the same key. The timed-out reconcile therefore cannot write
-  // concurrently with the next one.
+  // Runs one reconcile with a timeout. A reconcile that times out is aborted before another worker
+  // can take its key. Two reconciles of the same key therefore never write at the same time.
   async #attempt(
     key: string,
     context: ReconcileContext,
     signal: AbortSignal,
-  ): Promise<ReconcileAttempt> {
+  ): Promise<ReconcileResultOrError> {
     const deadline = startDeadline(this.#options.clock, RECONCILE_TIMEOUT_MS, signal);
     const timeout = untilAborted(deadline.signal).then(() => {
       if (deadline.expired) throw new Error(`reconcile timed out after ${RECONCILE_TIMEOUT_MS} ms`);

@@ -14,7 +14,7 @@ export type HealthRequest = { path: string; query: URLSearchParams };
 export type HealthResponse = { status: number; body: string; contentType?: string };
 
 export interface HealthServerOptions {
-  address: string; // "::" listens on all IPv4 and IPv6 addresses, also on a host without IPv6
+  address: string; // "::" means all IPv4 and IPv6 addresses, or only the IPv4 ones if the host has no IPv6
   port: number; // 0 picks a free port
   /** The signal is aborted when the client has disconnected or the server closes. */
   handle(request: HealthRequest, signal: AbortSignal): Promise<HealthResponse> | HealthResponse;
@@ -37,7 +37,7 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
     running.add(abortRequest);
     response.once("close", () => {
       running.delete(abortRequest);
-      if (!response.writableEnded) abortRequest.abort(); // only for an unfinished response, because abort() is costly (it builds a stack trace)
+      if (!response.writableEnded) abortRequest.abort(); // skipped after a complete response, because abort() builds a stack trace, which is slow
     });
     const ready = await answer(request, (parsed) => handle(parsed, abortRequest.signal))
       .catch((error: unknown) => errorResponse(500, describeError(error)));

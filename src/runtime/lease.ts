@@ -13,8 +13,8 @@
 // keeps changing.
 
 import { type Clock, formatMicroTime, startDeadline, startStopwatch } from "../base/clock.ts";
-import { abortReason } from "../base/errors.ts";
-import { createDuplicateFilter, type Logger } from "../base/log.ts";
+import { createAbortError } from "../base/errors.ts";
+import { createFirstOccurrenceCheck, type Logger } from "../base/log.ts";
 import { isAlreadyExists, isConflict } from "../kube/api-error.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Lease } from "../kube/object.ts";
@@ -61,7 +61,7 @@ export class LeaseLock {
   readonly #options: Required<LeaseOptions>;
   #view: ObservedLease | undefined;
   #sinceSent: (() => number) | undefined; // milliseconds since the last successful renewal was sent
-  #action: string | undefined; // the operation that needs the Lease; unset unless the Lease is held or being acquired
+  #action: string | undefined; // the operation for which this process holds or is acquiring the Lease, if any
 
   /** @throws if the durations are inconsistent or the identity is empty */
   constructor(options: LeaseOptions) {
@@ -69,12 +69,14 @@ export class LeaseLock {
     const { identity, leaseDurationMs, renewDeadlineMs, retryPeriodMs } = this.#options;
     const longestMs = 1.2 * retryPeriodMs; // the longest interval between two attempts of acquire()
     if (leaseDurationMs <= renewDeadlineMs || renewDeadlineMs <= longestMs || retryPeriodMs <= 0) {
-      const times = `duration ${leaseDurationMs} > renew deadline ${renewDeadlineMs}`;
+      const times = `leaseDurationMs (${leaseDurationMs}) > renewDeadlineMs (${renewDeadlineMs})`;
       throw new Error(
-        `inconsistent lease durations, required: ${times} > 1.2 × retry period ${retryPeriodMs} ms`,
+        `inconsistent lease durations: they must satisfy ${times} > 1.2 × retryPeriodMs (${retryPeriodMs})`,
       );
     }
-    if (identity === "") throw new Error(`lease ${options.name}: the identity is empty`);
+    if (identity === "") {
+      throw new Error(`the holder identity for lease ${options.name} must not be empty`);
+    }
   }
 
   /** Whether this process holds the Lease now. Check it right before each exclusive action. */
@@ -90,7 +92,7 @@ export class LeaseLock {
   /** Waits for the Lease and keeps renewing it. Returns undefined if aborted. */
   async acquire(signal: AbortSignal): Promise<HeldLease | undefined> {
     const { clock, log, name, retryPeriodMs } = this.#options;
-    const isNewHolder = createDuplicateFilter(1);
+    const isNewHolder = createFirstOccurrenceCheck(1);
     while (!signal.aborted) {
       const held = await this.tryAcquire("lead", signal).catch((error: unknown) => {
         if (!signal.aborted) log.warn("cannot acquire the lease", { lease: name, err: error });
@@ -132,7 +134,7 @@ export class LeaseLock {
     const lost = new AbortController();
     const ending = new AbortController();
     const renewed = this.#renew(ending.signal).then(() => {
-      if (!ending.signal.aborted) lost.abort(abortReason(`the lease ${name} was lost`));
+      if (!ending.signal.aborted) lost.abort(createAbortError(`the lease ${name} was lost`));
     });
     // The Lease is renewed until release() is called, even after the `parent` signal is aborted.
     // This keeps other processes from taking the Lease while this process finishes its work.
@@ -140,7 +142,7 @@ export class LeaseLock {
       ending.abort();
       await renewed;
       if (this.held) {
-        this.#sinceSent = undefined; // makes `held` false before the write, after which another process can take over at once
+        this.#sinceSent = undefined; // stop counting as the holder first, because another process can take over right after the write
         this.#action = "";
         const time = formatMicroTime(clock.now());
         // A failure is only logged, because an unreleased Lease expires by itself.
@@ -178,10 +180,9 @@ export class LeaseLock {
     return wrote;
   }
 
-  // Writes the Lease's spec, unless another process holds the Lease. The request's timeout is half
-  // of `renewDeadlineMs`, which leaves time for a second attempt. The timeout also never extends
-  // past the renew deadline itself, so that this process notices in time that it has lost the
-  // Lease.
+  // Writes the Lease's spec, unless another process holds the Lease. The request times out after
+  // half of `renewDeadlineMs`, which leaves time for a second attempt. It times out sooner if the
+  // renew deadline is closer, so that this process notices a lost Lease in time.
   async #write(render: RenderLeaseSpec, parent?: AbortSignal): Promise<boolean> {
     const { clock, identity, renewDeadlineMs } = this.#options;
     const limitMs = Math.min(renewDeadlineMs / 2, this.held ? this.#leftMs : Infinity);
@@ -207,7 +208,7 @@ export class LeaseLock {
     if (!found && !mayCreate) throw new Error(`Lease ${namespace}/${name} does not exist`);
     const apiVersion = "coordination.k8s.io/v1";
     const lease = found ?? { apiVersion, kind: "Lease", metadata: { namespace, name } };
-    return this.#view = observeLease(this.#view, lease, clock.monotonic());
+    return this.#view = trackLeaseSpecChange(this.#view, lease, clock.monotonic());
   }
 
   // Returns false if another process has written the Lease since it was read.
@@ -221,7 +222,7 @@ export class LeaseLock {
       const written = metadata.resourceVersion === undefined
         ? await client.of(leases).create(next, signal)
         : await client.of(leases).replace(next, {}, signal);
-      this.#view = observeLease(this.#view, written, clock.monotonic());
+      this.#view = trackLeaseSpecChange(this.#view, written, clock.monotonic());
       return true;
     } catch (error) {
       if (isConflict(error) || isAlreadyExists(error)) return false;
@@ -231,10 +232,11 @@ export class LeaseLock {
 }
 
 /**
- * Returns the ObservedLease for a Lease that was just read. Its `unchangedSince` is copied from
- * `before` if the spec is unchanged, and is `now` otherwise.
+ * Pairs a Lease that was just read with the time since which its spec has been unchanged. That time
+ * is `now` if the spec differs from the previous read (`before`). Otherwise the previous time is
+ * kept.
  */
-export function observeLease(
+export function trackLeaseSpecChange(
   before: ObservedLease | undefined,
   lease: Lease,
   now: number,

@@ -4,7 +4,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 
-export type MetricsOptions = { name: string; clock: Clock; metrics: MetricRegistry };
+export type ControllerMetricsOptions = { name: string; clock: Clock; metrics: MetricRegistry };
 /**
  * Monotonic timestamps by workqueue key. `waiting` has the time at which each waiting key was
  * queued. `working` has the time at which a worker started on each key that is in progress.
@@ -12,13 +12,16 @@ export type MetricsOptions = { name: string; clock: Clock; metrics: MetricRegist
 export type WorkqueueTimestamps = Record<"waiting" | "working", ReadonlyMap<string, number>>;
 
 /** Registers the workqueue metrics and returns the functions that update them. */
-export function queueMetrics({ name, clock, metrics }: MetricsOptions, keys: WorkqueueTimestamps) {
+export function registerWorkqueueMetrics(
+  { name, clock, metrics }: ControllerMetricsOptions,
+  keys: WorkqueueTimestamps,
+) {
   const { counter, gauge, histogram } = metrics.labelled({ name });
   const waited = histogram(
     "workqueue_queue_duration_seconds",
-    "Time that a key waits in the queue",
+    "Time that an object waits in the workqueue before it is reconciled",
   );
-  const worked = histogram("workqueue_work_duration_seconds", "Time spent processing a key");
+  const worked = histogram("workqueue_work_duration_seconds", "Time to process a workqueue item");
   const depth = gauge("workqueue_depth", "Keys waiting in the queue");
   const unfinished = gauge(
     "workqueue_unfinished_work_seconds",
@@ -51,8 +54,8 @@ type Failure = "error" | "terminal" | "timeout" | "panic";
  * Registers the reconcile metrics. Call the returned function when a reconcile starts. That call
  * returns a second function, to call when the reconcile ends.
  */
-export function reconcileMetrics(
-  { name, clock, metrics, workers }: MetricsOptions & { workers: number },
+export function registerReconcileMetrics(
+  { name, clock, metrics, workers }: ControllerMetricsOptions & { workers: number },
 ): () => (end: ReconcileResultLabel) => void {
   const { counter, gauge, histogram } = metrics.labelled({ controller: name });
   const labelNames = ["controller", "result"];

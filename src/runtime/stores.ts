@@ -6,20 +6,25 @@ import type { Logger } from "../base/log.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { KubeObject } from "../kube/object.ts";
 import type { ResourceType } from "../kube/resource.ts";
-import { type Indexes, type Store, type StoreChange, StoreWriter } from "../kube/store.ts";
+import {
+  type CachedObjectChange,
+  type IndexFunctions,
+  type Store,
+  WritableObjectCache,
+} from "../kube/store.ts";
 import { watch } from "../kube/watch.ts";
-import type { WatcherEvent } from "../kube/watcher.ts";
-import type { MetricsOptions } from "./metrics.ts";
+import type { CacheUpdateEvent } from "../kube/watcher.ts";
+import type { ControllerMetricsOptions } from "./metrics.ts";
 
 /** A kind to watch. By default all its objects in all namespaces are watched. */
 export interface WatchedKind<T extends KubeObject = KubeObject> {
   type: ResourceType<T>;
   namespaces?: readonly string[];
   labelSelector?: string;
-  indexes?: Indexes<T>;
+  indexes?: IndexFunctions<T>;
   /**
    * If true, an object's spec and status are parsed only when the object is read from the store.
-   * Index functions and WatchSource.keys() then see only the metadata.
+   * Index functions and WatchSource.keys() run before that, so they get only the object's metadata.
    */
   deferred?: boolean;
   /**
@@ -36,29 +41,29 @@ export interface WatchedKind<T extends KubeObject = KubeObject> {
 }
 
 /** `name` is the value of the label "controller" in the watch metrics. */
-export type StoresOptions = MetricsOptions & {
+export type SharedCacheOptions = ControllerMetricsOptions & {
   client: KubeClient;
   watched: readonly WatchedKind[];
   log: Logger;
 };
 
-type Listener = (change: StoreChange<KubeObject>) => void;
+type Listener = (change: CachedObjectChange<KubeObject>) => void;
 type Cache = {
   watched: WatchedKind;
-  writer: StoreWriter<KubeObject>;
+  writer: WritableObjectCache<KubeObject>;
   synced: PromiseWithResolvers<void>;
   listeners: Listener[];
 };
 
 export class Stores {
-  readonly #options: StoresOptions;
+  readonly #options: SharedCacheOptions;
   readonly #caches: readonly Cache[];
 
-  constructor(options: StoresOptions) {
+  constructor(options: SharedCacheOptions) {
     this.#options = options;
     this.#caches = options.watched.map((watched) => ({
       watched,
-      writer: new StoreWriter(watched.indexes, namespacesOf(watched)),
+      writer: new WritableObjectCache(watched.indexes, namespacesOf(watched)),
       synced: Promise.withResolvers(),
       listeners: [],
     }));
@@ -111,7 +116,7 @@ export class Stores {
       clock,
       log,
       namespace: namespace || undefined,
-      take: (event: WatcherEvent<KubeObject>) => {
+      take: (event: CacheUpdateEvent<KubeObject>) => {
         const changes = cache.writer.handle(event, namespace);
         for (const change of changes) for (const listener of cache.listeners) listener(change);
         if (event.type === "initDone" && cache.writer.synced) cache.synced.resolve();

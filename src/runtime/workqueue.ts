@@ -5,13 +5,13 @@
 import { backoffDelay } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import { TokenBucket } from "../base/token-bucket.ts";
-import { type MetricsOptions, queueMetrics } from "./metrics.ts";
+import { type ControllerMetricsOptions, registerWorkqueueMetrics } from "./metrics.ts";
 
 const RETRY_BACKOFF = { baseMs: 5, maxMs: 1_000_000, jitter: 0 };
 // The rate limit for all keys together: a burst of 100 retries, then ten per second.
 const OVERALL_RATE_LIMIT = { burst: 100, everyMs: 100 };
 
-export type WorkqueueOptions = MetricsOptions & {
+export type WorkqueueOptions = ControllerMetricsOptions & {
   /**
    * The minimum delay between the end of a key's reconcile and the start of its next one. A burst
    * of changes then causes only one more reconcile.
@@ -21,7 +21,7 @@ export type WorkqueueOptions = MetricsOptions & {
 
 export class Workqueue {
   readonly #clock: Clock;
-  readonly #metrics: ReturnType<typeof queueMetrics>;
+  readonly #metrics: ReturnType<typeof registerWorkqueueMetrics>;
   readonly #overall: TokenBucket;
   /**
    * The queued keys in order, with the time at which each was added. A queued key that a worker is
@@ -32,7 +32,7 @@ export class Workqueue {
   /** The monotonic due time and the timer of each delayed key. */
   readonly #delayed = new Map<string, { dueAt: number; cancel: () => void }>();
   readonly #debounceMs: number;
-  readonly #debouncing = new Map<string, () => void>(); // debounced keys, with their timers' cancel functions
+  readonly #debouncing = new Map<string, () => void>(); // keys that are waiting for `debounceMs` to pass, each with a function that cancels its timer
   readonly #failures = new Map<string, number>(); // consecutive failures per key
   readonly #waiters: ((key: string | undefined) => void)[] = []; // pending get() calls
   readonly #drained = Promise.withResolvers<void>();
@@ -41,7 +41,10 @@ export class Workqueue {
   constructor(options: WorkqueueOptions) {
     this.#clock = options.clock;
     this.#debounceMs = options.debounceMs ?? 0;
-    this.#metrics = queueMetrics(options, { waiting: this.#dirty, working: this.#processing });
+    this.#metrics = registerWorkqueueMetrics(options, {
+      waiting: this.#dirty,
+      working: this.#processing,
+    });
     this.#overall = new TokenBucket(OVERALL_RATE_LIMIT, options.clock.monotonic());
   }
 
@@ -131,8 +134,8 @@ export class Workqueue {
   // Hands queued keys to waiting workers.
   #dispatch(): void {
     for (const key of this.#dirty.keys()) {
-      // Skip a key that is being processed or is waiting out its debounce delay. #dispatch() runs
-      // again when either ends.
+      // Skip a key while a worker is processing it, and for `debounceMs` afterwards. #dispatch() is
+      // called again when the key becomes available.
       if (this.#processing.has(key) || this.#debouncing.has(key)) continue;
       const waiter = this.#waiters.shift();
       if (!waiter) return;

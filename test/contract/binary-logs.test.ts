@@ -22,7 +22,7 @@ import {
 } from "../../src/mysql/binlog/binary-logs.ts";
 import { toUploadBody } from "../../src/objectstore/object-store.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
-import { deriveEncryptionKey, unseal } from "../../src/objectstore/seal.ts";
+import { decryptAndDecompress, deriveEncryptionKey } from "../../src/objectstore/seal.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { openTestSession, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
@@ -109,7 +109,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
     const server = servers.get(uuid) as Mysqld;
     const parts = await Promise.all(
       chunks.map(async (chunk) =>
-        await unseal(
+        await decryptAndDecompress(
           await store.get(chunk.key, signal) as Buffer,
           chunk.key.split("/").at(-1) ?? "",
           key,

@@ -17,7 +17,7 @@ import {
   startTlsServer,
 } from "../../fixtures/apiserver/tls-server.ts";
 import { loadConnection } from "../../src/access/connection.ts";
-import { openTunnel } from "../../src/access/proxy.ts";
+import { openProxyTunnel } from "../../src/access/proxy.ts";
 import { configMaps } from "../../src/api/kinds.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { describeError } from "../../src/base/errors.ts";
@@ -224,7 +224,7 @@ t.test("a proxy that says nothing is given up", async (t) => {
   const { port } = silent.address() as AddressInfo;
   const proxy = new URL(`http://127.0.0.1:${port}`);
   const opened = t.rejects(
-    openTunnel(proxy, new URL("https://api.example"), { ca: undefined, clock }),
+    openProxyTunnel(proxy, new URL("https://api.example"), { ca: undefined, clock }),
     /cannot reach api.example:443 through the proxy .*: no answer within 10000 ms/,
   );
   await reached.promise;

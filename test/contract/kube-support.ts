@@ -6,10 +6,10 @@ import type { KubeClient } from "../../src/kube/client.ts";
 import type { ConfigMap } from "../../src/api/kinds.ts";
 import { namespaces } from "../../fixtures/kubernetes/kinds.ts";
 import type { ResourceType } from "../../src/kube/resource.ts";
-import { type Store, type StoreChange, StoreWriter } from "../../src/kube/store.ts";
+import { type CachedObjectChange, type Store, WritableObjectCache } from "../../src/kube/store.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import { watch, type WatchOptions } from "../../src/kube/watch.ts";
-import type { WatcherEvent } from "../../src/kube/watcher.ts";
+import type { CacheUpdateEvent } from "../../src/kube/watcher.ts";
 
 export const limit = () => AbortSignal.timeout(60_000);
 
@@ -30,10 +30,10 @@ export async function newNamespace(client: KubeClient, name: string): Promise<st
 /** Follows a watch until `enough` says so of an event. */
 export async function watchUntil<T extends KubeObject>(
   options: Omit<WatchOptions<T>, "take">,
-  enough: (event: WatcherEvent<T>) => boolean,
+  enough: (event: CacheUpdateEvent<T>) => boolean,
 ): Promise<void> {
   const [stop, late] = [new AbortController(), limit()];
-  const take = (event: WatcherEvent<T>) => enough(event) && stop.abort();
+  const take = (event: CacheUpdateEvent<T>) => enough(event) && stop.abort();
   await watch({ ...options, take }, AbortSignal.any([stop.signal, late])).catch((error) => {
     if (!stop.signal.aborted) throw error;
   });
@@ -49,9 +49,9 @@ export function follow<T extends KubeObject>(
   namespace: string,
 ) {
   const stop = new AbortController();
-  const writer = new StoreWriter<T>();
+  const writer = new WritableObjectCache<T>();
   const restarts: string[] = [];
-  const changes: StoreChange<T>[] = [];
+  const changes: CachedObjectChange<T>[] = [];
   let inits = 0;
   let check = (): void => {};
   const first = Promise.withResolvers<string>();
@@ -59,7 +59,7 @@ export function follow<T extends KubeObject>(
     restarts.push(why);
     first.resolve(why);
   };
-  const take = (event: WatcherEvent<T>) => {
+  const take = (event: CacheUpdateEvent<T>) => {
     if (event.type === "init") inits++;
     changes.push(...writer.handle(event));
     check();

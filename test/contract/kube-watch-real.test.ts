@@ -6,7 +6,7 @@ import { namespaces } from "../../fixtures/kubernetes/kinds.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { type ConfigMap, configMaps, pods, type Service, services } from "../../src/api/kinds.ts";
-import { type Store, StoreWriter } from "../../src/kube/store.ts";
+import { type Store, WritableObjectCache } from "../../src/kube/store.ts";
 import { watch } from "../../src/kube/watch.ts";
 import { follow, limit, map, newNamespace, watchUntil } from "./kube-support.ts";
 
@@ -40,7 +40,7 @@ t.test("what is deferred is what the server holds", async (t) => {
   const ports = [{ name: "a", port: 80, targetPort: 80 }];
   const service = { apiVersion: "v1", kind: "Service", metadata: named("a"), spec: { ports } };
   await client.of(services).create(service, limit());
-  const writer = new StoreWriter<Service>();
+  const writer = new WritableObjectCache<Service>();
   let deferred = 0;
   const options = { client, type: services, namespace, log, clock, deferred: true };
   await watchUntil(options, (event) => {
@@ -60,7 +60,7 @@ t.test("a whole state in gzip is what the server holds, and changes follow it", 
   const make = (name: string) =>
     client.of(configMaps).create(map(name, { text: text(name) }, namespace), limit());
   await Promise.all(["a", "b", "c"].map(make));
-  const writer = new StoreWriter<ConfigMap>();
+  const writer = new WritableObjectCache<ConfigMap>();
   let made: Promise<unknown> | undefined;
   const options = { client, type: configMaps, namespace, log, clock, compressed: true };
   await watchUntil({ ...options, onRestart: (why) => t.fail(why) }, (event) => {

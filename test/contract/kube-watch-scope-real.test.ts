@@ -9,7 +9,7 @@ import type { KubeClient } from "../../src/kube/client.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import type { ListOptions } from "../../src/kube/objects.ts";
 import { metadataOnly, type ResourceType } from "../../src/kube/resource.ts";
-import { StoreWriter } from "../../src/kube/store.ts";
+import { WritableObjectCache } from "../../src/kube/store.ts";
 import type { WatchOptions } from "../../src/kube/watch.ts";
 import { follow, limit, map, newNamespace, watchUntil } from "./kube-support.ts";
 
@@ -49,7 +49,7 @@ function oldFashioned(client: KubeClient): KubeClient {
 }
 
 async function followUntil(
-  writer: StoreWriter<ConfigMap>,
+  writer: WritableObjectCache<ConfigMap>,
   scope: { client: KubeClient; namespace: string } & Partial<WatchOptions<ConfigMap>>,
   holds: () => boolean,
 ): Promise<void> {
@@ -64,7 +64,7 @@ t.test("a server that refuses streaming lists is listed in pages, then watched",
   for (let name = 0; name < 8; name++) {
     await client.of(configMaps).create(map(`m${name}`, {}, namespace), limit());
   }
-  const writer = new StoreWriter<ConfigMap>({}, [namespace]);
+  const writer = new WritableObjectCache<ConfigMap>({}, [namespace]);
   const fieldSelector = "metadata.name!=m1";
   const scope = { client: oldFashioned(client), namespace, fieldSelector };
   let created = false;
@@ -82,7 +82,7 @@ t.test("a server that refuses streaming lists is listed in pages, then watched",
 
 t.test("one store holds several namespaces, each from a watch of its own", async (t) => {
   const namespaces = ["first", "second"];
-  const writer = new StoreWriter<ConfigMap>({}, namespaces);
+  const writer = new WritableObjectCache<ConfigMap>({}, namespaces);
   for (const namespace of [...namespaces, "third"]) {
     await newNamespace(client, namespace);
     await client.of(configMaps).create(map("one", {}, namespace), limit());

@@ -7,7 +7,7 @@ import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstor
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
-import { type ObjectStore, PART_BYTES } from "../../src/objectstore/object-store.ts";
+import { MULTIPART_PART_BYTES, type ObjectStore } from "../../src/objectstore/object-store.ts";
 import { S3Store } from "../../src/objectstore/s3.ts";
 
 t.setTimeout(300_000);
@@ -43,20 +43,28 @@ t.test("a long object is stored whole or not at all", async (t) => {
   }
   for (const [name, store] of Object.entries(stores)) {
     await t.test(name, async (t) => {
-      const cut = store.putParts(KEY, parts([PART_BYTES, 5], new Error("it died")), signal);
+      const cut = store.putParts(
+        KEY,
+        parts([MULTIPART_PART_BYTES, 5], new Error("it died")),
+        signal,
+      );
       await t.rejects(cut, { message: "it died" });
       t.equal(await store.getPart(KEY, 0, signal), undefined);
       await store.discardParts(KEY, signal);
       t.strictSame(await credentialsProvider(store), []);
 
-      const lengths = [PART_BYTES, PART_BYTES, 5];
+      const lengths = [MULTIPART_PART_BYTES, MULTIPART_PART_BYTES, 5];
       await store.putParts(KEY, parts(lengths), signal);
       t.strictSame(await credentialsProvider(store), [KEY]);
       for (const [index, length] of [...lengths, 0].entries()) {
-        const part = await store.getPart(KEY, index * PART_BYTES, signal);
+        const part = await store.getPart(KEY, index * MULTIPART_PART_BYTES, signal);
         t.ok(part?.equals(Buffer.alloc(length, index + 1)), `part ${index + 1}: ${part?.length}`);
       }
-      t.equal((await store.getPart(KEY, 3 * PART_BYTES, signal))?.length, 0, "behind its end");
+      t.equal(
+        (await store.getPart(KEY, 3 * MULTIPART_PART_BYTES, signal))?.length,
+        0,
+        "behind its end",
+      );
     });
   }
 });

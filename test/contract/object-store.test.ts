@@ -7,7 +7,7 @@ import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstor
 import { checkStorage } from "../../src/backup/create/create.ts";
 import { openStore, type StorageOptions } from "../../src/backup/storage.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
-import { listKeys, toUploadBody } from "../../src/objectstore/object-store.ts";
+import { listObjectKeys, toUploadBody } from "../../src/objectstore/object-store.ts";
 
 t.setTimeout(400_000);
 const signal = AbortSignal.timeout(350_000);
@@ -28,7 +28,7 @@ function storageAt(keysDirectory: string, endpoint: string, bucket = "backups"):
 async function storesObjects(t: Test, options: StorageOptions): Promise<void> {
   const store = openStore(options, 20_000);
   t.teardown(() => store.close());
-  t.strictSame(await listKeys(store, "no/such/", signal), [], "an unknown prefix is empty");
+  t.strictSame(await listObjectKeys(store, "no/such/", signal), [], "an unknown prefix is empty");
   t.equal(await store.get("no/such/key", signal), undefined);
   await store.delete("no/such/key", signal);
   const objects = {

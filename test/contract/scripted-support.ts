@@ -6,9 +6,9 @@ import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { type ConfigMap, configMaps } from "../../src/api/kinds.ts";
-import { StoreWriter } from "../../src/kube/store.ts";
+import { WritableObjectCache } from "../../src/kube/store.ts";
 import type { ResourceType } from "../../src/kube/resource.ts";
-import type { WatcherEvent } from "../../src/kube/watcher.ts";
+import type { CacheUpdateEvent } from "../../src/kube/watcher.ts";
 import { watch } from "../../src/kube/watch.ts";
 
 export const limit = () => AbortSignal.timeout(20_000);
@@ -133,7 +133,7 @@ export async function followUntil(
 ) {
   const { onState = () => {}, type = configMaps, ...selectors } = how;
   const stop = new AbortController();
-  const writer = new StoreWriter<ConfigMap>();
+  const writer = new WritableObjectCache<ConfigMap>();
   const seen: string[] = [];
   let found = false;
   const restarts: string[] = [];
@@ -150,7 +150,7 @@ export async function followUntil(
     clock,
     onRestart: (why: string) => restarts.push(why),
     onUnreadable: (what: string) => unreadable.push(what),
-    take: (event: WatcherEvent<ConfigMap>) => {
+    take: (event: CacheUpdateEvent<ConfigMap>) => {
       seen.push(event.type);
       writer.handle(event);
       onState(names(writer));
@@ -164,6 +164,6 @@ export async function followUntil(
   return { seen, restarts, unreadable, writer };
 }
 
-export const names = (writer: StoreWriter<ConfigMap>) =>
+export const names = (writer: WritableObjectCache<ConfigMap>) =>
   writer.list().map(({ metadata }) => `${metadata.name}${metadata.resourceVersion}`).sort()
     .join();

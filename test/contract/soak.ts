@@ -17,9 +17,9 @@ import { type ConfigMap, configMaps } from "../../src/api/kinds.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { connect, type KubeClient } from "../../src/kube/client.ts";
-import { StoreWriter } from "../../src/kube/store.ts";
+import { WritableObjectCache } from "../../src/kube/store.ts";
 import { watch } from "../../src/kube/watch.ts";
-import type { WatcherEvent } from "../../src/kube/watcher.ts";
+import type { CacheUpdateEvent } from "../../src/kube/watcher.ts";
 
 const WATCHES = 8;
 const LIMIT_MS = 120_000;
@@ -76,8 +76,8 @@ export async function soak(options: SoakOptions): Promise<Sample[]> {
 }
 
 async function follow(client: KubeClient, signal: AbortSignal): Promise<void> {
-  const writer = new StoreWriter<ConfigMap>();
-  const take = (event: WatcherEvent<ConfigMap>) => void writer.handle(event);
+  const writer = new WritableObjectCache<ConfigMap>();
+  const take = (event: CacheUpdateEvent<ConfigMap>) => void writer.handle(event);
   const options = { client, type: configMaps, namespace: "default", log, clock: eager, take };
   await watch(options, signal).catch((error: unknown) => {
     if (!signal.aborted) throw error;

@@ -14,10 +14,10 @@ import {
   type ServerRoot,
 } from "../../fixtures/mysqld/server-root.ts";
 import { hold, keep, type KeptConnection, query, type Row } from "../../fixtures/mysqld/client.ts";
-import { initialise } from "../../src/agent/init/init.ts";
+import { writeMysqldStartupFiles } from "../../src/agent/init/init.ts";
 import { type Identity, parseAgentSettings } from "../../src/agent/settings.ts";
 import { systemClock } from "../../src/base/clock.ts";
-import { abortReason } from "../../src/base/errors.ts";
+import { createAbortError } from "../../src/base/errors.ts";
 import { createLogger, type Logger } from "../../src/base/log.ts";
 import { configMaps, pods } from "../../src/api/kinds.ts";
 import { parseCommandLine } from "../../src/cli/config.ts";
@@ -176,7 +176,7 @@ exec ${SHELL} "$@"`,
   /** What the init containers do. */
   async initialise(log: Logger): Promise<void> {
     const settings = parseAgentSettings(await this.#settings());
-    await initialise({
+    await writeMysqldStartupFiles({
       ...this.#config(),
       identity: this.#identity(""),
       settings,
@@ -287,7 +287,7 @@ exec ${SHELL} "$@"`,
   }
 
   async stopAgent(): Promise<void> {
-    this.#agent?.stop.abort(abortReason("SIGTERM"));
+    this.#agent?.stop.abort(createAbortError("SIGTERM"));
     await this.#agent?.ended;
     this.#agent = undefined;
   }

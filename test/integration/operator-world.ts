@@ -17,7 +17,7 @@ import { clusters } from "../../src/api/group.ts";
 import { type InstanceReport, renderInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { INSTANCE_ANNOTATION } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";
-import { abortReason } from "../../src/base/errors.ts";
+import { createAbortError } from "../../src/base/errors.ts";
 import { createLogger } from "../../src/base/log.ts";
 import { type OperatorConfig, parseCommandLine } from "../../src/cli/config.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
@@ -114,7 +114,7 @@ export class World {
       lines.push(line);
       // In the middle of a pass: the request is answered, the next one not yet sent.
       if (line["msg"] === "applied" && ++writes === stopAfterWrites) {
-        stopping.abort(abortReason("killed by the test"));
+        stopping.abort(createAbortError("killed by the test"));
       }
     };
     const log = createLogger({ level: "debug", format: "json", clock: systemClock, write });
@@ -122,7 +122,7 @@ export class World {
     const deps = { log, clock: systemClock, env: {} };
     const ended = runOperator(config, deps, stopping.signal);
     const stop = async () => {
-      stopping.abort(abortReason("SIGTERM"));
+      stopping.abort(createAbortError("SIGTERM"));
       await ended;
     };
     t.teardown(() => stop().catch(() => {}));

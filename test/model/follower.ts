@@ -2,8 +2,8 @@
 // what was told before, must be true, and must be news.
 
 import type { KubeObject } from "../../src/kube/object.ts";
-import { type StoreChange, StoreWriter } from "../../src/kube/store.ts";
-import type { WatcherEvent } from "../../src/kube/watcher.ts";
+import { type CachedObjectChange, WritableObjectCache } from "../../src/kube/store.ts";
+import type { CacheUpdateEvent } from "../../src/kube/watcher.ts";
 import type { ConfigMap } from "../../src/api/kinds.ts";
 import { LETTERS, type ModelServer, type View } from "./server.ts";
 
@@ -13,7 +13,7 @@ type Shadow = { good: KubeObject | undefined; newest: KubeObject };
 export class Follower {
   readonly #server: ModelServer;
   readonly #blame: (what: string) => void;
-  readonly #writer: StoreWriter<ConfigMap>;
+  readonly #writer: WritableObjectCache<ConfigMap>;
   readonly #shadows = new Map<string, Shadow>();
   readonly #newest = new Map<string, number>();
   #wasSynced = false;
@@ -26,16 +26,16 @@ export class Follower {
     this.#server = server;
     this.#blame = blame;
     const shades = { shade: (one: ConfigMap) => [one.metadata.labels?.shade ?? "none"] };
-    this.#writer = new StoreWriter(shades, namespaces.map((namespace) => namespace ?? ""));
+    this.#writer = new WritableObjectCache(shades, namespaces.map((namespace) => namespace ?? ""));
   }
 
-  take(event: WatcherEvent<ConfigMap>, namespace: string | undefined): void {
+  take(event: CacheUpdateEvent<ConfigMap>, namespace: string | undefined): void {
     for (const change of this.#writer.handle(event, namespace ?? "")) this.#check(change);
     if (this.#wasSynced && !this.#writer.synced) this.#blame("the store is no longer synced");
     this.#wasSynced = this.#writer.synced;
   }
 
-  #check({ key, before, after, unreadable }: StoreChange<ConfigMap>): void {
+  #check({ key, before, after, unreadable }: CachedObjectChange<ConfigMap>): void {
     const shadow = this.#shadows.get(key);
     const told = shadow?.good ?? shadow?.newest;
     const what = `${key} ${versionOf(before)} → ${versionOf(after)}`;

@@ -4,7 +4,7 @@
 import { silentLogger as log } from "../../src/base/log.ts";
 import type { KubeClient } from "../../src/kube/client.ts";
 import { watch } from "../../src/kube/watch.ts";
-import type { WatcherEvent } from "../../src/kube/watcher.ts";
+import type { CacheUpdateEvent } from "../../src/kube/watcher.ts";
 import { type ConfigMap, configMaps } from "../../src/api/kinds.ts";
 import { Chance, ModelClock } from "./chance.ts";
 import { Follower } from "./follower.ts";
@@ -53,7 +53,7 @@ export async function runModel(seed: number): Promise<string[]> {
       ...(pickedOnly ? { labelSelector: "picked" } : {}),
     };
     const client = peer as unknown as KubeClient;
-    const take = (event: WatcherEvent<ConfigMap>) => follower.take(event, namespace);
+    const take = (event: CacheUpdateEvent<ConfigMap>) => follower.take(event, namespace);
     const options = { client, type: configMaps, ...selection, log, clock, take };
     await watch(options, stop.signal).catch((error: unknown) => {
       if (!stop.signal.aborted) faults.add(`the watch ended: ${error}`);

@@ -6,7 +6,7 @@ import { sameJson } from "../../src/base/json.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import type { KubeRequest } from "../../src/kube/request.ts";
 import {
-  type SendOptions,
+  type SendRequestOptions,
   type Transport,
   TransportError,
   type TransportResponse,
@@ -102,7 +102,7 @@ const LATE = 0.08;
 function send(
   world: ApiWorld,
   { place, process }: { process: Process; place: string },
-  { how, request }: { request: KubeRequest; how: SendOptions },
+  { how, request }: { request: KubeRequest; how: SendRequestOptions },
 ): Promise<TransportResponse> {
   const { api, chance, clock, network } = world;
   return new Promise((resolve, reject) => {

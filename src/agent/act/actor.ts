@@ -12,7 +12,7 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import { backoffDelay } from "../../base/backoff.ts";
 import { type Clock, formatTime } from "../../base/clock.ts";
-import { describeError, isAbort } from "../../base/errors.ts";
+import { describeError, isAbortError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import type { LeaseLock } from "../../runtime/lease.ts";
 import { type AgentAction, hasSideEffects, isMaintenance } from "../decide/actions.ts";
@@ -180,7 +180,7 @@ export class Actor {
     } catch (error) {
       const durationMs = Math.round(clock.monotonic() - startedAt);
       if (error instanceof SwitchoverPostponed) this.#postpone(error);
-      else if (!isAbort(error)) this.#recordFailure(action, error, durationMs);
+      else if (!isAbortError(error)) this.#recordFailure(action, error, durationMs);
     }
   }
 

@@ -15,7 +15,7 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { type Pod, pods } from "../../api/kinds.ts";
 import { startDeadline } from "../../base/clock.ts";
-import { describeError, isAbort } from "../../base/errors.ts";
+import { describeError, isAbortError } from "../../base/errors.ts";
 import type { Uses } from "../context.ts";
 import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../init/stop-signal.ts";
 import { sharedRead } from "../shared-read.ts";
@@ -104,7 +104,7 @@ export class DrainAuthorizer {
       reason,
     });
     this.#watchForSigterm().catch((error: unknown) => {
-      if (!isAbort(error)) log.warn("cannot watch for SIGTERM", { err: describeError(error) });
+      if (!isAbortError(error)) log.warn("cannot watch for SIGTERM", { err: describeError(error) });
     });
   }
 

@@ -4,7 +4,7 @@
 // the refreshes keep failing, the cached Cluster expires.
 
 import { formatTime, parseTime } from "../../base/clock.ts";
-import { describeError, isAbort } from "../../base/errors.ts";
+import { describeError, isAbortError } from "../../base/errors.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
@@ -67,7 +67,7 @@ export class ClusterReader {
     const dueMs = this.#hasChanged ? Math.min(everyMs, MIN_REFRESH_INTERVAL_MS) : everyMs;
     if (this.#reading || this.#options.clock.monotonic() - this.#triedAt < dueMs) return;
     this.read(signal).catch((error: unknown) => {
-      if (!this.#failing && !isAbort(error)) {
+      if (!this.#failing && !isAbortError(error)) {
         this.#options.log.warn("cannot read the Cluster", { err: describeError(error) });
       }
       this.#failing = true; // log only the first of consecutive failures

@@ -8,7 +8,7 @@ import {
   isSameReport,
   renderInstanceReport,
 } from "../../api/agent/instance-report.ts";
-import { describeError, isAbort } from "../../base/errors.ts";
+import { describeError, isAbortError } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
 import type { Uses } from "../context.ts";
 
@@ -52,7 +52,7 @@ export class ReportPublisher {
     }, (error: unknown) => {
       this.#uncertain = true;
       this.#notBefore = this.#options.clock.monotonic() + WRITE_RETRY_DELAY_MS;
-      if (!this.#failing && !isAbort(error)) {
+      if (!this.#failing && !isAbortError(error)) {
         this.#options.log.warn("cannot publish the instance report", { err: describeError(error) });
       }
       this.#failing = true; // log only the first failure; the next publish() retries

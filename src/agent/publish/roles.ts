@@ -20,7 +20,7 @@ import {
   type Role,
   ROLE_LABEL,
 } from "../../api/labels.ts";
-import { abortReason, describeError, isAbort } from "../../base/errors.ts";
+import { createAbortError, describeError, isAbortError } from "../../base/errors.ts";
 import { isConflict, isForbidden } from "../../kube/api-error.ts";
 import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
 import type { RolePlan } from "../decide/role.ts";
@@ -32,9 +32,9 @@ const WRITE_RETRY_DELAY_MS = 1_000;
 const MAX_SUSPENSION_MS = 5_000;
 const RESYNC_INTERVAL_MS = 30_000;
 /**
- * How often the agent rechecks its own Pod's role label. It does so while the member is neither a
- * primary nor a secondary, and for a while after each role change. At those times, an agent with
- * outdated membership information may overwrite the label.
+ * How often the agent rechecks its own Pod's role label. Another agent with outdated membership
+ * information can overwrite that label. So the check runs for a while after each role change, and
+ * whenever the member is neither a primary nor a secondary.
  */
 const OWN_LABEL_CHECK_INTERVAL_MS = 5_000;
 
@@ -56,7 +56,7 @@ export class RoleLabelWriter {
   #wanted: RolePlan | undefined;
   #failing = false;
   #heldUntil = -Infinity;
-  /** The primary Service, read during an election to save a request afterwards. */
+  /** The primary Service, read ahead of time during an election so that the failover is faster. */
   #prefetchedService: Promise<Service | undefined> | undefined;
 
   constructor(options: RoleLabelWriterOptions) {
@@ -91,8 +91,8 @@ export class RoleLabelWriter {
       if (isDue) this.#appliedAt = now;
       this.#failing = false;
     }, (error: unknown) => {
-      this.#appliedPlan = undefined; // the plan may be partly applied
-      if (isAbort(error) || isConflict(error)) return; // the next call retries with a new plan
+      this.#appliedPlan = undefined; // some of the writes may have succeeded
+      if (isAbortError(error) || isConflict(error)) return; // the next call retries with a new plan
       this.#notBefore = now + WRITE_RETRY_DELAY_MS;
       if (!this.#failing) {
         this.#options.log.warn("cannot update the role labels or the primary Service", {
@@ -152,10 +152,12 @@ export class RoleLabelWriter {
     const service = isUsable ? prefetched : await this.#readService(signal);
     if (service === undefined || selectedPod(service) === to.pod) return;
     const seen = service.metadata.annotations?.[PRIMARY_VIEW_ID_ANNOTATION] ?? "";
-    // Abort if the Service records a newer Group Replication view than this server knows. The
-    // exception also prevents this agent from writing outdated role labels.
-    if (isOlderView(to.viewId, seen)) throw abortReason("the Service has a newer view ID");
-    if (!await confirm(signal)) throw abortReason("this member is no longer the primary");
+    // Abort if the Service's annotation has a newer Group Replication view ID than this server has.
+    // Throwing here also stops this agent from writing outdated role labels.
+    if (isOlderView(to.viewId, seen)) {
+      throw createAbortError("the primary Service records a newer group view than this member has");
+    }
+    if (!await confirm(signal)) throw createAbortError("this member is no longer the primary");
     const body = {
       metadata: {
         resourceVersion: service.metadata.resourceVersion,

@@ -9,8 +9,8 @@
 import { type BackupResult } from "../../api/backup/backup.ts";
 import { formatTime } from "../../base/clock.ts";
 import {
-  deleteKeys,
-  listKeys,
+  deleteObjects,
+  listObjectKeys,
   type ObjectStore,
   type StoredObject,
   StoreError,
@@ -162,9 +162,9 @@ async function removeOtherAttempts(
   { folder, path }: { readonly path: string; readonly folder: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const keys = (await listKeys(store, `${path}-`, signal))
+  const keys = (await listObjectKeys(store, `${path}-`, signal))
     .filter((key) => !key.startsWith(`${folder}/`));
-  await deleteKeys(store, { keys, first: "/begun" }, signal);
+  await deleteObjects(store, { keys, first: "/begun" }, signal);
 }
 
 async function findCompleteBackup(

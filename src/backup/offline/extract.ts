@@ -15,7 +15,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { syncFolder } from "../../objectstore/folder.ts";
-import { PART_BYTES } from "../../objectstore/object-store.ts";
+import { MULTIPART_PART_BYTES } from "../../objectstore/object-store.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
 import { DumpTail } from "../dump-text.ts";
 import { type DownloadedLogs, fetchLogs } from "../point-in-time/download-logs.ts";
@@ -187,13 +187,13 @@ async function extractDump(job: StagedExtraction, signal: AbortSignal): Promise<
     unit: "bytes",
   });
   async function* parts(): AsyncGenerator<Buffer> {
-    for (let from = 0;; from += PART_BYTES) {
+    for (let from = 0;; from += MULTIPART_PART_BYTES) {
       signal.throwIfAborted();
       const part = await store.getPart(location, from, signal);
       if (part === undefined) throw new Error(`there is no dump at ${location}`);
       report(from + part.length);
       if (part.length > 0) yield part;
-      if (part.length < PART_BYTES) return;
+      if (part.length < MULTIPART_PART_BYTES) return;
     }
   }
   const tail = new DumpTail();

@@ -11,7 +11,7 @@ import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
-import { getText } from "../../objectstore/records.ts";
+import { getObjectText } from "../../objectstore/records.ts";
 import { type ArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
 import { chunkName, computeChunkLayout, type Manifest, manifestKey } from "../manifest.ts";
 import {
@@ -173,7 +173,7 @@ async function readBackup(
   if (opened.state === "locked") {
     const problem = "its key was not given: add it to --key-file";
     const locked = { ...listed, state: "locked", problem, encrypted: true } as const;
-    const entry = parseCatalogEntry(await getText(store, catalogKey(location), signal));
+    const entry = parseCatalogEntry(await getObjectText(store, catalogKey(location), signal));
     if (entry === undefined) return locked;
     const { epoch, gtids: gtidExecuted, until: copiedAt } = entry;
     const window = await findWindow(location, { epoch, gtidExecuted, copiedAt });

@@ -17,7 +17,7 @@ import {
 } from "../../api/backup/log-archive.ts";
 import { prefetch } from "../../base/prefetch.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { getText } from "../../objectstore/records.ts";
+import { getObjectText } from "../../objectstore/records.ts";
 
 /**
  * An archived log with the content of its files `begin.json` and `end.json`. A field is undefined
@@ -62,7 +62,7 @@ export async function readArchiveIndex(
   const folder = logsFolder(root, epoch);
   // Read the newest checkpoint before listing the logs, so that the listing includes every chunk
   // that the checkpoint refers to.
-  const alive = await getText(store, `${folder}/alive`, signal);
+  const alive = await getObjectText(store, `${folder}/alive`, signal);
   const epochs = await listEpochs(store, root, signal);
   const position = epochs.findIndex((one) => one.epoch === epoch);
   const logs = await readLogRecords(store, epochs[position]?.logs ?? [], signal);
@@ -121,8 +121,10 @@ export async function readLogRecords(
   signal: AbortSignal,
 ): Promise<ArchivedLogWithMetadata[]> {
   const read = async (log: ArchivedLog): Promise<ArchivedLogWithMetadata> => {
-    const begin = parseLogBegin(await getText(store, `${log.folder}/begin.json`, signal));
-    const end = log.isClosed ? await getText(store, `${log.folder}/end.json`, signal) : undefined;
+    const begin = parseLogBegin(await getObjectText(store, `${log.folder}/begin.json`, signal));
+    const end = log.isClosed
+      ? await getObjectText(store, `${log.folder}/end.json`, signal)
+      : undefined;
     const belongsToLog = begin?.log === undefined || begin.log === logId(log.folder);
     return { ...log, begin: belongsToLog ? begin : undefined, end: parseLogEnd(end) };
   };

@@ -7,7 +7,11 @@ import type { Logger } from "../../base/log.ts";
 import { prefetch } from "../../base/prefetch.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { type EncryptionKey, isEncrypted, unsealWithAnyKey } from "../../objectstore/seal.ts";
+import {
+  decryptAndDecompressWithAnyKey,
+  type EncryptionKey,
+  isEncrypted,
+} from "../../objectstore/seal.ts";
 import { readArchiveIndex } from "./archive-index.ts";
 import type { LogContent } from "./log-content.ts";
 import { markIfSuperseded, readEpochsOfSameNameClusters } from "./recreated-clusters.ts";
@@ -105,7 +109,11 @@ async function* readChunks(
   const load = async (chunk: Chunk): Promise<Chunk & { data?: Buffer; problem?: string }> => {
     const sealed = await store.get(chunk.key, signal);
     if (sealed === undefined) return { ...chunk, problem: "is missing in the storage" };
-    const data = await unsealWithAnyKey(sealed, chunk.key.split("/").at(-1) ?? "", keys);
+    const data = await decryptAndDecompressWithAnyKey(
+      sealed,
+      chunk.key.split("/").at(-1) ?? "",
+      keys,
+    );
     if (data?.length === chunk.to - chunk.from) return { ...chunk, data };
     const wrongKey = "is damaged, or encrypted with a key that was not given: " +
       "name the archive's Secret as until.encryptionKeySecret";

@@ -5,7 +5,7 @@
 import { logsFolder, parseCheckpoint } from "../../api/backup/log-archive.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
-import { getText } from "../../objectstore/records.ts";
+import { getObjectText } from "../../objectstore/records.ts";
 import type { ArchiveIndex } from "./archive-index.ts";
 
 /**
@@ -37,7 +37,7 @@ export async function readEpochsOfSameNameClusters(
   const found: SameNameClusterEpoch[] = [];
   for (const other of await store.folders(rootWithoutUid(root), signal)) {
     for (const epoch of await store.folders(logsFolder(other, ""), signal)) {
-      const checkpoint = parseCheckpoint(await getText(store, `${epoch}/alive`, signal));
+      const checkpoint = parseCheckpoint(await getObjectText(store, `${epoch}/alive`, signal));
       const [oldest] = (await store.folders(`${epoch}/`, signal)).sort();
       if (checkpoint === undefined || oldest === undefined) continue;
       const [startedAt = ""] = oldest.slice(epoch.length + 1).split("-");

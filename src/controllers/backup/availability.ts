@@ -6,9 +6,9 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import { backups } from "../../api/group.ts";
 import { type Clock, untilAborted } from "../../base/clock.ts";
-import { errorFields } from "../../base/errors.ts";
+import { errorLogFields } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { isForbidden, isUnknownKind } from "../../kube/api-error.ts";
+import { isForbidden, isUnknownKindError } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
 
 export const BACKUPS_DISABLED_MESSAGE =
@@ -19,7 +19,7 @@ export const BACKUPS_DISABLED_MESSAGE =
 const RECHECK_INTERVAL_MS = 10_000;
 const RETRY_DELAY_MS = 2_000;
 
-const meansDisabled = (error: unknown): boolean => isUnknownKind(error) || isForbidden(error);
+const meansDisabled = (error: unknown): boolean => isUnknownKindError(error) || isForbidden(error);
 
 export type BackupLookupResult = {
   readonly backup?: Backup | undefined;
@@ -94,11 +94,11 @@ export class BackupAvailability {
       }
     } catch (error) {
       if (!meansDisabled(error)) {
-        log.debug("cannot check whether Backups are served", errorFields(error));
+        log.debug("cannot check whether Backups are served", errorLogFields(error));
         return RETRY_DELAY_MS;
       }
       if (this.#change(true)) {
-        log.warn("backups are off", { why: BACKUPS_DISABLED_MESSAGE, ...errorFields(error) });
+        log.warn("backups are off", { why: BACKUPS_DISABLED_MESSAGE, ...errorLogFields(error) });
       }
       return RECHECK_INTERVAL_MS;
     }

@@ -7,7 +7,7 @@
 
 import { type Event, events } from "../../api/kinds.ts";
 import { type Clock, formatTime } from "../../base/clock.ts";
-import { isAbort } from "../../base/errors.ts";
+import { isAbortError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { TokenBucket } from "../../base/token-bucket.ts";
 import { ApiError } from "../../kube/api-error.ts";
@@ -103,7 +103,7 @@ export class EventRecorder {
       await client.of(events).create(event, this.#stop.signal);
       return true;
     } catch (error) {
-      const isFinal = error instanceof ApiError || isAbort(error);
+      const isFinal = error instanceof ApiError || isAbortError(error);
       const { metadata: { name }, reason } = event;
       if (isFinal) log.debug("event refused", { event: name, reason, err: error });
       return isFinal;

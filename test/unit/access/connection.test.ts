@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { type AccessOptions, loadConnection } from "../../../src/access/connection.ts";
+import { type ApiServerAccessOptions, loadConnection } from "../../../src/access/connection.ts";
 import type { RunProgram } from "../../../src/access/exec-plugin.ts";
 import { createLogger, silentLogger } from "../../../src/base/log.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 const deps = () => ({ clock: new FakeClock(), log: silentLogger });
-const load = (options: Omit<AccessOptions, "clock" | "log">) =>
+const load = (options: Omit<ApiServerAccessOptions, "clock" | "log">) =>
   loadConnection({ ...deps(), ...options });
 
 function config(more: { cluster?: object; user?: object } = {}): string {

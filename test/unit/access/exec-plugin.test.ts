@@ -2,7 +2,7 @@ import t from "tap";
 import {
   type ExecPlugin,
   parseExecCredential,
-  renderExecInfo,
+  renderExecInfoEnvValue,
   runExecPlugin,
   type RunProgram,
 } from "../../../src/access/exec-plugin.ts";
@@ -73,10 +73,10 @@ t.test("parseExecCredential() takes tokens and certificates", async (t) => {
   t.match(parseExecCredential(pair, plugin, ""), { cert: "C", key: "K", token: undefined });
 });
 
-t.test("renderExecInfo() tells of the cluster only who asked", async (t) => {
+t.test("renderExecInfoEnvValue() tells of the cluster only who asked", async (t) => {
   const told = { apiVersion, kind: "ExecCredential", spec: { interactive: false } };
-  t.strictSame(JSON.parse(renderExecInfo(plugin)), told);
-  const asked = renderExecInfo({ ...plugin, cluster: { server: "https://api" } });
+  t.strictSame(JSON.parse(renderExecInfoEnvValue(plugin)), told);
+  const asked = renderExecInfoEnvValue({ ...plugin, cluster: { server: "https://api" } });
   t.strictSame(JSON.parse(asked).spec, { interactive: false, cluster: { server: "https://api" } });
 });
 

@@ -1,6 +1,6 @@
 import t from "tap";
 import { Secret } from "../../../src/base/secret.ts";
-import { parseKubeconfig, type ServerAccessSettings } from "../../../src/access/kubeconfig.ts";
+import { type ApiServerAccessSettings, parseKubeconfig } from "../../../src/access/kubeconfig.ts";
 
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 
@@ -28,7 +28,7 @@ const token = { token: { inline: new Secret("abc") } };
 const EXEC_V1 = "client.authentication.k8s.io/v1";
 const exec = { apiVersion: EXEC_V1, command: "get-token", interactiveMode: "Never" };
 
-const GOOD: { name: string; text: string; want: ServerAccessSettings }[] = [
+const GOOD: { name: string; text: string; want: ApiServerAccessSettings }[] = [
   { name: "a token", text: config(), want: { ...access, ...token } },
   {
     name: "a separator at the end, and a key twice: the last counts",

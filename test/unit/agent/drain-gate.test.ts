@@ -3,8 +3,8 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { DrainAuthorizer, type DrainAuthorizerOptions } from "../../../src/agent/act/drain-gate.ts";
 import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../../../src/agent/init/stop-signal.ts";
-import { abortReason } from "../../../src/base/errors.ts";
-import { unlessAborted } from "../../../src/base/clock.ts";
+import { createAbortError } from "../../../src/base/errors.ts";
+import { raceWithAbort } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
@@ -25,7 +25,7 @@ function world(t: Test, read: Read, { podUid = "uid-0", files = {} } = {}) {
   const counts = { reads: 0, drains: 0 };
   const get = (_ref: unknown, signal: AbortSignal) => {
     counts.reads++;
-    return unlessAborted(api.read(), signal);
+    return raceWithAbort(api.read(), signal);
   };
   const options = {
     identity: { ...a.identity(0), podUid },
@@ -128,7 +128,7 @@ t.test("mysqld.sh does not wait for an agent that has stopped or was killed", as
   const w = world(t, RUNNING, { files: { [DRAIN_OFFERED_FILE]: "", [DRAIN_REQUESTED_FILE]: "" } });
   t.strictSame(w.files(), [], "a new agent removes what the killed one left");
   await w.gate.answer();
-  w.lifetime.abort(abortReason("SIGTERM"));
+  w.lifetime.abort(createAbortError("SIGTERM"));
   await settle();
   t.strictSame([w.files(), w.counts.drains], [[], 0]);
 });

@@ -7,8 +7,8 @@ import { registerBackup } from "../../../src/backup/catalog.ts";
 import { pruneLogs } from "../../../src/backup/prune.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { listKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
-import { putJson } from "../../../src/objectstore/records.ts";
+import { listObjectKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
+import { putJsonObject } from "../../../src/objectstore/records.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { UUID } from "./binlog-builder.ts";
@@ -21,7 +21,7 @@ const timeOf = (minute: number) => `2026-01-01T00:${minute}:00Z`;
 /** Transaction N is committed at minute N. */
 function storage(t: Test) {
   const store = new FolderStore(t.testdir({}));
-  const put = (key: string, record: object) => putJson(store, { key, record }, signal);
+  const put = (key: string, record: object) => putJsonObject(store, { key, record }, signal);
   return {
     put,
     remove: (at: number) => store.delete(`c/backups/${at}/manifest.json`),
@@ -46,7 +46,7 @@ function storage(t: Test) {
     },
     async prune() {
       await pruneLogs({ store, root: "c", key: undefined, clock: new FakeClock(), log }, signal);
-      const keys = await listKeys(store, "c/logs/", signal);
+      const keys = await listObjectKeys(store, "c/logs/", signal);
       return keys.flatMap((key) => /(\d+)-aa.*end.json/.exec(key)?.[1] ?? []).sort().join();
     },
     earliest: (epoch: string) =>

@@ -8,7 +8,11 @@ import {
   encodeManifest,
   type Manifest,
 } from "../../../src/backup/manifest.ts";
-import { deriveEncryptionKey, seal, unseal } from "../../../src/objectstore/seal.ts";
+import {
+  compressAndEncrypt,
+  decryptAndDecompress,
+  deriveEncryptionKey,
+} from "../../../src/objectstore/seal.ts";
 import { Chance } from "../../model/chance.ts";
 
 const manifest: Manifest = {
@@ -82,15 +86,19 @@ t.test("a manifest that is newer or leads out of its folder is refused", async (
 
 t.test("what is sealed opens under its own name and key only, whole only", async (t) => {
   const data = Buffer.from("text ".repeat(100));
-  t.strictSame(await unseal(await seal(data, "a"), "a"), data, "without a key");
-  const sealed = await seal(data, "a", key);
-  t.strictSame(await unseal(sealed, "a", key), data);
-  await t.rejects(unseal(sealed, "b", key));
-  await t.rejects(unseal(sealed, "a", other));
+  t.strictSame(
+    await decryptAndDecompress(await compressAndEncrypt(data, "a"), "a"),
+    data,
+    "without a key",
+  );
+  const sealed = await compressAndEncrypt(data, "a", key);
+  t.strictSame(await decryptAndDecompress(sealed, "a", key), data);
+  await t.rejects(decryptAndDecompress(sealed, "b", key));
+  await t.rejects(decryptAndDecompress(sealed, "a", other));
   const damaged = Buffer.from(sealed);
   damaged[20] = (damaged[20] ?? 0) ^ 1;
-  await t.rejects(unseal(damaged, "a", key));
-  await t.rejects(unseal(sealed.subarray(0, -1), "a", key));
+  await t.rejects(decryptAndDecompress(damaged, "a", key));
+  await t.rejects(decryptAndDecompress(sealed.subarray(0, -1), "a", key));
   t.throws(() => deriveEncryptionKey("short"), {
     message: /has 5 characters but needs at least 32/,
   });

@@ -7,7 +7,7 @@ import {
   readEpochsOfSameNameClusters,
 } from "../../../src/backup/point-in-time/recreated-clusters.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { putJson } from "../../../src/objectstore/records.ts";
+import { putJsonObject } from "../../../src/objectstore/records.ts";
 import { UUID } from "./binlog-builder.ts";
 
 const signal = new AbortController().signal;
@@ -31,7 +31,7 @@ for (const [name, { gtids, root, start }, expected] of rows) {
     const store = new FolderStore(t.testdir({}));
     const log = `e-0/20260102${start}-0a1b2c3d.000001`;
     const put = (key: string, record: object) =>
-      putJson(store, { key: `${root}/logs/${key}`, record }, signal);
+      putJsonObject(store, { key: `${root}/logs/${key}`, record }, signal);
     await put(`${log}/begin.json`, { format: 1, previous: "" });
     await put("e-0/20260103000000-0a1b2c3d.000002/begin.json", { format: 1, previous: "" });
     await put("e-0/alive", { until: "2026-01-03T00:00:00Z", gtids, log, bytes: 0 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import t from "tap";
 import type { Manifest } from "../../../src/backup/manifest.ts";
 import { sha256 } from "../../../src/base/hash.ts";
-import { type Fields, silentLogger } from "../../../src/base/log.ts";
+import { type LogFields, silentLogger } from "../../../src/base/log.ts";
 import { pack, unpack } from "../../../src/backup/pack.ts";
 import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
@@ -72,7 +72,7 @@ t.test("pack and unpack log the bytes done and the total", async (t) => {
   const lines: unknown[] = [];
   const log = {
     ...silentLogger,
-    info: (text: string, fields?: Fields) => lines.push([text, fields]),
+    info: (text: string, fields?: LogFields) => lines.push([text, fields]),
   };
   let nowMs = 0;
   const clock = Object.assign(new FakeClock(), { monotonic: () => nowMs += 10_000 });

@@ -4,7 +4,7 @@ import t from "tap";
 import { removeBackup } from "../../../src/backup/remove.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
-import { listKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
+import { listObjectKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 const signal = new AbortController().signal;
@@ -48,5 +48,5 @@ t.test("a prefix that contains backups/ is not taken for a Cluster's folder", as
   for (const path of [dump, `${cluster}/backups/2026-1`]) {
     await removeBackup({ ...options, path }, signal);
   }
-  t.strictSame(await listKeys(store, "", signal), [foreign]);
+  t.strictSame(await listObjectKeys(store, "", signal), [foreign]);
 });

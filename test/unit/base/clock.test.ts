@@ -2,12 +2,12 @@ import t from "tap";
 import {
   formatMicroTime,
   formatTime,
-  msUntilNextTick,
+  msUntilNextIntervalBoundary,
   parseTime,
   startDeadline,
   systemClock,
 } from "../../../src/base/clock.ts";
-import { isAbort } from "../../../src/base/errors.ts";
+import { isAbortError } from "../../../src/base/errors.ts";
 import { FakeClock } from "./fake-clock.ts";
 
 t.test("times are RFC 3339", async (t) => {
@@ -49,7 +49,7 @@ t.test("startDeadline() aborts after its time and leaves nothing behind", async 
 
   const followed = startDeadline(clock, 1000, parent.signal);
   parent.abort();
-  t.ok(followed.signal.aborted && !followed.expired && isAbort(followed.signal.reason));
+  t.ok(followed.signal.aborted && !followed.expired && isAbortError(followed.signal.reason));
   followed.clear();
   t.equal(clock.pending, 0);
 
@@ -63,10 +63,14 @@ t.test("startDeadline() aborts after its time and leaves nothing behind", async 
   t.equal(clock.pending, 0);
 });
 
-t.test("msUntilNextTick() brings loops of different pauses to the same moments", async (t) => {
-  t.equal(msUntilNextTick(2_000, 500), 500);
-  t.equal(msUntilNextTick(2_003, 500), 497);
-  t.equal(msUntilNextTick(2_003, 1_000), 997);
-  t.equal(msUntilNextTick(2_995, 1_000), 1_005, "a timer was early");
-  t.equal(msUntilNextTick(2_700, 1_000), 300, "what took long is not followed by a longer pause");
+t.test("msUntilNextIntervalBoundary() brings loops of different pauses to the same moments", async (t) => {
+  t.equal(msUntilNextIntervalBoundary(2_000, 500), 500);
+  t.equal(msUntilNextIntervalBoundary(2_003, 500), 497);
+  t.equal(msUntilNextIntervalBoundary(2_003, 1_000), 997);
+  t.equal(msUntilNextIntervalBoundary(2_995, 1_000), 1_005, "a timer was early");
+  t.equal(
+    msUntilNextIntervalBoundary(2_700, 1_000),
+    300,
+    "what took long is not followed by a longer pause",
+  );
 });

@@ -1,13 +1,13 @@
 import { inspect } from "node:util";
 import t from "tap";
 import { describeError } from "../../../src/base/errors.ts";
-import { createLogger, type Level } from "../../../src/base/log.ts";
+import { createLogger, type LogLevel } from "../../../src/base/log.ts";
 import { redact, Secret } from "../../../src/base/secret.ts";
 import { FakeClock } from "./fake-clock.ts";
 
 const SECRET = "hunter2-Zq8";
 
-function logger(format: "json" | "text", level: Level = "debug") {
+function logger(format: "json" | "text", level: LogLevel = "debug") {
   const lines: string[] = [];
   const clock = new FakeClock({ now: Date.UTC(2026, 0, 2, 3, 4, 5, 678) });
   return { lines, log: createLogger({ level, format, write: (line) => lines.push(line), clock }) };

@@ -64,7 +64,7 @@ for (
   t.test(`ApiError is classified: ${row.name}`, async (t) => {
     const text = typeof row.body === "string" ? row.body : JSON.stringify(row.body);
     const error = new errors.ApiError("cannot get Pod db/main", row.http, {
-      status: errors.parseStatus(text),
+      status: errors.parseApiErrorStatus(text),
     });
     t.same(CHECKS.filter((check) => errors[check](error)), row.is === undefined ? [] : [row.is]);
     t.match(error.message, `cannot get Pod db/main: ${row.http} ${row.reason ?? ""}`);
@@ -72,7 +72,7 @@ for (
 }
 
 t.test("ApiError keeps how long to stay away", async (t) => {
-  const status = errors.parseStatus(
+  const status = errors.parseApiErrorStatus(
     JSON.stringify({
       kind: "Status",
       reason: "TooManyRequests",
@@ -102,8 +102,8 @@ t.test("ApiError says whose fields an apply would have taken", async (t) => {
   t.ok(errors.isConflict(error));
 });
 
-t.test("parseStatus() keeps no more than a piece of a long text", async (t) => {
-  t.equal(errors.parseStatus("x".repeat(1 << 20)).message?.length, 2048);
+t.test("parseApiErrorStatus() keeps no more than a piece of a long text", async (t) => {
+  t.equal(errors.parseApiErrorStatus("x".repeat(1 << 20)).message?.length, 2048);
 });
 
 t.test("controllerRef() and isControlledBy() go by uid", async (t) => {

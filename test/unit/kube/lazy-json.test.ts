@@ -1,5 +1,5 @@
 import t from "tap";
-import { parseEventLazily, parseSpecAndStatus } from "../../../src/kube/lazy-json.ts";
+import { parseSpecAndStatus, parseWatchEventLazily } from "../../../src/kube/lazy-json.ts";
 
 const FIELDS = {
   "f:metadata": { "f:labels": { ".": {}, "f:app": {} } },
@@ -68,8 +68,8 @@ for (const [name, object] of Object.entries(SITUATIONS)) {
   const expected = JSON.parse(text) as Line;
   if (expected.object.metadata) expected.object.metadata.managedFields = undefined;
 
-  t.test(`parseEventLazily() ${name}`, async (t) => {
-    const { rest, ...event } = parseEventLazily(Buffer.from(text)) ?? {};
+  t.test(`parseWatchEventLazily() ${name}`, async (t) => {
+    const { rest, ...event } = parseWatchEventLazily(Buffer.from(text)) ?? {};
     t.equal(rest !== undefined, DEFERRED.has(name));
     if (rest === undefined) return;
     Object.assign(event.object ?? {}, parseSpecAndStatus(rest));
@@ -80,15 +80,15 @@ for (const [name, object] of Object.entries(SITUATIONS)) {
 const POD = { kind: "Pod", metadata: { name: "é€😀", ...managed(entry()) }, spec: { a: "é" } };
 const lineOf = (event: unknown): Buffer => Buffer.from(JSON.stringify(event));
 
-t.test("parseEventLazily() leaves spec and status as they are", async (t) => {
+t.test("parseWatchEventLazily() leaves spec and status as they are", async (t) => {
   const object = { ...POD, status: { phase: "Running", list: [{ spec: {} }] } };
-  const event = parseEventLazily(lineOf({ type: "MODIFIED", object }));
+  const event = parseWatchEventLazily(lineOf({ type: "MODIFIED", object }));
   t.equal(`{${event?.rest}`, JSON.stringify({ spec: object.spec, status: object.status }));
   t.strictSame(Object.keys(event?.object ?? {}), ["kind", "metadata"]);
   t.equal(event?.type, "MODIFIED");
 });
 
-t.test("parseEventLazily() takes only what is written like an object of a watch", async (t) => {
+t.test("parseWatchEventLazily() takes only what is written like an object of a watch", async (t) => {
   const { metadata, spec } = POD;
   const others: Record<string, unknown> = {
     "a spec before metadata": { type: "ADDED", object: { spec, metadata } },
@@ -102,6 +102,6 @@ t.test("parseEventLazily() takes only what is written like an object of a watch"
     "null": null,
   };
   for (const [name, value] of Object.entries(others)) {
-    t.equal(parseEventLazily(lineOf(value)), undefined, name);
+    t.equal(parseWatchEventLazily(lineOf(value)), undefined, name);
   }
 });

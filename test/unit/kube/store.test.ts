@@ -1,5 +1,5 @@
 import t from "tap";
-import { keyOf, StoreWriter } from "../../../src/kube/store.ts";
+import { keyOf, WritableObjectCache } from "../../../src/kube/store.ts";
 import type { ConfigMap } from "../../../src/api/kinds.ts";
 
 function object(
@@ -15,8 +15,8 @@ function object(
   };
 }
 
-function synced(...objects: ConfigMap[]): StoreWriter<ConfigMap> {
-  const writer = new StoreWriter<ConfigMap>({ colour: (one) => [one.data?.colour ?? ""] });
+function synced(...objects: ConfigMap[]): WritableObjectCache<ConfigMap> {
+  const writer = new WritableObjectCache<ConfigMap>({ colour: (one) => [one.data?.colour ?? ""] });
   writer.handle({ type: "init" });
   for (const one of objects) writer.handle({ type: "apply", object: one });
   writer.handle({ type: "initDone" });
@@ -27,7 +27,7 @@ const names = (objects: readonly ConfigMap[]) =>
   objects.map(({ metadata }) => metadata.name).sort();
 
 t.test("a store is synced by its first whole state, also an empty one", async (t) => {
-  const writer = new StoreWriter<ConfigMap>();
+  const writer = new WritableObjectCache<ConfigMap>();
   t.notOk(writer.synced);
   writer.handle({ type: "init" });
   t.notOk(writer.synced);
@@ -164,7 +164,7 @@ t.test("handle() takes a list that lacks or repairs what could not be read", asy
 });
 
 t.test("an object on which an index fails is marked, and keeps nothing else out", async (t) => {
-  const writer = new StoreWriter<ConfigMap>({ colour: (one) => [one.data!.colour!] });
+  const writer = new WritableObjectCache<ConfigMap>({ colour: (one) => [one.data!.colour!] });
   writer.handle({ type: "init" });
   const { data: _, ...bad } = object("bad", "1");
   for (const one of [bad, object("good", "1")]) writer.handle({ type: "apply", object: one });
@@ -183,7 +183,7 @@ t.test("a list counts even if its versions are lower, as after a restored backup
 });
 
 t.test("one store follows one watch per namespace, each for itself", async (t) => {
-  const writer = new StoreWriter<ConfigMap>({}, ["db", "db2"]);
+  const writer = new WritableObjectCache<ConfigMap>({}, ["db", "db2"]);
   const inside = (namespace: string, name: string, version: string) => {
     const one = object(name, version);
     return { ...one, metadata: { ...one.metadata, namespace } };
@@ -209,7 +209,7 @@ t.test("what was deferred is there for whoever reads the object", async (t) => {
   const whole = (name: string) => ({ ...object(name, "1"), ...parts });
   const rest = Buffer.from(JSON.stringify(parts).slice(1));
   for (const read of ["get", "list", "byIndex"] as const) {
-    const writer = new StoreWriter<Part>({ all: () => [""] });
+    const writer = new WritableObjectCache<Part>({ all: () => [""] });
     writer.handle({ type: "init" });
     writer.handle({ type: "apply", object: object("a", "1"), rest });
     writer.handle({ type: "initDone" });
@@ -236,7 +236,7 @@ t.test("what was deferred is there for whoever reads the object", async (t) => {
 
 t.test("what was deferred is the store's own, and of each object and version", async (t) => {
   type Part = ConfigMap & { spec?: { a: string } };
-  const writer = new StoreWriter<Part>({ colour: (one) => [one.data!.colour!] });
+  const writer = new WritableObjectCache<Part>({ colour: (one) => [one.data!.colour!] });
   const wire = Buffer.alloc(100);
   const tell = (name: string, version: string, a: string, data = { colour: "red" }) => {
     // As a chunk is: the memory of the next event is that of this one.

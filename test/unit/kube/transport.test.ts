@@ -1,6 +1,6 @@
 import t from "tap";
 import { createLogger } from "../../../src/base/log.ts";
-import { createWarningLogger, parseWarnings } from "../../../src/kube/transport.ts";
+import { createApiWarningLogger, parseWarningHeader } from "../../../src/kube/transport.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 for (
@@ -14,13 +14,14 @@ for (
     { name: "rubbish", header: '299 - "never ends', texts: [] },
   ]
 ) {
-  t.test(`parseWarnings() finds ${name}`, async (t) => t.strictSame(parseWarnings(header), texts));
+  t.test(`parseWarningHeader() finds ${name}`, async (t) =>
+    t.strictSame(parseWarningHeader(header), texts));
 }
 
-t.test("createWarningLogger() says each text once, and does not remember without end", async (t) => {
+t.test("createApiWarningLogger() says each text once, and does not remember without end", async (t) => {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
-  const warn = createWarningLogger(
+  const warn = createApiWarningLogger(
     createLogger({ level: "warn", format: "text", write, clock: new FakeClock() }),
   );
   warn(undefined, "get Pod db/a");

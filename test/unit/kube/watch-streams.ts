@@ -8,7 +8,7 @@ import type { ListOptions, ListPage } from "../../../src/kube/objects.ts";
 import type { KubeRequest } from "../../../src/kube/request.ts";
 import type { ResourceType } from "../../../src/kube/resource.ts";
 import { watch } from "../../../src/kube/watch.ts";
-import type { WatcherEvent } from "../../../src/kube/watcher.ts";
+import type { CacheUpdateEvent } from "../../../src/kube/watcher.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 
 const UTF8 = new TextEncoder();
@@ -80,7 +80,7 @@ export function start(t: Test, type: ResourceType<KubeObject> = configMaps) {
     ...{ type, log, clock },
     onRestart: (why: string) => restarts.push(why),
     onUnreadable: (what: string) => unreadable.push(what),
-    take: (event: WatcherEvent<KubeObject>) => {
+    take: (event: CacheUpdateEvent<KubeObject>) => {
       if (!("object" in event)) return void events.push(event.type);
       const { kind, metadata } = event.object;
       t.ok(kind === "ConfigMap" && !("managedFields" in metadata && metadata.managedFields));

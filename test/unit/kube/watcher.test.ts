@@ -1,12 +1,12 @@
 import t from "tap";
 import {
-  type RequestEndReason,
+  type CacheUpdateEvent,
+  type ListOrWatchEndReason,
+  nextWatchTransition,
   startStreamingList,
-  stepWatcher,
   type WatcherCommand,
-  type WatcherEvent,
-  type WatcherInput,
   type WatcherState,
+  type WatchStateInput,
 } from "../../../src/kube/watcher.ts";
 
 const streaming: WatcherState = { phase: "streaming" };
@@ -19,19 +19,23 @@ const at = (text: string): WatcherState => ({
   moved: true,
 });
 
-const changed = (type: "apply" | "delete", version = "9"): WatcherInput<string> => ({
+const changed = (type: "apply" | "delete", version = "9"): WatchStateInput<string> => ({
   type: "changed",
   event: { type, object: "a" },
   resourceVersion: version,
 });
 
-const ended = (how: RequestEndReason): WatcherInput<string> => ({ type: "ended", how, why: "" });
-const bookmark = (initialEventsEnd: boolean, version = "9"): WatcherInput<string> => ({
+const ended = (how: ListOrWatchEndReason): WatchStateInput<string> => ({
+  type: "ended",
+  how,
+  why: "",
+});
+const bookmark = (initialEventsEnd: boolean, version = "9"): WatchStateInput<string> => ({
   type: "bookmark",
   resourceVersion: version,
   initialEventsEnd,
 });
-const page = (continueToken?: string): WatcherInput<string> => ({
+const page = (continueToken?: string): WatchStateInput<string> => ({
   type: "page",
   events: [{ type: "apply", object: "a" }, { type: "apply", object: "b" }],
   continueToken,
@@ -54,16 +58,16 @@ const list = (paged: boolean): WatcherCommand => ({
   continueToken: undefined,
   paged,
 });
-const init: WatcherEvent<string> = { type: "init" };
-const initA: WatcherEvent<string> = { type: "apply", object: "a" };
-const initB: WatcherEvent<string> = { type: "apply", object: "b" };
+const init: CacheUpdateEvent<string> = { type: "init" };
+const initA: CacheUpdateEvent<string> = { type: "apply", object: "a" };
+const initB: CacheUpdateEvent<string> = { type: "apply", object: "b" };
 
 type Row = {
   name: string;
   state: WatcherState;
-  input: WatcherInput<string>;
+  input: WatchStateInput<string>;
   next: WatcherState;
-  events?: WatcherEvent<string>[];
+  events?: CacheUpdateEvent<string>[];
   command: WatcherCommand;
 };
 
@@ -311,8 +315,8 @@ const ROWS: Row[] = [
 ];
 
 for (const row of ROWS) {
-  t.test(`stepWatcher() ${row.name}`, async (t) => {
-    t.strictSame(stepWatcher(row.state, row.input), {
+  t.test(`nextWatchTransition() ${row.name}`, async (t) => {
+    t.strictSame(nextWatchTransition(row.state, row.input), {
       state: row.next,
       events: row.events ?? [],
       command: row.command,

@@ -1,7 +1,7 @@
 // Which redirects are followed, and the advice for an address that cannot be reached. Pure: nothing is sent.
 
 import t from "tap";
-import { classifyNetworkError, redirectTarget } from "../../../src/objectstore/s3-address.ts";
+import { classifyNetworkError, resolveSafeRedirect } from "../../../src/objectstore/s3-address.ts";
 
 t.test("a redirect may lead only to the same origin, or to the same bucket at AWS", async (t) => {
   const aws = "https://b.s3.eu-west-1.amazonaws.com/k";
@@ -23,7 +23,7 @@ t.test("a redirect may lead only to the same origin, or to the same bucket at AW
   ];
   for (const [from, to, isFollowed] of rows) {
     const { host, pathname: path, protocol } = new URL(from);
-    const target = redirectTarget({ host, path, protocol }, new URL(to), "b");
+    const target = resolveSafeRedirect({ host, path, protocol }, new URL(to), "b");
     t.equal(target !== undefined, isFollowed, `${from} to ${to}`);
   }
 });

@@ -2,7 +2,11 @@
 
 import type { ServerResponse } from "node:http";
 import t from "tap";
-import { listKeys, PART_BYTES, toUploadBody } from "../../../src/objectstore/object-store.ts";
+import {
+  listObjectKeys,
+  MULTIPART_PART_BYTES,
+  toUploadBody,
+} from "../../../src/objectstore/object-store.ts";
 import type { S3Store } from "../../../src/objectstore/s3.ts";
 import { error, listing, type Scripted, serve } from "./scripted-s3.ts";
 
@@ -19,7 +23,7 @@ const CALLS: Record<string, (store: S3Store) => Promise<unknown>> = {
   getPart: (store) => store.getPart("a", 0, signal),
   putParts: (store) => store.putParts("a", onePart(), signal),
   delete: (store) => store.delete("a", signal),
-  list: (store) => listKeys(store, "a", signal),
+  list: (store) => listObjectKeys(store, "a", signal),
 };
 const PLAIN_404 = { status: 404, body: "404 page not found\n", headers: {} };
 const PAGE = {
@@ -61,7 +65,7 @@ t.test("a proxy's 404 is retried", async (t) => {
   await put.store.put("a", TEXT, signal);
   t.equal(put.asked.length, 2);
   const list = await serve(t, [PLAIN_404, { status: 200, body: listing(["a"]) }]);
-  t.strictSame(await listKeys(list.store, "a", signal), ["a"]);
+  t.strictSame(await listObjectKeys(list.store, "a", signal), ["a"]);
 });
 
 t.test("after a proxy's 404 an object is missing only if a listing says so", async (t) => {
@@ -99,7 +103,7 @@ t.test("a listing that cannot be trusted is an error that names the cause", asyn
   for (const [status, body, message] of rows) {
     // The last response ends a client that would ask for ever.
     const { store } = await serve(t, [...Array(50).fill({ status, body }), { status: 403 }]);
-    await t.rejects(listKeys(store, "a/", signal), { message }, message.source);
+    await t.rejects(listObjectKeys(store, "a/", signal), { message }, message.source);
   }
 });
 
@@ -109,7 +113,7 @@ t.test("a part must be exactly the range that was asked for", async (t) => {
     body: "text",
     headers: { etag: '"1"', "content-range": `bytes ${range}` },
   });
-  const [first, last] = [PART_BYTES, PART_BYTES + 3];
+  const [first, last] = [MULTIPART_PART_BYTES, MULTIPART_PART_BYTES + 3];
   for (
     const range of ["0-3/4", `${first}-${last}/${last + 9}`, `${first}-${last + 1}/${last + 2}`]
   ) {

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { writeFileSync } from "node:fs";
 import t, { type Test } from "tap";
 import { formatTime } from "../../../src/base/clock.ts";
-import { credentialsProvider } from "../../../src/objectstore/s3-keys.ts";
+import { createS3CredentialsProvider } from "../../../src/objectstore/s3-keys.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 const region = "eu-west-1";
@@ -29,7 +29,7 @@ async function serve(t: Test, answer: (body: string, authorization: string) => s
 
 t.test("keys of a Secret are read anew each time, without the editor's line breaks", async (t) => {
   const directory = t.testdir({ accessKey: "a\n", secretKey: "s\r\n" });
-  const keys = credentialsProvider({ directory, region, env: {}, clock: new FakeClock() });
+  const keys = createS3CredentialsProvider({ directory, region, env: {}, clock: new FakeClock() });
   t.strictSame((await keys()).secretKey.reveal(), "s");
   t.equal((await keys()).sessionToken, undefined);
   writeFileSync(`${directory}/accessKey`, "b");
@@ -57,12 +57,16 @@ t.test("a web identity lends keys, and again before they end", async (t) => {
     AWS_ROLE_ARN: "role",
     AWS_ENDPOINT_URL_STS: url,
   };
-  const keys = credentialsProvider({ region, env, clock });
+  const keys = createS3CredentialsProvider({ region, env, clock });
   t.equal((await keys()).accessKey, "k1");
   t.equal((await keys()).accessKey, "k1", "kept");
   await clock.advance(3_400_000);
   t.equal((await keys()).accessKey, "k2");
-  const other = credentialsProvider({ region, env: { ...env, AWS_ROLE_ARN: "another" }, clock });
+  const other = createS3CredentialsProvider({
+    region,
+    env: { ...env, AWS_ROLE_ARN: "another" },
+    clock,
+  });
   await t.rejects(other(), {
     message: /for the web identity: 403 not you; check the ServiceAccount's role/,
   });
@@ -82,11 +86,14 @@ t.test("a Pod's identity lends keys", async (t) => {
     AWS_CONTAINER_CREDENTIALS_FULL_URI: url,
     AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: `${directory}/token`,
   };
-  t.equal((await credentialsProvider({ region, env, clock })()).sessionToken?.reveal(), "t");
+  t.equal(
+    (await createS3CredentialsProvider({ region, env, clock })()).sessionToken?.reveal(),
+    "t",
+  );
 });
 
 t.test("without any of them it is said what to name", async (t) => {
-  t.throws(() => credentialsProvider({ region, env: {}, clock: new FakeClock() }), {
+  t.throws(() => createS3CredentialsProvider({ region, env: {}, clock: new FakeClock() }), {
     message: /credentialsSecret/,
   });
 });

@@ -3,7 +3,10 @@
 import t from "tap";
 import { sha256 } from "../../../src/base/hash.ts";
 import { Secret } from "../../../src/base/secret.ts";
-import { buildSignedHeaders, encodeQuery } from "../../../src/objectstore/s3-signature.ts";
+import {
+  buildSignedHeaders,
+  encodeCanonicalQueryString,
+} from "../../../src/objectstore/s3-signature.ts";
 
 const with_ = {
   keys: {
@@ -31,7 +34,7 @@ t.test("buildSignedHeaders() gives the documented signatures", async (t) => {
     ],
     [
       "a listing",
-      { query: encodeQuery({ prefix: "J", "max-keys": "2" }) },
+      { query: encodeCanonicalQueryString({ prefix: "J", "max-keys": "2" }) },
       "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7",
     ],
   ];
@@ -48,6 +51,9 @@ t.test("buildSignedHeaders() signs the token of keys that end", async (t) => {
   t.match(headers["authorization"], /SignedHeaders=host;.*;x-amz-security-token,/);
 });
 
-t.test("encodeQuery() sorts, and encodes what S3 encodes", async (t) => {
-  t.equal(encodeQuery({ b: "a b/c", a: "ä!'()*~" }), "a=%C3%A4%21%27%28%29%2A~&b=a%20b%2Fc");
+t.test("encodeCanonicalQueryString() sorts, and encodes what S3 encodes", async (t) => {
+  t.equal(
+    encodeCanonicalQueryString({ b: "a b/c", a: "ä!'()*~" }),
+    "a=%C3%A4%21%27%28%29%2A~&b=a%20b%2Fc",
+  );
 });

@@ -2,21 +2,25 @@
 
 import process from "node:process";
 import t from "tap";
-import { elementText, findListingProblem, parseListing } from "../../../src/objectstore/s3-xml.ts";
+import {
+  findListingProblem,
+  findXmlElementText,
+  parseObjectListing,
+} from "../../../src/objectstore/s3-xml.ts";
 import { Chance } from "../../model/chance.ts";
 
-t.test("parseListing() reads a page and where the next one begins", async (t) => {
+t.test("parseObjectListing() reads a page and where the next one begins", async (t) => {
   const page =
     `<?xml version="1.0"?>\n<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">
     <Name>b</Name><Prefix>x</Prefix><IsTruncated>true</IsTruncated>
     <Contents><Key>x/1</Key><Size>5</Size><Owner><ID>1</ID></Owner></Contents>
     <Contents><Size>0</Size><Key>x/2&amp;3</Key></Contents>
     <NextContinuationToken>a&#43;b==</NextContinuationToken></ListBucketResult>`;
-  t.strictSame(parseListing(page), {
+  t.strictSame(parseObjectListing(page), {
     objects: [{ key: "x/1", bytes: 5 }, { key: "x/2&3", bytes: 0 }],
     next: "a+b==",
   });
-  t.strictSame(parseListing("<ListBucketResult/>"), { objects: [], next: undefined });
+  t.strictSame(parseObjectListing("<ListBucketResult/>"), { objects: [], next: undefined });
 });
 
 const ENTITIES: readonly [string, string][] = [["&", "&amp;"], ["<", "&lt;"], [">", "&gt;"], [
@@ -24,7 +28,7 @@ const ENTITIES: readonly [string, string][] = [["&", "&amp;"], ["<", "&lt;"], ["
   "&quot;",
 ], ["'", "&#39;"]];
 
-t.test("elementText() gives back any text that was escaped, by name or by number", async (t) => {
+t.test("findXmlElementText() gives back any text that was escaped, by name or by number", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);
   const chance = new Chance(seed);
   for (let run = 0; run < 500; run++) {
@@ -42,11 +46,11 @@ t.test("elementText() gives back any text that was escaped, by name or by number
       if (named === undefined && chance.is(0.7)) return sign;
       return chance.is(0.5) ? `&#${code};` : `&#x${code.toString(16)};`;
     }).join("");
-    const seen = elementText(`<A><Key>${escaped}</Key><Key>other</Key></A>`, "Key");
+    const seen = findXmlElementText(`<A><Key>${escaped}</Key><Key>other</Key></A>`, "Key");
     if (seen !== signs.join("")) t.equal(seen, signs.join(""), `seed ${seed}, run ${run}`);
   }
-  t.equal(elementText("<Key>&unknown;</Key>", "Key"), "&unknown;");
-  t.equal(elementText("<Other/>", "Key"), "");
+  t.equal(findXmlElementText("<Key>&unknown;</Key>", "Key"), "&unknown;");
+  t.equal(findXmlElementText("<Other/>", "Key"), "");
 });
 
 t.test("a listing is accepted only whole, wherever it is cut", async (t) => {

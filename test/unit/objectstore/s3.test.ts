@@ -3,9 +3,9 @@
 import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import t from "tap";
-import { type Fields, silentLogger } from "../../../src/base/log.ts";
+import { type LogFields, silentLogger } from "../../../src/base/log.ts";
 import { toUploadBody } from "../../../src/objectstore/object-store.ts";
-import { credentialsProvider } from "../../../src/objectstore/s3-keys.ts";
+import { createS3CredentialsProvider } from "../../../src/objectstore/s3-keys.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { error, listing, type Scripted, serve, serveScript } from "./scripted-s3.ts";
 
@@ -136,7 +136,7 @@ t.test("a credential service that is busy is asked again", async (t) => {
     const { origin } = await serveScript(t, script);
     const env = { AWS_WEB_IDENTITY_TOKEN_FILE: `${folder}/token`, AWS_ENDPOINT_URL_STS: origin };
     return await serve(t, [OK], {
-      keys: credentialsProvider({ region: "r", env, clock: new FakeClock() }),
+      keys: createS3CredentialsProvider({ region: "r", env, clock: new FakeClock() }),
     });
   };
   const { asked, store } = await storeWith([
@@ -156,7 +156,10 @@ t.test("a credential service that is busy is asked again", async (t) => {
 
 t.test("a request without an answer is logged and retried after 10 s, then 20 s", async (t) => {
   const warnings: unknown[] = [];
-  const log = { ...silentLogger, warn: (_: string, fields?: Fields) => warnings.push(fields?.err) };
+  const log = {
+    ...silentLogger,
+    warn: (_: string, fields?: LogFields) => warnings.push(fields?.err),
+  };
   const { clock, store } = await serve(t, [
     () => clock.pass(10_000),
     () => clock.pass(20_000),

@@ -2,14 +2,17 @@
 
 import t from "tap";
 import { TerminalError } from "../../../src/base/errors.ts";
-import { classifyReconcile, type ReconcileAttempt } from "../../../src/runtime/controller.ts";
+import {
+  classifyReconcileOutcome,
+  type ReconcileResultOrError,
+} from "../../../src/runtime/controller.ts";
 
 const failed = (error: unknown, how = {}) => ({ error, expired: false, aborted: false, ...how });
 
 const ROWS: {
   name: string;
-  outcome: ReconcileAttempt;
-  want: ReturnType<typeof classifyReconcile>;
+  outcome: ReconcileResultOrError;
+  want: ReturnType<typeof classifyReconcileOutcome>;
 }[] = [
   {
     name: "forgets after success",
@@ -54,6 +57,6 @@ const ROWS: {
 ];
 
 for (const { name, outcome, want } of ROWS) {
-  t.test(`classifyReconcile() ${name}`, async (t) =>
-    t.strictSame(classifyReconcile(outcome), want));
+  t.test(`classifyReconcileOutcome() ${name}`, async (t) =>
+    t.strictSame(classifyReconcileOutcome(outcome), want));
 }

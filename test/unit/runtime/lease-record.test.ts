@@ -4,7 +4,7 @@ import {
   buildReleasedLeaseSpec,
   canAcquireLease,
   type ObservedLease,
-  observeLease,
+  trackLeaseSpecChange,
 } from "../../../src/runtime/lease.ts";
 
 const record = {
@@ -61,10 +61,10 @@ for (const row of rows) {
     t.equal(canAcquireLease(row.view, "me", row.now), row.want));
 }
 
-t.test("observeLease() counts from when a record last changed", async (t) => {
-  const first = observeLease(undefined, lease(record), 100);
+t.test("trackLeaseSpecChange() counts from when a record last changed", async (t) => {
+  const first = trackLeaseSpecChange(undefined, lease(record), 100);
   t.equal(first.unchangedSince, 100);
-  const same = observeLease(first, lease({ ...record }, "2"), 900);
+  const same = trackLeaseSpecChange(first, lease({ ...record }, "2"), 900);
   t.equal(same.unchangedSince, 100, "a label is no sign of life");
   t.equal(same.lease.metadata.resourceVersion, "2", "but the next write needs the version");
   for (
@@ -76,7 +76,7 @@ t.test("observeLease() counts from when a record last changed", async (t) => {
       { preferredHolder: "fourth" },
     ]
   ) {
-    const { unchangedSince } = observeLease(first, lease({ ...record, ...change }), 900);
+    const { unchangedSince } = trackLeaseSpecChange(first, lease({ ...record, ...change }), 900);
     t.equal(unchangedSince, 900, JSON.stringify(change));
   }
 });

@@ -11,17 +11,21 @@ import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { describeError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/log.ts";
-import { type EncryptionKey, seal, unseal } from "../../../objectstore/seal.ts";
+import {
+  compressAndEncrypt,
+  decryptAndDecompress,
+  type EncryptionKey,
+} from "../../../objectstore/seal.ts";
 import { replaceFile } from "../../init/init.ts";
-import type { Account, PasswordHistory } from "./secret-login.ts";
+import type { PasswordHistory, SecretBackedAccount } from "./secret-login.ts";
 
 type PasswordHistoryOptions = {
   /**
    * The MySQL account whose passwords are stored. `account.history` is an unencrypted copy of the
    * password history on this Pod's memory-backed volume.
    */
-  readonly account: Account;
-  readonly agents: Pick<Account, "login">;
+  readonly account: SecretBackedAccount;
+  readonly agents: Pick<SecretBackedAccount, "login">;
   readonly file: string;
   readonly log: Logger;
 };
@@ -29,9 +33,9 @@ type PasswordHistoryOptions = {
 const ENCRYPTION_LABEL = "passwords";
 const SALT_BYTES = 16;
 /**
- * The iteration count for deriving the file's encryption key from the agents' password. It is high
- * enough that brute-forcing this file is slower than brute-forcing the password hash in mysql.user,
- * which is on the same volume.
+ * The iteration count for deriving the file's encryption key from the agents' password. The same
+ * volume also holds that password's hash in mysql.user. With this count, the file is harder to
+ * brute-force than that hash.
  */
 const PBKDF2_ITERATIONS = 50_000;
 
@@ -64,7 +68,9 @@ export class EncryptedPasswordHistory implements PasswordHistory {
     try {
       const bytes = await readFile(file);
       const key = await deriveKey(secret, bytes.subarray(0, SALT_BYTES));
-      return JSON.parse(String(await unseal(bytes.subarray(SALT_BYTES), ENCRYPTION_LABEL, key)));
+      return JSON.parse(
+        String(await decryptAndDecompress(bytes.subarray(SALT_BYTES), ENCRYPTION_LABEL, key)),
+      );
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
       // The file cannot be decrypted, so the agents' password has changed since the file was
@@ -85,7 +91,11 @@ export class EncryptedPasswordHistory implements PasswordHistory {
     if (text + secret === this.#lastWritten) return;
     try {
       const salt = randomBytes(SALT_BYTES);
-      const sealed = await seal(Buffer.from(text), ENCRYPTION_LABEL, await deriveKey(secret, salt));
+      const sealed = await compressAndEncrypt(
+        Buffer.from(text),
+        ENCRYPTION_LABEL,
+        await deriveKey(secret, salt),
+      );
       await replaceFile(file, Buffer.concat([salt, sealed]), 0o600);
       this.#lastWritten = text + secret;
       this.#lastError = "";

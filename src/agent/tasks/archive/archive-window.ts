@@ -11,14 +11,14 @@ import {
   parseMarker,
 } from "../../../api/backup/log-archive.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
-import { listKeys } from "../../../objectstore/object-store.ts";
-import { getText } from "../../../objectstore/records.ts";
+import { listObjectKeys } from "../../../objectstore/object-store.ts";
+import { getObjectText } from "../../../objectstore/records.ts";
 import type { ArchiveLocation } from "./archive-writer.ts";
 
 /**
  * True if the backup contains every transaction that is missing from the binary log archive.
- * `backup` and `gap` each give a time and a GTID set. Older operator releases (such as 696730c)
- * recorded no GTID set, and in that case the times are compared instead.
+ * Compares the GTID sets of `backup` and `gap`. If an older operator release recorded no GTID set,
+ * compares their times instead.
  */
 export function isBackupAfterGap(
   backup: ArchivePosition,
@@ -47,29 +47,30 @@ export class BackupFinder {
   ): Promise<string | undefined> {
     const { root, store } = location;
     const folder = logsFolder(root, epoch);
-    const gap = parseMarker(await getText(store, `${folder}/gap`, signal));
-    const pruned = parseMarker(await getText(store, `${folder}/pruned`, signal));
+    const gap = parseMarker(await getObjectText(store, `${folder}/gap`, signal));
+    const pruned = parseMarker(await getObjectText(store, `${folder}/pruned`, signal));
     await this.#readCatalog(location, signal);
     const usable = [...this.#entries]
       .filter(([, entry]) => entry.epoch === epoch)
       .filter(([, entry]) => isBackupAfterGap(entry, gap) && isBackupAfterGap(entry, pruned))
       .sort(([, a], [, b]) => Date.parse(a.until) - Date.parse(b.until));
     for (const [key, { until }] of usable) {
-      const manifests = await listKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
+      const manifests = await listObjectKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
       if (manifests.length > 0) return until;
     }
-    // Fall back to the storage object named "backup", which describes the newest backup. This finds
-    // backups from older operator releases (such as 696730c). They are missing from the backup
-    // catalog until the next backup adds them.
-    const newest = parseMarker(await getText(store, `${folder}/backup`, signal));
+    // The backup catalog has no usable backup. But backups from older operator releases are missing
+    // from the catalog until the next backup adds them. So also read the storage object named
+    // "backup", which describes the newest backup.
+    const newest = parseMarker(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     return isOld && isBackupAfterGap(newest, gap) ? newest.until : undefined;
   }
 
   async #readCatalog({ root, store }: ArchiveLocation, signal: AbortSignal): Promise<void> {
     const entries = new Map<string, CatalogEntry>();
-    for (const key of await listKeys(store, `${catalogFolder(root)}/`, signal)) {
-      const entry = this.#entries.get(key) ?? parseCatalogEntry(await getText(store, key, signal));
+    for (const key of await listObjectKeys(store, `${catalogFolder(root)}/`, signal)) {
+      const entry = this.#entries.get(key) ??
+        parseCatalogEntry(await getObjectText(store, key, signal));
       if (entry !== undefined) entries.set(key, entry);
     }
     this.#entries = entries;

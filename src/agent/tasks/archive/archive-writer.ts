@@ -1,6 +1,6 @@
-// Uploads one server's binary logs to the archive. The archive has one folder per epoch, which is
-// an unbroken transaction history. The writer also stores checkpoints. A checkpoint records the
-// time and GTID set up to which the archive is complete.
+// Uploads one server's binary logs to the archive. The archive has one folder for each epoch. An
+// epoch is one unbroken transaction history of the Cluster. The writer also stores checkpoints. A
+// checkpoint records the time and GTID set up to which the archive is complete.
 //
 // The writer reads the log files from the data volume. It queries the server only for log positions
 // and GTID sets.
@@ -27,9 +27,13 @@ import { MAGIC } from "../../../mysql/binlog/file.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
-import { listKeys, type ObjectStore, toUploadBody } from "../../../objectstore/object-store.ts";
-import { getText, putJson } from "../../../objectstore/records.ts";
-import { type EncryptionKey, seal } from "../../../objectstore/seal.ts";
+import {
+  listObjectKeys,
+  type ObjectStore,
+  toUploadBody,
+} from "../../../objectstore/object-store.ts";
+import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
+import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
 import type { Uses } from "../../context.ts";
 
 export type ArchiveLocation = {
@@ -84,8 +88,8 @@ export class ArchiveWriter {
   }
 
   /**
-   * The GTIDs of all transactions before the binary log that is being uploaded (its Previous_gtids
-   * event). The older binary logs are no longer needed for archiving.
+   * The Previous_gtids set of the binary log that is being uploaded. These transactions are already
+   * archived, so the archive no longer needs the older binary logs.
    */
   get gtidsBeforeCurrentLog(): string | undefined {
     return this.#gtidsBeforeCurrentLog;
@@ -101,7 +105,7 @@ export class ArchiveWriter {
   async start(session: Session): Promise<void> {
     const { clock, log, location: { store }, signal } = this.#options;
     this.#checkpoint = parseCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
-    const keys = await listKeys(store, `${this.#epochFolder}/`, signal);
+    const keys = await listObjectKeys(store, `${this.#epochFolder}/`, signal);
     const archived = groupKeysIntoLogs(this.#epochFolder, keys);
     const { number: current, numbers, server } = await readLogPosition(session);
     const last = archived.at(-1);
@@ -124,9 +128,12 @@ export class ArchiveWriter {
       const previous = new GtidSet(await readPreviousGtids(session, number));
       if (covered.contains(previous)) return await this.#openLog(session, number);
     }
-    log.info("the archive has a gap before this server's binary logs, so a new backup is needed");
-    // Round the gap's time up to a whole second. Older agents compare only times, and could
-    // otherwise treat a backup from just before the gap as usable.
+    log.info(
+      "some transactions are neither archived nor in this server's binary logs; take a new backup",
+    );
+    // Round the time of the gap up to a whole second. Older agent versions compare only times, not
+    // GTID sets. Without the rounding, they could conclude that a backup from just before the gap
+    // was taken after it.
     const until = formatTime(clock.now() + 999);
     const gtids = await readPreviousGtids(session, current);
     await this.#write(`${this.#epochFolder}/gap`, { until, gtids });
@@ -212,7 +219,9 @@ export class ArchiveWriter {
       const file = await open(this.#path);
       const { bytesRead } = await file.read(data, 0, data.length, log.stored)
         .finally(() => file.close());
-      if (bytesRead !== data.length) throw new Error(`binary log ${log.number} became shorter`);
+      if (bytesRead !== data.length) {
+        throw new Error(`binary log ${log.number} was truncated while it was being archived`);
+      }
       if (log.stored === 0 && !data.subarray(0, MAGIC.length).equals(MAGIC)) {
         throw new Error(
           "the server encrypts its binary logs, and a restore could not read them: " +
@@ -220,7 +229,11 @@ export class ArchiveWriter {
         );
       }
       const name = chunkName(log.stored, to);
-      await store.put(`${log.folder}/${name}`, toUploadBody(await seal(data, name, key)), signal);
+      await store.put(
+        `${log.folder}/${name}`,
+        toUploadBody(await compressAndEncrypt(data, name, key)),
+        signal,
+      );
       log.stored = to;
     }
   }
@@ -230,11 +243,11 @@ export class ArchiveWriter {
   }
 
   #read(key: string): Promise<string | undefined> {
-    return getText(this.#options.location.store, key, this.#options.signal);
+    return getObjectText(this.#options.location.store, key, this.#options.signal);
   }
 
   #write(key: string, record: ArchiveRecord): Promise<void> {
-    return putJson(this.#options.location.store, { key, record }, this.#options.signal);
+    return putJsonObject(this.#options.location.store, { key, record }, this.#options.signal);
   }
 }
 

@@ -17,7 +17,7 @@ import { readCaughtUpGtids, readLogPosition } from "../../../mysql/binlog/binary
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
-import { getText } from "../../../objectstore/records.ts";
+import { getObjectText } from "../../../objectstore/records.ts";
 import type { Uses } from "../../context.ts";
 import type { TaskReport } from "../../publish/report.ts";
 import { BackupFinder } from "./archive-window.ts";
@@ -47,8 +47,8 @@ type ArchiveOptions = Uses<"clock" | "log"> & {
 const RETRY_DELAY_MS = 5_000;
 const IDLE_POLL_INTERVAL_MS = 500;
 /**
- * How often the recovery window in the instance report advances. The interval is long because each
- * change causes a write to the API server.
+ * How often the agent updates the point-in-time recovery window in its instance report. The
+ * interval is long because each update is a write to the API server.
  */
 const WINDOW_PUBLISH_INTERVAL_MS = 60_000;
 /** Archiving is reported as lagging once an upload is overdue by this long. */
@@ -83,8 +83,9 @@ export class LogArchive implements Task {
   #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
   /**
-   * The GTID set that this agent had uploaded when it last stopped archiving. It can contain more
-   * transactions than the archive's stored checkpoint, which is not updated during a backlog.
+   * The GTID set that this agent had uploaded when it last stopped archiving. This set can be ahead
+   * of the checkpoint in the archive. No checkpoint is stored while the server still has
+   * transactions to apply.
    */
   #uploaded: { readonly epoch: string; readonly gtids: string } | undefined;
 
@@ -97,7 +98,9 @@ export class LogArchive implements Task {
     if (!this.#isPrimary) return "";
     const lags = this.#options.clock.monotonic() > this.#checkpointDeadline;
     const cause = this.#error ||
-      (lags ? "the storage is slow or does not answer, or the primary has a backlog" : "");
+      (lags
+        ? "archiving lags: either the storage is slow or does not answer, or the primary still has transactions to apply"
+        : "");
     if (cause === "" || this.#archivedUntil === undefined) return cause;
     return `${cause}; the last restorable time is ${formatTime(this.#archivedUntil)}`;
   }
@@ -125,7 +128,7 @@ export class LogArchive implements Task {
     const location = epoch === undefined ? undefined : await this.#options.place();
     if (epoch === undefined || location === undefined) return undefined;
     const key = `${logsFolder(location.root, epoch)}/alive`;
-    const text = await getText(location.store, key, this.#stop.signal)
+    const text = await getObjectText(location.store, key, this.#stop.signal)
       .finally(() => location.store.close());
     const stored = parseCheckpoint(text)?.gtids;
     if (this.#uploaded?.epoch !== epoch) return stored;
@@ -209,9 +212,9 @@ export class LogArchive implements Task {
     const epoch = epochOf(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
-      // Discard a failed ArchiveWriter only now, at the start of the next run. If mysqld had exited
-      // since the failure, #finalUpload would still have needed that writer. Discarding it also
-      // closes the storage client, so the storage credentials are read again.
+      // Discard the ArchiveWriter if its last run failed. This is not done right after the failure,
+      // because #finalUpload needs the writer if mysqld exits between two runs. Discarding the
+      // writer also closes the storage client, so the storage credentials are read again.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
       this.#isWriterStale = false;
       this.#location ??= await openLocation();

@@ -18,7 +18,7 @@ import { CLUSTER_LABEL, INSTANCE_ANNOTATION, RESTORE_ANNOTATION } from "../../..
 import { configMapName, preflightPodName, statefulSetName } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Clock } from "../../../base/clock.ts";
-import { isForbidden, isUnknownKind } from "../../../kube/api-error.ts";
+import { isForbidden, isUnknownKindError } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import {
   type ConfigMap,
@@ -317,7 +317,7 @@ async function observeExistingObjects(
   // is not installed.
   const getMonitor = (name: string) =>
     client.of(serviceMonitors).get({ name, namespace }, signal).catch((error: unknown) => {
-      if (isUnknownKind(error) || isForbidden(error)) return undefined;
+      if (isUnknownKindError(error) || isForbidden(error)) return undefined;
       throw error;
     });
   const read = async (needed: ObjectIdentity): Promise<KubeObject | undefined> => {
