@@ -69,7 +69,7 @@ export function classifyNetworkError(
   }
   if (!forcePathStyle && /altname/i.test(seen)) {
     const why = bucket.includes(".")
-      ? "the bucket's name contains dots, so the endpoint's wildcard certificate does not cover the bucket's host name"
+      ? "the endpoint's wildcard certificate cannot cover a bucket name with dots"
       : "the endpoint's certificate does not cover a host name that starts with the bucket's name";
     return { isTransient: false, remedy: `${pathStyle}, because ${why}` };
   }
