@@ -21,7 +21,7 @@ import { clusterDefinition, type CrdDefinition } from "../src/api/definition.ts"
 import { operatorManagedVariables } from "../src/api/cluster/mysqld-field.ts";
 import { restoreSpecSchema, restoreStatusSchema } from "../src/api/backup/restore.ts";
 import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
-import { EVENTS } from "../src/controllers/cluster/status/events.ts";
+import { CLUSTER_EVENT_DEFINITIONS } from "../src/controllers/cluster/status/events.ts";
 import { refusalReason } from "../src/mysql/config/my-cnf.ts";
 import { type Schema, structuralSchema } from "./structural-schema.ts";
 
@@ -78,7 +78,7 @@ function specTables(): Tables {
 
 function statusTables(): Tables {
   const operatorReasons = Object.entries(REASONS).filter(([reason]) => !(reason in WAIT_REASONS));
-  const events = Object.entries(EVENTS).map(([reason, { type, when }]) => [
+  const events = Object.entries(CLUSTER_EVENT_DEFINITIONS).map(([reason, { type, when }]) => [
     code(reason),
     type,
     when,

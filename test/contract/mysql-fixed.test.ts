@@ -3,8 +3,8 @@
 
 import t from "tap";
 import {
-  FIXED_FOR_GROUP,
-  MUST_MATCH_FOR_CLONE,
+  VARIABLES_EQUAL_ON_ALL_MEMBERS,
+  VARIABLES_THAT_MUST_MATCH_FOR_CLONE,
 } from "../../src/controllers/cluster/model/server-settings.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -25,15 +25,20 @@ t.test("a member whose settings have changed", async (t) => {
   const [group, member] = [stage.server(4101), stage.server(4102)];
   const joins = (): Promise<string> =>
     member.query("START GROUP_REPLICATION").then(() => "joins", String);
-  t.strictSame(Object.keys(OTHERS), [...MUST_MATCH_FOR_CLONE, ...FIXED_FOR_GROUP]);
+  t.strictSame(Object.keys(OTHERS), [
+    ...VARIABLES_THAT_MUST_MATCH_FOR_CLONE,
+    ...VARIABLES_EQUAL_ON_ALL_MEMBERS,
+  ]);
 
-  for (const name of FIXED_FOR_GROUP) {
+  for (const name of VARIABLES_EQUAL_ON_ALL_MEMBERS) {
     await member.restart({ options: { [name]: OTHERS[name] } });
     t.match(await joins(), /3092|not configured properly/, `${name}: the group does not take it`);
     await member.restart({ options: { [name]: undefined } });
   }
-  for (const name of MUST_MATCH_FOR_CLONE) {
-    const only = [...MUST_MATCH_FOR_CLONE].map((other) => [other, other === name && OTHERS[name]]);
+  for (const name of VARIABLES_THAT_MUST_MATCH_FOR_CLONE) {
+    const only = [...VARIABLES_THAT_MUST_MATCH_FOR_CLONE].map((
+      other,
+    ) => [other, other === name && OTHERS[name]]);
     const options = Object.fromEntries(only.map(([key, value]) => [key, value || undefined]));
     await member.restart({ options });
     t.equal(await joins(), "joins", `${name}: the group takes it`);

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import { parse } from "yaml";
 import { parseClusterSpec } from "../../src/api/cluster/cluster.ts";
-import { neededObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
+import { requiredOwnedObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
 import { secrets, statefulSets } from "../../src/api/kinds.ts";
 import type { KubeObject } from "../../src/kube/object.ts";
 import { apply, LIMIT, waitFor, World } from "./operator-world.ts";
@@ -16,7 +16,7 @@ t.test("interruptions and old objects", async (t) => {
   const world = await World.start(t);
   const parsed = parseClusterSpec({});
   if (!parsed.ok) throw new Error("an empty spec is valid");
-  const needed = neededObjects("main", parsed.spec);
+  const needed = requiredOwnedObjects("main", parsed.spec);
 
   await t.test("an operator that ends after any write", async (t) => {
     for (const writes of needed.keys()) {

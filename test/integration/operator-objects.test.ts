@@ -8,7 +8,7 @@ import {
   parseClusterSpec,
 } from "../../src/api/cluster/cluster.ts";
 import { clusters } from "../../src/api/group.ts";
-import { neededObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
+import { requiredOwnedObjects } from "../../src/controllers/cluster/model/owned-objects.ts";
 import { isControlledBy } from "../../src/api/owner.ts";
 import {
   configMaps,
@@ -37,7 +37,7 @@ t.test("a Cluster's objects", async (t) => {
       const operator = world.operator(t, [`--namespace=${namespace}`]);
       const cluster = await world.create(namespace, input);
       await world.untilCondition(namespace, "Ready", "False Creating");
-      for (const { type, name } of neededObjects("main", spec)) {
+      for (const { type, name } of requiredOwnedObjects("main", spec)) {
         const object = await world.client.of(type).get({ namespace, name }, LIMIT);
         t.ok(object && isControlledBy(object, cluster), `${type.kind} ${name} is the Cluster's`);
       }
@@ -220,7 +220,7 @@ async function resourceVersions(
   spec: ClusterSpec,
 ): Promise<string[]> {
   return await Promise.all(
-    neededObjects("main", spec).map(async ({ type, name }) => {
+    requiredOwnedObjects("main", spec).map(async ({ type, name }) => {
       const object = await world.client.of(type).get({ namespace, name }, LIMIT);
       return `${type.kind} ${name} ${
         object?.metadata.generation ?? object?.metadata.resourceVersion

@@ -18,13 +18,13 @@ import { CLUSTER_LABEL } from "../../api/labels.ts";
 import { PASSWORD_KEY } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { KubeObject } from "../../kube/object.ts";
-import { ignoredSettings } from "./model/server-settings.ts";
-import { generatedSecretNames, idOf } from "./model/owned-objects.ts";
-import { isOwnedBy } from "./model/ownership.ts";
+import { describeIgnoredMysqldSettings } from "./model/server-settings.ts";
+import { generatedSecretNames, kindAndNameKey } from "./model/owned-objects.ts";
+import { isOwnedOrAdoptableBy } from "./model/ownership.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "./model/snapshot.ts";
-import { type ClusterVerdict, describeNameConflict } from "./model/verdict.ts";
+import { type ClusterClassification, describeNameConflict } from "./model/verdict.ts";
 
-export function classifyCluster(snapshot: ClusterSnapshot): ClusterVerdict {
+export function classifyCluster(snapshot: ClusterSnapshot): ClusterClassification {
   const { cluster, parsed } = snapshot;
   if (cluster.metadata.deletionTimestamp !== undefined) {
     return { state: "deleting", reason: "Deleting", message: "The Cluster is being deleted" };
@@ -35,15 +35,15 @@ export function classifyCluster(snapshot: ClusterSnapshot): ClusterVerdict {
     return { state: "invalid", reason: "InvalidSpec", message };
   }
   if (parsed.spec.paused) {
-    const message = "spec.paused is set: the operator makes no changes until it is removed";
+    const message = "spec.paused is set: the operator makes no changes until that field is removed";
     return { state: "paused", reason: "Paused", message };
   }
   return checkNameConflicts(snapshot) ?? checkPrerequisites(snapshot) ?? { state: "free" };
 }
 
-function checkNameConflicts({ cluster, live }: ClusterSnapshot): ClusterVerdict | undefined {
+function checkNameConflicts({ cluster, live }: ClusterSnapshot): ClusterClassification | undefined {
   const taken = [...live.values()]
-    .filter((object) => !isOwnedBy(object, cluster));
+    .filter((object) => !isOwnedOrAdoptableBy(object, cluster));
   const foreign = taken.filter((object) => !belongsToDeletedCluster(object, cluster)).map(
     describeObject,
   );
@@ -69,26 +69,30 @@ function describeObject({ kind, metadata }: KubeObject): string {
   return `${kind} ${metadata.namespace}/${metadata.name}`;
 }
 
-function checkPrerequisites(snapshot: ClusterSnapshot): ClusterVerdict | undefined {
+function checkPrerequisites(snapshot: ClusterSnapshot): ClusterClassification | undefined {
   const problems = [...snapshot.missingReferences, ...describeLostSecrets(snapshot)];
   if (problems.length > 0) {
     return { state: "waiting", reason: "ReferenceMissing", message: problems.join(". ") };
   }
-  // An invalid my.cnf line blocks only a new Cluster. An existing Cluster ignores that line.
-  const refused = ownedStatefulSet(snapshot) === undefined ? ignoredSettings(snapshot, true) : [];
+  // An invalid my.cnf line prevents a new Cluster from starting. In a Cluster that already has a
+  // StatefulSet, that line is ignored.
+  const refused = ownedStatefulSet(snapshot) === undefined
+    ? describeIgnoredMysqldSettings(snapshot, true)
+    : [];
   if (refused.length === 0) return undefined;
   return { state: "waiting", reason: "InvalidConfig", message: refused.join(". ") };
 }
 
 /**
- * One message for each generated Secret that was deleted after the group was created. Its password
- * is stored in the members' data, so a new password would lock out the agents and clients.
+ * Returns one message for each generated password Secret that was deleted after the group was
+ * created. The operator cannot generate such a Secret again: MySQL still expects the old password,
+ * so a new one would lock out the agents and clients.
  */
 function describeLostSecrets({ cluster, parsed, live }: ClusterSnapshot): string[] {
   if (cluster.status?.bootstrap === undefined || !parsed.ok) return [];
   const { namespace, name } = cluster.metadata;
   return generatedSecretNames(name, parsed.spec)
-    .filter((secret) => !live.has(idOf("Secret", secret)))
+    .filter((secret) => !live.has(kindAndNameKey("Secret", secret)))
     .map((secret) =>
       `Secret ${namespace}/${secret} is missing and cannot be regenerated, because the members ` +
       `still use its password. Recreate it with the old password under the key ${PASSWORD_KEY} ` +

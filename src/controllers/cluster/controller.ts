@@ -21,9 +21,9 @@ import type { WatchedKind } from "../../runtime/stores.ts";
 import { AdmissionOverrides } from "../write/overruled.ts";
 import { RecentWrites } from "../write/recent-writes.ts";
 import { SecretKeysCache } from "../seen-secrets.ts";
-import { WATCHED_KINDS } from "./model/owned-objects.ts";
+import { WATCHED_OWNED_KINDS } from "./model/owned-objects.ts";
 import { clusterKeyFromLabel, PODS_BY_CLUSTER_INDEX } from "./observe/observe.ts";
-import type { PlanOptions } from "./plan.ts";
+import type { ClusterPlanOptions } from "./plan.ts";
 import { type ClusterReconcileContext, reconcileCluster } from "./reconcile.ts";
 
 /**
@@ -33,8 +33,8 @@ import { type ClusterReconcileContext, reconcileCluster } from "./reconcile.ts";
 const MIN_RECONCILE_INTERVAL_MS = 500;
 
 export type ClusterControllerOptions = ControllerOptions & {
-  readonly plan: Omit<PlanOptions, "passwords">;
-  readonly counter: ClusterCounter;
+  readonly plan: Omit<ClusterPlanOptions, "passwords">;
+  readonly counter: ClusterCountMetrics;
 };
 
 export function createClusterController(options: ClusterControllerOptions): Controller {
@@ -64,7 +64,8 @@ export function createClusterController(options: ClusterControllerOptions): Cont
       if (why !== undefined) {
         // The Cluster's latest version could not be parsed. Do not act on the older, cached
         // version, which may be out of date.
-        const remedy = "the operator does not reconcile the Cluster until its next update";
+        const remedy =
+          "the operator does not reconcile the Cluster until the Cluster object is updated";
         throw new TerminalError(`Cluster ${key} cannot be read (${why}): ${remedy}`);
       }
       const stored = stores.clusters.get(key);
@@ -96,17 +97,17 @@ export function clusterWatches(namespaces: readonly string[]): WatchedKind[] {
   return [
     { namespaces, type: clusters, compressed: true },
     { ...labelled, type: pods, indexes: { [PODS_BY_CLUSTER_INDEX]: clusterKeyFromLabel } },
-    ...WATCHED_KINDS.map((type) => ({ ...labelled, type })),
+    ...WATCHED_OWNED_KINDS.map((type) => ({ ...labelled, type })),
   ];
 }
 
 const WATCH_SOURCES: readonly WatchSource[] = [
   { type: clusters, keys: (cluster) => [keyOf(cluster)] },
-  ...[pods, ...WATCHED_KINDS].map((type) => ({ type, keys: clusterKeysOf })),
+  ...[pods, ...WATCHED_OWNED_KINDS].map((type) => ({ type, keys: owningClusterKeys })),
 ];
 
 /** The keys of the Clusters that an object belongs to, by label and by owner reference. */
-export function clusterKeysOf(object: KubeObject): string[] {
+export function owningClusterKeys(object: KubeObject): string[] {
   const controller = object.metadata.ownerReferences?.find((reference) => reference.controller);
   const owned = controller?.kind === clusters.kind &&
     controller.apiVersion.startsWith(`${clusters.group}/`);
@@ -118,7 +119,7 @@ export function clusterKeysOf(object: KubeObject): string[] {
  * Maintains the Cluster count metrics. After an operator restart, existing Clusters count as
  * managed but not as created.
  */
-export class ClusterCounter {
+export class ClusterCountMetrics {
   readonly #known = new Map<string, { ready: boolean }>();
   readonly #managed: (count: number) => void;
   readonly #created: () => void;
@@ -134,8 +135,8 @@ export class ClusterCounter {
   }
 
   /**
-   * Records that the Cluster exists. The `clusters_created` counter increases only if this process
-   * saw the Cluster both before and after its group was bootstrapped.
+   * Counts the Cluster as managed. Also counts it as created (the `clusters_created` metric) if
+   * this operator process saw it both before and after its replication group was bootstrapped.
    */
   seen(cluster: Cluster): void {
     const key = keyOf(cluster);

@@ -9,41 +9,44 @@ import { deriveInstances, type Instance } from "./model/instances.ts";
 import { hasUnstartedPods } from "./model/pod-warnings.ts";
 import { type ClusterSnapshot, ownedStatefulSet, type PendingOperation } from "./model/snapshot.ts";
 import { membersMarkedAbsentInRecoveryPlans } from "./model/stop-proof.ts";
-import { applyIfDifferent, applyServiceMonitor } from "./operations/apply-objects.ts";
+import { planApplyIfDifferent, planServiceMonitorApply } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import type { EffectiveSpec } from "./operations/effective-spec.ts";
 import {
-  expandClaims,
-  expandedClaimSizes,
+  desiredSizesOfClaimsToExpand,
   pendingVolumeExpansions,
+  planVolumeClaimExpansion,
 } from "./operations/expand-volumes.ts";
-import { planPreflight } from "./operations/preflight.ts";
+import { planRestartPreflightCheck } from "./operations/preflight.ts";
 import {
   findStuckOutdatedPods,
   type OutdatedPod,
-  replaceStuckPod,
+  planStuckPodEviction,
 } from "./operations/replace-stuck-pods.ts";
-import { pendingResizes, resizeNextPod } from "./operations/resize-resources.ts";
-import { endRestore } from "./operations/restore/in-place.ts";
+import { pendingResizes, planNextPodResize } from "./operations/resize-resources.ts";
+import { planRestoreAnnotationRemoval } from "./operations/restore/in-place.ts";
 import {
-  backfillPodSpecHashes,
+  planMissingPodSpecHashPatches,
+  planNextMemberRestart,
   planRollingRestart,
-  restartNextMember,
   type Rollout,
 } from "./operations/rolling-restart.ts";
-import { clearSwitchoverRequest, requestSwitchoverCheck } from "./operations/switchover.ts";
 import {
-  blockOnUnreadySidecars,
-  endReadinessOverride,
+  planSwitchoverCheckRequest,
+  planSwitchoverRequestRemoval,
+} from "./operations/switchover.ts";
+import {
+  pauseRolloutIfSidecarUnready,
+  planDisablingPublishNotReadyAddresses,
   unreadySidecarWarnings,
 } from "./operations/unready-sidecars.ts";
-import { upgradeAgents } from "./operations/upgrade-agents.ts";
+import { planAgentUpgrade } from "./operations/upgrade-agents.ts";
 
 type OperationInput = {
   readonly snapshot: ClusterSnapshot;
   readonly effective: EffectiveSpec;
   readonly instances: readonly Instance[];
-  /** Actions that apply the objects that the Pods depend on, such as Secrets and Services. */
+  /** The API requests that create or update the objects needed by the Pods, such as Secrets. */
   readonly prerequisites: readonly Action[];
   /** Actions that add the Pod spec hash to Pods that an older operator created. */
   readonly hashBackfill: readonly Action[];
@@ -68,9 +71,9 @@ type Operation = {
 
 const OPERATIONS: readonly Operation[] = [
   {
-    name: "end the primary Service's readiness override",
+    name: "turn off publishNotReadyAddresses on the primary Service",
     plan: ({ snapshot, effective }) => ({
-      actions: endReadinessOverride(snapshot, effective.context.spec.multiPrimary),
+      actions: planDisablingPublishNotReadyAddresses(snapshot, effective.context.spec.multiPrimary),
     }),
   },
   {
@@ -80,7 +83,7 @@ const OPERATIONS: readonly Operation[] = [
   {
     name: "apply the StatefulSet, which also scales and stops the Cluster",
     plan: ({ snapshot, effective }) => {
-      const actions = applyIfDifferent(snapshot, effective.statefulSet);
+      const actions = planApplyIfDifferent(snapshot, effective.statefulSet);
       const step = stepForAppliedObjects(
         actions.map((action) => ({ ...action, skipAfterFailure: true })),
       );
@@ -88,30 +91,32 @@ const OPERATIONS: readonly Operation[] = [
     },
   },
   {
-    name: "backfill Pod spec hashes",
+    name: "add the spec hash annotation to Pods that lack it",
     plan: ({ hashBackfill }) => ({ actions: hashBackfill }),
   },
   {
     name: "clear a finished switchover request",
-    plan: ({ snapshot, instances }) => ({ actions: clearSwitchoverRequest(snapshot, instances) }),
+    plan: ({ snapshot, instances }) => ({
+      actions: planSwitchoverRequestRemoval(snapshot, instances),
+    }),
   },
   {
-    name: "request the switchover check before the primary restarts",
-    plan: ({ snapshot, rollout }) => ({ actions: requestSwitchoverCheck(snapshot, rollout) }),
+    name: "before the primary restarts, ask its agent whether a switchover is possible",
+    plan: ({ snapshot, rollout }) => ({ actions: planSwitchoverCheckRequest(snapshot, rollout) }),
   },
   {
     name: "finish an in-place restore",
-    plan: ({ snapshot }) => ({ actions: endRestore(snapshot) }),
+    plan: ({ snapshot }) => ({ actions: planRestoreAnnotationRemoval(snapshot) }),
   },
   {
-    name: "run the preflight check",
+    name: "validate the new image and configuration in a preflight Pod",
     plan: ({ preflightActions }) => ({ actions: preflightActions }),
   },
   {
-    // This operation is not disruptive, because it replaces only Pods in which mysqld never ran.
+    // Replacing these Pods disrupts no running member, because mysqld has never run in them.
     name: "replace stuck Pods",
     plan: ({ outdated }) => ({
-      actions: replaceStuckPod(outdated),
+      actions: planStuckPodEviction(outdated),
       isInProgress: outdated.length > 0,
     }),
   },
@@ -119,7 +124,7 @@ const OPERATIONS: readonly Operation[] = [
     name: "rolling restart",
     isDisruptive: true,
     plan: ({ rollout, hashBackfill }) => ({
-      actions: restartNextMember(rollout),
+      actions: planNextMemberRestart(rollout),
       // The rolling restart also counts as in progress while a Pod lacks the Pod spec hash
       // annotation. Without that hash, the operator cannot tell whether the Pod needs a restart.
       isInProgress: rollout !== undefined || hashBackfill.length > 0,
@@ -130,23 +135,25 @@ const OPERATIONS: readonly Operation[] = [
     isDisruptive: true,
     plan: ({ snapshot, instances }) => {
       const template = ownedStatefulSet(snapshot)?.spec.template;
-      const actions = template === undefined ? [] : resizeNextPod(instances, template, snapshot);
+      const actions = template === undefined
+        ? []
+        : planNextPodResize(instances, template, snapshot);
       return { actions, isInProgress: actions.length > 0 };
     },
   },
   {
     name: "upgrade agents in place",
     isDisruptive: true,
-    plan: ({ snapshot, instances }) => ({ actions: upgradeAgents(snapshot, instances) }),
+    plan: ({ snapshot, instances }) => ({ actions: planAgentUpgrade(snapshot, instances) }),
   },
   {
     name: "expand volumes",
     plan: ({ snapshot, effective }) => {
       const statefulSet = ownedStatefulSet(snapshot);
       if (statefulSet === undefined) return { actions: [] };
-      const actions = expandClaims(
+      const actions = planVolumeClaimExpansion(
         snapshot,
-        expandedClaimSizes(effective.context.spec, statefulSet),
+        desiredSizesOfClaimsToExpand(effective.context.spec, statefulSet),
       );
       return { actions, needsPolling: actions.length > 0 };
     },
@@ -156,14 +163,14 @@ const OPERATIONS: readonly Operation[] = [
     // installed) does not cause other writes to be skipped.
     name: "apply the ServiceMonitor",
     plan: ({ snapshot, effective }) => ({
-      actions: applyServiceMonitor(snapshot, effective.context),
+      actions: planServiceMonitorApply(snapshot, effective.context),
     }),
   },
 ];
 
 /**
- * Builds an OperationStep from server-side apply writes. While there are such writes, the step
- * counts as in progress, which postpones member restarts. A recreated Pod must see the updated
+ * Wraps server-side apply requests in an OperationStep. The step counts as in progress while it has
+ * any request to send. That postpones member restarts, so that a recreated Pod sees the updated
  * objects.
  */
 function stepForAppliedObjects(actions: readonly Action[]): OperationStep {
@@ -186,7 +193,7 @@ type OperationsPlan = Pick<ClusterPlan, "actions" | "outdated" | "rollout" | "tr
   readonly needsPolling: boolean;
 };
 
-export function planOperations(
+export function planClusterOperations(
   snapshot: ClusterSnapshot,
   effective: EffectiveSpec,
   prerequisites: readonly Action[],
@@ -194,12 +201,12 @@ export function planOperations(
   const { cluster, members } = effective.context;
   const instances = deriveInstances(cluster.metadata.name, members, snapshot);
   const needed = effective.stopping === undefined
-    ? blockOnUnreadySidecars(
+    ? pauseRolloutIfSidecarUnready(
       planRollingRestart(snapshot, instances, effective.isMidUpgrade),
       instances,
     )
     : undefined;
-  const { actions: preflightActions, blocker, trial } = planPreflight(snapshot, needed);
+  const { actions: preflightActions, blocker, trial } = planRestartPreflightCheck(snapshot, needed);
   const rollout = needed && blocker !== undefined ? { ...needed, blocker } : needed;
   const outdated = findStuckOutdatedPods(snapshot);
   const steps = planSteps({
@@ -207,7 +214,7 @@ export function planOperations(
     effective,
     instances,
     prerequisites,
-    hashBackfill: backfillPodSpecHashes(snapshot, effective.statefulSet),
+    hashBackfill: planMissingPodSpecHashPatches(snapshot, effective.statefulSet),
     preflightActions,
     outdated,
     rollout,

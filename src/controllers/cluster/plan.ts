@@ -6,16 +6,16 @@
 
 import { classifyCluster } from "./classify.ts";
 import type { ClusterSnapshot } from "./model/snapshot.ts";
-import { planOperations } from "./operation-order.ts";
-import { applyPrerequisites, type NewPasswords } from "./operations/apply-objects.ts";
+import { planClusterOperations } from "./operation-order.ts";
+import { type NewPasswords, planSupportingObjectWrites } from "./operations/apply-objects.ts";
 import type { ClusterPlan } from "./operations/cluster-plan.ts";
 import { planVolumeDeletion } from "./operations/delete-volumes.ts";
 import { computeEffectiveSpec } from "./operations/effective-spec.ts";
-import { planRestore } from "./operations/restore/init-from-backup.ts";
-import { evictPodsBlockingClaimDeletion } from "./operations/restore/release-claim.ts";
+import { planInitFromBackup } from "./operations/restore/init-from-backup.ts";
+import { planEvictionOfPodsBlockingClaimDeletion } from "./operations/restore/release-claim.ts";
 import type { RenderSettings } from "./render/context.ts";
 
-export type PlanOptions = {
+export type ClusterPlanOptions = {
   readonly settings: RenderSettings;
   readonly passwords: NewPasswords;
   /** How often a Cluster is reconciled when nothing changes. */
@@ -28,12 +28,12 @@ export type PlanOptions = {
  */
 const POLL_INTERVAL_MS = 5_000;
 
-export function planCluster(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPlan {
+export function planCluster(snapshot: ClusterSnapshot, options: ClusterPlanOptions): ClusterPlan {
   const plan = planObjects(snapshot, options);
   return { ...plan, actions: [...planVolumeDeletion(snapshot), ...plan.actions] };
 }
 
-function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPlan {
+function planObjects(snapshot: ClusterSnapshot, options: ClusterPlanOptions): ClusterPlan {
   const verdict = classifyCluster(snapshot);
   const { parsed } = snapshot;
   if (!parsed.ok) return { verdict, actions: [] };
@@ -46,16 +46,16 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
     case "blocked":
       return { verdict, actions: [], effective, recheckAfterMs: POLL_INTERVAL_MS };
     case "waiting": {
-      const actions = applyPrerequisites(snapshot, effective.context, options.passwords);
+      const actions = planSupportingObjectWrites(snapshot, effective.context, options.passwords);
       return { verdict, actions, effective, recheckAfterMs: POLL_INTERVAL_MS };
     }
     case "free": {
       const prerequisites = [
-        ...applyPrerequisites(snapshot, effective.context, options.passwords),
-        ...evictPodsBlockingClaimDeletion(snapshot.podsBlockingClaimDeletion),
+        ...planSupportingObjectWrites(snapshot, effective.context, options.passwords),
+        ...planEvictionOfPodsBlockingClaimDeletion(snapshot.podsBlockingClaimDeletion),
       ];
       // With spec.initFrom, no member starts until the backup has been restored.
-      const restore = planRestore(snapshot, effective);
+      const restore = planInitFromBackup(snapshot, effective);
       if (restore !== undefined) {
         return {
           verdict: { state: "waiting", reason: restore.reason, message: restore.message },
@@ -64,7 +64,7 @@ function planObjects(snapshot: ClusterSnapshot, options: PlanOptions): ClusterPl
           recheckAfterMs: POLL_INTERVAL_MS,
         };
       }
-      const { needsPolling, ...plan } = planOperations(snapshot, effective, prerequisites);
+      const { needsPolling, ...plan } = planClusterOperations(snapshot, effective, prerequisites);
       const recheckAfterMs = needsPolling ? POLL_INTERVAL_MS : options.resyncMs;
       return { ...plan, verdict, effective, recheckAfterMs };
     }

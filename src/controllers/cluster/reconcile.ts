@@ -13,19 +13,23 @@ import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
 import { perform, type WriteResults } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
-import { eventsOf } from "./status/events.ts";
+import { eventsForStatusChange } from "./status/events.ts";
 import { findPendingChanges } from "./status/pending-changes.ts";
-import { observeCluster, type ObserveContext } from "./observe/observe.ts";
-import { observeAdmittedAgentImage } from "./observe/admission.ts";
+import { type ClusterSnapshotSources, readClusterSnapshot } from "./observe/observe.ts";
+import { fetchAgentImageAfterAdmissionControl } from "./observe/admission.ts";
 import { generatePassword } from "./passwords.ts";
-import { planCluster, type PlanOptions } from "./plan.ts";
+import { type ClusterPlanOptions, planCluster } from "./plan.ts";
 import { ownedStatefulSet } from "./model/snapshot.ts";
-import { deriveClusterStatus, type OperatorStatus, statusDiffers } from "./status/status.ts";
+import {
+  deriveClusterStatus,
+  differsFromStoredStatus,
+  type OperatorOwnedStatus,
+} from "./status/status.ts";
 
-export type ClusterReconcileContext = ObserveContext & {
+export type ClusterReconcileContext = ClusterSnapshotSources & {
   readonly clock: Clock;
   readonly recorder: Pick<EventRecorder, "emit">;
-  readonly options: Omit<PlanOptions, "passwords">;
+  readonly options: Omit<ClusterPlanOptions, "passwords">;
 };
 
 /**
@@ -48,7 +52,7 @@ export async function reconcileCluster(
   const { clock, options, recent } = reconciler;
   const cluster = recent.latest(stored);
   const observeAndPlan = async (mayUseSecretCache: boolean) => {
-    const snapshot = await observeCluster(reconciler, { cluster, mayUseSecretCache }, signal);
+    const snapshot = await readClusterSnapshot(reconciler, { cluster, mayUseSecretCache }, signal);
     const passwords = {
       root: generatePassword(),
       agent: generatePassword(),
@@ -59,14 +63,18 @@ export async function reconcileCluster(
     const replacesAgent = plan.actions.some(({ event }) => event === "AgentReplaced");
     const isFresh = !snapshot.usedSecretCache;
     if (!replacesAgent || !isFresh || statefulSet === undefined) return { snapshot, plan };
-    const image = await observeAdmittedAgentImage(reconciler.client, statefulSet, signal);
+    const image = await fetchAgentImageAfterAdmissionControl(
+      reconciler.client,
+      statefulSet,
+      signal,
+    );
     const admitted = { ...snapshot, admittedAgentImage: image };
     return { snapshot: admitted, plan: planCluster(admitted, { ...options, passwords }) };
   };
   const first = await observeAndPlan(true);
-  // A plan that is based on cached Secrets is used only if the Cluster needs no change. Otherwise,
-  // read the Secrets from the API server and plan again. The plan may restart a member, and that
-  // member could not start if one of its Secrets has been deleted.
+  // The first plan may have used cached Secrets. Unless it found nothing to do, read the Secrets
+  // from the API server and plan again. Otherwise the operator could restart a member whose Secret
+  // was just deleted, and that member could not start.
   const isSteady = first.plan.verdict.state === "free" && first.plan.actions.length === 0;
   const { plan, snapshot } = first.snapshot.usedSecretCache && !isSteady
     ? await observeAndPlan(false)
@@ -79,11 +87,11 @@ export async function reconcileCluster(
     ...(failure !== undefined && { failure }),
     now: clock.now(),
   });
-  if (statusDiffers(cluster, status)) {
+  if (differsFromStoredStatus(cluster, status)) {
     const written = { type: clusters, object: cluster, status };
     if (await writeStatus(reconciler, written, signal)) logTransitions(cluster, status, log);
   }
-  const events = eventsOf({
+  const events = eventsForStatusChange({
     before: cluster.status,
     after: status,
     verdict: plan.verdict,
@@ -92,8 +100,8 @@ export async function reconcileCluster(
   });
   for (const event of events) reconciler.recorder.emit(cluster, event);
   if (performed.failure !== undefined) {
-    // Retry the failed write no later than the next planned reconcile. Otherwise, the growing retry
-    // backoff would also delay the polling of unwatched objects, such as the preflight Pod.
+    // Retry the failed write no later than the next planned reconcile. The retry delay grows with
+    // each failure. Without this limit, it would also slow down the polling of unwatched objects.
     retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, MAX_RETRY_DELAY_MS));
     throw performed.failure.error;
   }
@@ -112,7 +120,7 @@ function describeFailure({ failure }: WriteResults): string | undefined {
   return remedy === undefined ? describeError(error) : `${describeError(error)}; ${remedy}`;
 }
 
-function logTransitions(cluster: Cluster, status: OperatorStatus, log: Logger): void {
+function logTransitions(cluster: Cluster, status: OperatorOwnedStatus, log: Logger): void {
   for (const { type, status: to, reason, message } of status.conditions) {
     const before = cluster.status?.conditions?.find((condition) => condition.type === type);
     if (before?.status === to && before.reason === reason) continue;

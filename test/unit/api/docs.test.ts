@@ -6,7 +6,7 @@ import t from "tap";
 import { fillTables, renderTables } from "../../../scripts/api-tables.ts";
 import { clusterSpecSchema } from "../../../src/api/cluster/spec.ts";
 import * as labels from "../../../src/api/labels.ts";
-import { POD_SPEC_FIELDS } from "../../../src/controllers/cluster/render/pod-spec-hash.ts";
+import { SPEC_FIELDS_AFFECTING_PODS } from "../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { quoted, read, rowsOf } from "./pages.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
@@ -60,5 +60,5 @@ t.test("api.md says for each field what a change does", async (t) => {
   }
   t.strictSame([...fields].sort(), Object.keys(clusterSpecSchema.shape).sort());
   // imagePullSecret is the original operator's name for imagePullSecrets.
-  t.strictSame([...restarting].sort(), [...POD_SPEC_FIELDS, "imagePullSecret"].sort());
+  t.strictSame([...restarting].sort(), [...SPEC_FIELDS_AFFECTING_PODS, "imagePullSecret"].sort());
 });

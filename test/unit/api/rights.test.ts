@@ -6,8 +6,8 @@ import { parse } from "yaml";
 import { parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
 import { backups, backupSchedules, clusters, restores } from "../../../src/api/group.ts";
 import type { Role } from "../../../src/api/kinds.ts";
-import { WATCHED_KINDS } from "../../../src/controllers/cluster/model/owned-objects.ts";
-import { renderObjects } from "../../../src/controllers/cluster/render/objects.ts";
+import { WATCHED_OWNED_KINDS } from "../../../src/controllers/cluster/model/owned-objects.ts";
+import { renderSupportingObjects } from "../../../src/controllers/cluster/render/objects.ts";
 import { fullSpec } from "./full-spec.ts";
 import { quoted, read, rowsOf } from "./pages.ts";
 import { objectsOf, rightsOf, type Rule, rulesOf } from "./rights.ts";
@@ -22,7 +22,7 @@ const own: Rule[] = [
   rule(clusters.group, clusters.plural, "list", "watch", "patch"), // its finalizer
   rule(clusters.group, `${clusters.plural}/status`, "patch"),
   rule(clusters.group, `${clusters.plural}/finalizers`, "update"), // blockOwnerDeletion
-  ...WATCHED_KINDS.map(({ group, plural }) =>
+  ...WATCHED_OWNED_KINDS.map(({ group, plural }) =>
     rule(group, plural, "get", "list", "watch", "create", "patch")
   ),
   rule("networking.k8s.io", "networkpolicies", "delete"), // of a list that was taken back
@@ -62,7 +62,7 @@ function agentRules(): Rule[] {
       operatorVersion: "1",
     };
     const { spec } = parsed;
-    return renderObjects({ cluster, spec, settings, members: 3, serverImage: "r:1" })
+    return renderSupportingObjects({ cluster, spec, settings, members: 3, serverImage: "r:1" })
       .flatMap((object) => object.kind === "Role" ? (object as Role).rules : []);
   });
 }

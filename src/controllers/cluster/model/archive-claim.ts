@@ -21,7 +21,7 @@ export function describeArchiveAccessModeProblem(
   const isMounted = template?.spec.volumes
     ?.some(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === name);
   if (isMounted && replicas !== 1) return undefined;
-  return `PersistentVolumeClaim ${namespace}/${name}, named in spec.archive, is ` +
+  return `PersistentVolumeClaim ${namespace}/${name}, named in spec.archive, has the access mode ` +
     `${accessModes.join(", ")}, but all ${spec.members} members mount it: use a ReadWriteMany ` +
     "claim or S3, or keep the members on one node with kubernetes.io/hostname in spec.nodeSelector";
 }

@@ -1,9 +1,10 @@
 // Derives each instance's state from its agent's report, its Pod, and its peers' reports.
 //
-// A report can be out of date, because the agent or its node may have died since. So an instance is
-// Online only if its report says so, its Pod is serving (api/cluster/sidecars.ts), and no Online
-// peer with the same or a newer group view reports it as unreachable or expelled. Users and tools
-// rely on `onlineMembers`, so a dead primary must not be counted.
+// A report can be out of date, because the agent or its node may have died since. Users and tools
+// rely on `onlineMembers`, so a dead primary must not be counted. An instance is Online only if:
+// 1. Its own report says so.
+// 2. Its Pod is Ready, or only a sidecar is unready and the agent is alive.
+// 3. No Online peer reports it as unreachable or expelled. Peers with an older view are ignored.
 
 import type { InstanceStatus } from "../../../api/cluster/cluster.ts";
 import type { InstanceReport, InstanceState } from "../../../api/agent/instance-report.ts";
@@ -14,7 +15,7 @@ import { isOlderView } from "../../../mysql/replication/view-id.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
 import { containerOf, containersWereReady, podProblem, readyCondition } from "../../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
-import { findStopEvidence, membersMarkedAbsentInRecoveryPlans } from "./stop-proof.ts";
+import { findEvidenceThatMysqldExited, membersMarkedAbsentInRecoveryPlans } from "./stop-proof.ts";
 import { findPodStartWarning } from "./pod-warnings.ts";
 
 /** One MySQL instance: its derived state, Pod and agent report. Input for the conditions. */
@@ -82,12 +83,12 @@ export function deriveInstances(
 
 function withStopEvidence(instance: Instance, nodes: ReadonlyMap<string, Node>): Instance {
   const { pod } = instance;
-  const stopped = findStopEvidence(pod, nodes.get(pod?.spec.nodeName ?? ""));
+  const stopped = findEvidenceThatMysqldExited(pod, nodes.get(pod?.spec.nodeName ?? ""));
   return stopped === undefined ? instance : { ...instance, stopped };
 }
 
 /** Builds an entry of status.instances. `since` changes only when the state changes. */
-export function instanceStatus(
+export function buildInstanceStatus(
   { name, ordinal, state, message, report, stopped }: Instance,
   previous: readonly InstanceStatus[] | undefined,
   now: number,
@@ -155,7 +156,9 @@ function stateFromReport(
     return withMessage(report.state, known.length === 0 ? undefined : known.join("; "));
   }
   if (!isServing(pod, now)) return stateOfUnreadyOnlineInstance(pod, report, problem);
-  if (!report.quorum) return withMessage("Unreachable", "it is cut off from the majority");
+  if (!report.quorum) {
+    return withMessage("Unreachable", "the member is cut off from the majority of the group");
+  }
   const isTerminating = pod.metadata.deletionTimestamp !== undefined;
   return withMessage(
     "Online",
@@ -164,9 +167,9 @@ function stateFromReport(
 }
 
 /**
- * The state of an instance whose agent reports Online while its Pod is not Ready. If the report is
- * newer than the loss of readiness, the next readiness probe may still succeed. Otherwise, the
- * report is left over from an agent or node that has died.
+ * Returns the state of an instance whose agent reports Online while its Pod is not Ready. If the
+ * agent wrote the report after the Pod became unready, the next readiness probe may still succeed.
+ * An older report is assumed to be left over from an agent or node that has died.
  */
 function stateOfUnreadyOnlineInstance(
   pod: Pod,
@@ -177,9 +180,9 @@ function stateOfUnreadyOnlineInstance(
   // Both times are RFC 3339 in UTC. Compare whole seconds, as Kubernetes stores no fractions.
   const isReportNewer = report.observedAt.slice(0, 19) >= unreadyAt.slice(0, 19);
   if (isReportNewer && !containersWereReady(pod)) {
-    return { state: "Recovering", message: `it is in the group; ${problem}` };
+    return { state: "Recovering", message: `the member is in the group; ${problem}` };
   }
-  return { state: "Unknown", message: "it was Online, but its Pod is no longer Ready" };
+  return { state: "Unknown", message: "the member was Online, but its Pod is no longer Ready" };
 }
 
 const READ_ONLY_MESSAGE = "the primary rejects writes because super_read_only was set manually. " +

@@ -42,7 +42,7 @@ export type ObjectIdentity = { readonly type: ResourceType<KubeObject>; readonly
  * The kinds of owned objects that the operator watches. Secrets are left out, so that their values
  * are never cached.
  */
-export const WATCHED_KINDS: readonly ResourceType<KubeObject>[] = [
+export const WATCHED_OWNED_KINDS: readonly ResourceType<KubeObject>[] = [
   serviceAccounts,
   roles,
   roleBindings,
@@ -55,19 +55,19 @@ export const WATCHED_KINDS: readonly ResourceType<KubeObject>[] = [
 ];
 
 /** Returns the API resource type for the kind of an object that a Cluster owns. */
-export function typeOf(object: Pick<KubeObject, "kind">): ResourceType<KubeObject> {
-  const type = [...WATCHED_KINDS, secrets, serviceMonitors]
+export function resourceTypeOf(object: Pick<KubeObject, "kind">): ResourceType<KubeObject> {
+  const type = [...WATCHED_OWNED_KINDS, secrets, serviceMonitors]
     .find(({ kind }) => kind === object.kind);
   if (type === undefined) throw new Error(`A Cluster does not own objects of kind ${object.kind}`);
   return type;
 }
 
 /** The key that matches a live object to a desired one, for example `Service main`. */
-export function objectId(object: KubeObject): string {
-  return idOf(object.kind, object.metadata.name);
+export function kindAndNameOf(object: KubeObject): string {
+  return kindAndNameKey(object.kind, object.metadata.name);
 }
 
-export function idOf(kind: string, name: string): string {
+export function kindAndNameKey(kind: string, name: string): string {
   return `${kind} ${name}`;
 }
 
@@ -91,7 +91,7 @@ export function exporterSecretNames(clusterName: string, { metrics }: ClusterSpe
   return metrics === undefined ? [] : [exporterSecretName(clusterName)];
 }
 
-export function neededObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
+export function requiredOwnedObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
   const n = clusterName;
   return [
     { type: serviceAccounts, name: agentServiceAccountName(n) },
@@ -122,7 +122,7 @@ const serviceMonitorOf = (clusterName: string): ObjectIdentity => ({
 });
 
 /** Optional objects that the current spec does not need, and that are deleted if they exist. */
-export function obsoleteObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
+export function disabledOptionalObjects(clusterName: string, spec: ClusterSpec): ObjectIdentity[] {
   return [
     ...spec.ipAllowlist === undefined ? [networkPolicyOf(clusterName)] : [],
     ...spec.metrics?.serviceMonitor ? [] : [serviceMonitorOf(clusterName)],

@@ -1,9 +1,9 @@
 // Decides whether an existing object belongs to a Cluster.
 //
-// Ownership is a controller reference with the Cluster's uid; a name or a label alone is not
-// enough. An orphan that the operator created is adopted again: backup tools restore objects
-// without owner references, and `kubectl delete --cascade=orphan` removes them. Orphans are
-// recognised by the labels and the annotation that only the operator writes.
+// A Cluster owns an object that has a controller reference with the Cluster's uid. A matching name
+// or label is not enough. Objects can lose that reference, through `kubectl delete
+// --cascade=orphan` or when a backup tool restores them. The operator adopts such objects again. It
+// recognises them by the labels and the annotation that only the operator writes.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { APP_MANAGED_BY_LABEL, CLUSTER_LABEL, MANAGED_BY } from "../../../api/labels.ts";
@@ -11,7 +11,7 @@ import { isControlledBy } from "../../../api/owner.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { APPLIED_HASH_ANNOTATION } from "../../write/fingerprint.ts";
 
-export function isOwnedBy(object: KubeObject, cluster: Cluster): boolean {
+export function isOwnedOrAdoptableBy(object: KubeObject, cluster: Cluster): boolean {
   return isControlledBy(object, cluster) || isOrphan(object, cluster);
 }
 

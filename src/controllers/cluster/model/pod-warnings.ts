@@ -1,9 +1,9 @@
-// Finds the warning Event that explains why a Pod does not start. An exceeded quota, an admission
-// rule, or a missing StorageClass or Secret appears in no status, only in Events of the
-// StatefulSet, the Pod or its volume claim.
+// Finds the warning Event that explains why a Pod does not start. Some causes appear only in Events
+// and in no status: an exceeded quota, an admission rule, or a missing StorageClass or Secret.
+// Those Events belong to the StatefulSet, the Pod or its volume claim.
 
 import { type Pod, type StatefulSet, statefulSets } from "../../../api/kinds.ts";
-import { idOf } from "./owned-objects.ts";
+import { kindAndNameKey } from "./owned-objects.ts";
 import { hasMysqlContainerStarted } from "../../pod-problem.ts";
 
 /** The message of each object's latest warning Event. Keys have the form "Pod main-0". */
@@ -24,11 +24,14 @@ export function findPodStartWarning(
   clusterName: string,
   warnings: PodWarnings,
 ): string | undefined {
-  if (pod === undefined) return warnings.get(idOf(statefulSets.kind, clusterName));
+  if (pod === undefined) return warnings.get(kindAndNameKey(statefulSets.kind, clusterName));
   if (hasMysqlContainerStarted(pod)) return undefined;
   const claims =
     pod.spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
-  const found = [idOf("Pod", name), ...claims.map((claim) => idOf("PersistentVolumeClaim", claim))]
+  const found = [
+    kindAndNameKey("Pod", name),
+    ...claims.map((claim) => kindAndNameKey("PersistentVolumeClaim", claim)),
+  ]
     .flatMap((id) => warnings.get(id) ?? []);
   return found.length === 0 ? undefined : found.join("; ");
 }

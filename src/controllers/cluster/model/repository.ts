@@ -12,7 +12,7 @@ import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
  * A Cluster that already uses that repository keeps it, because a different image name would
  * restart every member.
  */
-export function chooseRepository(
+export function chooseServerImageRepository(
   snapshot: ClusterSnapshot,
   spec: Pick<ClusterSpec, "repository">,
   flag: string | undefined,
@@ -26,7 +26,7 @@ export function chooseRepository(
  * control could rewrite the name. The name is read from a Pod template annotation. Older operators
  * wrote no such annotation, and then the container's image is used.
  */
-export function renderedImageOf(statefulSet: StatefulSet | undefined): string | undefined {
+export function serverImageOfStatefulSet(statefulSet: StatefulSet | undefined): string | undefined {
   const template = statefulSet?.spec.template;
   return template?.metadata?.annotations?.[SERVER_IMAGE_ANNOTATION] ??
     serverImageOf(template?.spec);
@@ -42,7 +42,7 @@ function serverImageOf(pod: Pod["spec"] | undefined): string | undefined {
  * Pods still have the old image during a rolling restart.
  */
 function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
-  const image = renderedImageOf(ownedStatefulSet(snapshot)) ??
+  const image = serverImageOfStatefulSet(ownedStatefulSet(snapshot)) ??
     snapshot.cluster.status?.image;
   return image === undefined ? snapshot.pods.map(({ spec }) => serverImageOf(spec)) : [image];
 }

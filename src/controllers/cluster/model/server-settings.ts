@@ -10,7 +10,7 @@ import type { ClusterSnapshot } from "./snapshot.ts";
  * Returns a message for each setting in my.cnf or `spec.mysqld` that the operator ignores. If
  * `fatal` is true, only settings that would keep mysqld from starting are included.
  */
-export function ignoredSettings(
+export function describeIgnoredMysqldSettings(
   { cluster, parsed, userText }: ClusterSnapshot,
   fatal = false,
 ): string[] {
@@ -32,16 +32,18 @@ const FIXED_AT_INITIALIZATION = new Set([
 ]);
 
 /** Variables that must be equal on all members, or Group Replication rejects the member. */
-export const FIXED_FOR_GROUP: ReadonlySet<string> = new Set(["default_table_encryption"]);
+export const VARIABLES_EQUAL_ON_ALL_MEMBERS: ReadonlySet<string> = new Set([
+  "default_table_encryption",
+]);
 /** Variables that must be equal on the donor and the recipient of a clone. */
-export const MUST_MATCH_FOR_CLONE: ReadonlySet<string> = new Set([
+export const VARIABLES_THAT_MUST_MATCH_FOR_CLONE: ReadonlySet<string> = new Set([
   "character_set_filesystem",
   "character_set_server",
   "collation_server",
 ]);
 
 /** How a changed setting can take effect on a member that already has data. */
-export type ChangeKind =
+export type SettingChangeKind =
   /** The change takes effect when the member's Pod is recreated. */
   | "needsRestart"
   /** The change cannot take effect: mysqld would not start on its existing data directory. */
@@ -55,18 +57,18 @@ export type ChangeKind =
  * Returns how a pending configuration change can take effect. `change` is an entry of the `pending`
  * list in an agent's report, usually a server variable name.
  */
-export function kindOfChange(change: string): ChangeKind {
+export function classifySettingChange(change: string): SettingChangeKind {
   if (FIXED_AT_INITIALIZATION.has(change)) return "fixedAtInitialization";
-  if (FIXED_FOR_GROUP.has(change)) return "fixedForGroup";
+  if (VARIABLES_EQUAL_ON_ALL_MEMBERS.has(change)) return "fixedForGroup";
   return change === PENDING_ROOT_PASSWORD ? "rootPassword" : "needsRestart";
 }
 
 export function isAppliedByRestart(change: string): boolean {
-  return kindOfChange(change) === "needsRestart";
+  return classifySettingChange(change) === "needsRestart";
 }
 
 /** True if a member that restarts with this change would fail to start or to rejoin the group. */
-export function preventsRejoin(change: string): boolean {
-  const kind = kindOfChange(change);
+export function changePreventsRejoin(change: string): boolean {
+  const kind = classifySettingChange(change);
   return kind === "fixedAtInitialization" || kind === "fixedForGroup";
 }

@@ -11,8 +11,8 @@ import { statefulSetName } from "../../../api/names.ts";
 import type { Restore } from "../../../api/backup/restore.ts";
 import type { Job, Node, PersistentVolumeClaim, Pod, StatefulSet } from "../../../api/kinds.ts";
 import type { KubeObject } from "../../../kube/object.ts";
-import { idOf } from "./owned-objects.ts";
-import { isOwnedBy } from "./ownership.ts";
+import { kindAndNameKey } from "./owned-objects.ts";
+import { isOwnedOrAdoptableBy } from "./ownership.ts";
 import type { PodWarnings } from "./pod-warnings.ts";
 
 /** When a ConfigMap was created and last changed, as RFC 3339 times in whole seconds. */
@@ -23,7 +23,7 @@ export type ConfigMapTimestamps = {
 };
 
 /** The objects that are fetched only while the backup in `spec.initFrom` is being restored. */
-export type InitFromObjects = {
+export type InitFromBackupObjects = {
   /** The Backup named in spec.initFrom. */
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
@@ -47,14 +47,14 @@ export type ClusterSnapshot = {
   /** The validated spec with defaults. Use this instead of cluster.spec. */
   readonly parsed: ParsedSpec;
   /**
-   * The existing Kubernetes object for each name that the Cluster needs, whether the Cluster owns
-   * that object or not. Keys have the form "Service main". Secrets are stored without their values.
+   * The existing Kubernetes objects whose names the Cluster needs, including any that belong to
+   * another owner. Keys have the form "Service main". Secrets are stored without their values.
    */
   readonly live: ReadonlyMap<string, KubeObject>;
   /**
-   * The hash of the last write to each object, if admission control altered that write. The
-   * operator does not send a write with the same hash again. Keys are a kind and a name, such as
-   * "Service main".
+   * For each object whose last write was altered by admission control, the hash of what the
+   * operator sent. The operator does not send the same content again. Keys have the form "Service
+   * main".
    */
   readonly overruled?: ReadonlyMap<string, string>;
   /**
@@ -86,7 +86,7 @@ export type ClusterSnapshot = {
    */
   readonly preflightPod?: Pod | undefined;
   /** Set only while a Cluster with spec.initFrom has no members yet. */
-  readonly restore?: InitFromObjects | undefined;
+  readonly restore?: InitFromBackupObjects | undefined;
   /**
    * The Restore object that has stopped the members in order to replace their data in place.
    * Undefined if that Restore was deleted.
@@ -102,15 +102,14 @@ export type ClusterSnapshot = {
   /** The latest report of each agent, by Pod name. */
   readonly reports: ReadonlyMap<string, InstanceReport>;
   /**
-   * The Nodes of two kinds of members: those that need a restart, and those that an agent's outage
-   * recovery plan lists as "Absent" (not reachable). Keyed by Node name. Empty if the operator has
-   * no permission to read Nodes.
+   * The Nodes of the members that need a restart or are unreachable after an outage, by Node name.
+   * Empty if the operator has no permission to read Nodes.
    */
   readonly nodes: ReadonlyMap<string, Node>;
 };
 
 /** The Cluster's existing StatefulSet; undefined if it is missing or has another owner. */
 export function ownedStatefulSet({ cluster, live }: ClusterSnapshot): StatefulSet | undefined {
-  const found = live.get(idOf("StatefulSet", statefulSetName(cluster.metadata.name)));
-  return found && isOwnedBy(found, cluster) ? found as StatefulSet : undefined;
+  const found = live.get(kindAndNameKey("StatefulSet", statefulSetName(cluster.metadata.name)));
+  return found && isOwnedOrAdoptableBy(found, cluster) ? found as StatefulSet : undefined;
 }

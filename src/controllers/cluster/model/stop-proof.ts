@@ -11,7 +11,10 @@ import type { Node, Pod } from "../../../api/kinds.ts";
 const OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service";
 
 /** Describes the evidence that mysqld has exited; undefined if there is none. */
-export function findStopEvidence(pod: Pod | undefined, node: Node | undefined): string | undefined {
+export function findEvidenceThatMysqldExited(
+  pod: Pod | undefined,
+  node: Node | undefined,
+): string | undefined {
   if (pod === undefined || node === undefined) return undefined;
   const { name } = node.metadata;
   const alive = node.status?.conditions?.some(({ type, status }) =>

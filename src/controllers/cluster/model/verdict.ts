@@ -2,7 +2,7 @@
 
 import type { Reason } from "../../../api/conditions.ts";
 
-export type ClusterVerdict =
+export type ClusterClassification =
   | { readonly state: "free" }
   | {
     readonly state: "deleting" | "invalid" | "paused" | "blocked" | "waiting";

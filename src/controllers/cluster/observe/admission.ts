@@ -17,7 +17,7 @@ import { containerOf, emptyDirsForClaimTemplates } from "../../jobs/job-pod.ts";
  * rewritten it. Returns undefined if the API server refuses the Pod, for example because of a
  * quota.
  */
-export async function observeAdmittedAgentImage(
+export async function fetchAgentImageAfterAdmissionControl(
   client: KubeClient,
   statefulSet: StatefulSet,
   signal: AbortSignal,

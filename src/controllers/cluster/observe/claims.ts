@@ -12,13 +12,13 @@ import { dataClaimName, MAX_MEMBERS, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { DELETE_VOLUMES_FINALIZER } from "../operations/delete-volumes.ts";
 import { isFinishedJobPodUsingClaim } from "../operations/restore/release-claim.ts";
-import type { ReadContext } from "./references.ts";
+import type { ReferenceCheckContext } from "./references.ts";
 
 /** The claims that may be deleted with the Cluster, including those of removed members. */
-export async function observeClaimsToDelete(
+export async function fetchVolumeClaimsToDelete(
   client: KubeClient,
   { metadata: { name, namespace, finalizers } }: Cluster,
-  { spec, signal }: ReadContext,
+  { spec, signal }: ReferenceCheckContext,
 ): Promise<PersistentVolumeClaim[]> {
   if (!finalizers?.includes(DELETE_VOLUMES_FINALIZER)) return [];
   const templates = [spec.volumeClaimTemplate, spec.backupVolumeClaimTemplate];
@@ -28,11 +28,11 @@ export async function observeClaimsToDelete(
       (_, ordinal) => dataClaimName(template.metadata.name, podName(name, ordinal)),
     )
   );
-  const found = await getClaims(client, { namespace, names }, signal);
+  const found = await fetchVolumeClaimsByName(client, { namespace, names }, signal);
   return found.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] === name);
 }
 
-export async function getClaims(
+export async function fetchVolumeClaimsByName(
   client: KubeClient,
   { namespace, names }: { namespace: string | undefined; names: readonly string[] },
   signal: AbortSignal,
@@ -50,7 +50,7 @@ type BlockingPodQuery = {
 };
 
 /** Returns the Pods of finished Jobs that block the deletion of member 0's volume claim. */
-export async function observePodsBlockingClaimDeletion(
+export async function fetchPodsBlockingClaimDeletion(
   client: KubeClient,
   { cluster: { metadata: { name, namespace }, status }, members, spec }: BlockingPodQuery,
   signal: AbortSignal,

@@ -11,15 +11,18 @@ import type { KubeClient } from "../../../kube/client.ts";
 import { findBackup } from "../../backup/availability.ts";
 import { archiveKeyReferences, missingReferences, storageReferences } from "../../references.ts";
 import { podsOf } from "../../jobs/storage-job.ts";
-import { findBackupLocation, restoreJobNumber } from "../operations/restore/init-from-backup.ts";
-import type { InitFromObjects } from "../model/snapshot.ts";
+import {
+  findBackupLocation,
+  restoreJobSequenceNumber,
+} from "../operations/restore/init-from-backup.ts";
+import type { InitFromBackupObjects } from "../model/snapshot.ts";
 
-export async function observeInitFromObjects(
+export async function fetchObjectsForInitFromBackup(
   client: KubeClient,
   { metadata: { name, namespace } }: Cluster,
   spec: ClusterSpec,
   signal: AbortSignal,
-): Promise<InitFromObjects> {
+): Promise<InitFromBackupObjects> {
   const { initFrom, members, volumeClaimTemplate } = spec;
   const of = (name: string) => ({ name, namespace });
   const labelSelector = formatSelector(selectorLabels(name));
@@ -33,8 +36,10 @@ export async function observeInitFromObjects(
     ...claims.map((claim) => client.of(persistentVolumeClaims).get(of(claim), signal)),
   ]);
   const { areBackupsDisabled, backup } = named ?? {};
-  const live = items.filter((job) => restoreJobNumber(name, job) > 0)
-    .toSorted((a, b) => restoreJobNumber(name, a) - restoreJobNumber(name, b)).at(-1);
+  const live = items.filter((job) => restoreJobSequenceNumber(name, job) > 0)
+    .toSorted((a, b) => restoreJobSequenceNumber(name, a) - restoreJobSequenceNumber(name, b)).at(
+      -1,
+    );
   const source = findBackupLocation(spec, backup);
   const references = source === undefined ? [] : [
     ...storageReferences(

@@ -1,10 +1,8 @@
 // Reads everything that one reconcile needs to know about a Cluster into a ClusterSnapshot.
 //
-// Watched objects come from the watch caches. The following are read from the API server: Secrets
-// (never watched, so the operator does not hold them all), objects that the spec refers to, and
-// objects missing from the watch caches (an object without the Cluster label may have the needed
-// name). Only the names and keys of Secrets are kept. While all members run, Secret lookups are
-// cached.
+// Most objects come from the watch caches. The API server is asked for Secrets, for objects that
+// the spec refers to, and for objects missing from the caches (which hold only labelled objects).
+// Secret values are never kept. While all members run, Secret lookups are cached.
 
 import { type Cluster, parseClusterSpec } from "../../../api/cluster/cluster.ts";
 import {
@@ -38,25 +36,33 @@ import type { KubeObject } from "../../../kube/object.ts";
 import type { AdmissionOverrides } from "../../write/overruled.ts";
 import type { RecentWrites } from "../../write/recent-writes.ts";
 import type { SecretKeysCache } from "../../seen-secrets.ts";
-import { EXPORTER_NAME } from "../render/exporter.ts";
-import { SETTINGS_KEY } from "../render/objects.ts";
-import { expandedClaimSizes } from "../operations/expand-volumes.ts";
-import { observeReferences, type ReadContext, type SecretReadContext } from "./references.ts";
-import { observeInitFromObjects } from "./init-from.ts";
+import { METRICS_EXPORTER_NAME } from "../render/exporter.ts";
+import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
+import { desiredSizesOfClaimsToExpand } from "../operations/expand-volumes.ts";
 import {
-  idOf,
-  neededObjects,
-  objectId,
+  checkReferencedObjects,
+  type ReferenceCheckContext,
+  type SecretReferenceCheckContext,
+} from "./references.ts";
+import { fetchObjectsForInitFromBackup } from "./init-from.ts";
+import {
+  disabledOptionalObjects,
+  kindAndNameKey,
+  kindAndNameOf,
   type ObjectIdentity,
-  obsoleteObjects,
+  requiredOwnedObjects,
 } from "../model/owned-objects.ts";
 import { podProblem } from "../../pod-problem.ts";
 import type { ClusterSnapshot, ConfigMapTimestamps } from "../model/snapshot.ts";
-import { getClaims, observeClaimsToDelete, observePodsBlockingClaimDeletion } from "./claims.ts";
+import {
+  fetchPodsBlockingClaimDeletion,
+  fetchVolumeClaimsByName,
+  fetchVolumeClaimsToDelete,
+} from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
 import { membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
-import { observeWarnings } from "./pod-warnings.ts";
+import { fetchPodWarningEvents } from "./pod-warnings.ts";
 
 /** Read access to the watch caches. */
 export type ClusterWatchCaches = {
@@ -65,7 +71,7 @@ export type ClusterWatchCaches = {
   readonly of: (type: ResourceType<KubeObject>) => Store<KubeObject>;
 };
 
-export type ObserveContext = {
+export type ClusterSnapshotSources = {
   readonly clock: Pick<Clock, "now">;
   readonly client: KubeClient;
   readonly stores: ClusterWatchCaches;
@@ -86,8 +92,8 @@ export function clusterKeyFromLabel({ metadata }: KubeObject): string[] {
 /**
  * Builds the snapshot. If `mayUseSecretCache` is true, recently seen Secrets are not read again.
  */
-export async function observeCluster(
-  observer: ObserveContext,
+export async function readClusterSnapshot(
+  observer: ClusterSnapshotSources,
   { cluster, mayUseSecretCache }: {
     readonly cluster: Cluster;
     readonly mayUseSecretCache: boolean;
@@ -109,9 +115,9 @@ export async function observeCluster(
   if (!parsed.ok || isDeleting) {
     return {
       ...seen,
-      live: new Map(stored && [[objectId(stored), stored]]),
+      live: new Map(stored && [[kindAndNameOf(stored), stored]]),
       claims: parsed.ok
-        ? await observeClaimsToDelete(observer.client, cluster, { spec: parsed.spec, signal })
+        ? await fetchVolumeClaimsToDelete(observer.client, cluster, { spec: parsed.spec, signal })
         : [],
       missingReferences: [],
       nodes: new Map(),
@@ -131,39 +137,40 @@ export async function observeCluster(
   const reading = { spec: parsed.spec, getSecret, signal };
   const [live, { missingReferences, userText }, nodes, configChanges] = await Promise.all([
     observeExistingObjects(observer, cluster, reading),
-    observeReferences(observer.client, cluster, { ...reading, running: stored }),
+    checkReferencedObjects(observer.client, cluster, { ...reading, running: stored }),
     observeNodes(observer.client, seen, signal),
     observeConfigChanges(observer.client, seen, { spec: parsed.spec, signal }),
   ]);
-  const statefulSet = live.get(idOf(statefulSets.kind, statefulSetName(name))) as
+  const statefulSet = live.get(kindAndNameKey(statefulSets.kind, statefulSetName(name))) as
     | StatefulSet
     | undefined;
-  const reports = dropStalePendingChanges(seen.reports, {
-    settings: (live.get(idOf(configMaps.kind, configMapName(name))) as ConfigMap | undefined)
-      ?.data?.[SETTINGS_KEY],
+  const reports = dropPendingSettingsOfOutdatedConfig(seen.reports, {
+    settings:
+      (live.get(kindAndNameKey(configMaps.kind, configMapName(name))) as ConfigMap | undefined)
+        ?.data?.[AGENT_SETTINGS_CONFIG_MAP_KEY],
     userText,
   });
   const names = statefulSet === undefined
     ? []
-    : [...expandedClaimSizes(parsed.spec, statefulSet).keys()];
-  const claims = await getClaims(observer.client, { namespace, names }, signal);
+    : [...desiredSizesOfClaimsToExpand(parsed.spec, statefulSet).keys()];
+  const claims = await fetchVolumeClaimsByName(observer.client, { namespace, names }, signal);
   const needsInitialRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
     cluster.status?.bootstrap === undefined;
   const backup = needsInitialRestore
-    ? await observeInitFromObjects(observer.client, cluster, parsed.spec, signal)
+    ? await fetchObjectsForInitFromBackup(observer.client, cluster, parsed.spec, signal)
     : undefined;
   const restoreName = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   const restoring = restoreName === undefined
     ? undefined
     : await observer.client.of(restores).get({ namespace, name: restoreName }, signal);
   const subject = { cluster, spec: parsed.spec, members: pods };
-  const podsBlockingClaimDeletion = await observePodsBlockingClaimDeletion(
+  const podsBlockingClaimDeletion = await fetchPodsBlockingClaimDeletion(
     observer.client,
     subject,
     signal,
   );
   const starting = { pods, statefulSet, now: seen.now };
-  const warnings = await observeWarnings(observer.client, starting, signal);
+  const warnings = await fetchPodWarningEvents(observer.client, starting, signal);
   const restart = await observeRestartInputs(
     observer.client,
     { ...seen, reports, statefulSet },
@@ -178,7 +185,7 @@ export async function observeCluster(
     missingReferences,
     userText,
     configChanges,
-    overruled: observer.overruled.intentsOf([...live.values(), ...pods], objectId),
+    overruled: observer.overruled.intentsOf([...live.values(), ...pods], kindAndNameOf),
     usedSecretCache,
     podsBlockingClaimDeletion,
     nodes: new Map([...nodes, ...restart.nodes]),
@@ -189,12 +196,11 @@ export async function observeCluster(
 }
 
 /**
- * An agent's report lists the settings that the running mysqld has not applied yet. This function
- * drops those settings if the agent read an outdated version of the ConfigMap, because the user may
- * have reverted them since. A pending root password change is kept, because it does not depend on
- * the ConfigMap.
+ * Each agent reports the changed settings that its mysqld has not applied yet. Drops them if the
+ * agent read an outdated ConfigMap, because the user may have reverted them since. A pending root
+ * password change is kept, because it does not depend on the ConfigMap.
  */
-export function dropStalePendingChanges(
+export function dropPendingSettingsOfOutdatedConfig(
   reports: ReadonlyMap<string, InstanceReport>,
   { settings = "", userText = "" }: {
     settings?: string | undefined;
@@ -268,7 +274,7 @@ async function getNodes(
 async function observeConfigChanges(
   client: KubeClient,
   { cluster: { metadata: { name, namespace } }, pods }: Pick<ClusterSnapshot, "cluster" | "pods">,
-  { spec, signal }: ReadContext,
+  { spec, signal }: ReferenceCheckContext,
 ): Promise<ConfigMapTimestamps[]> {
   if (!pods.some((pod) => podProblem(pod) !== undefined)) return [];
   const names = [configMapName(name), ...spec.config === undefined ? [] : [spec.config.name]];
@@ -288,7 +294,7 @@ async function observeConfigChanges(
 }
 
 function storedStatefulSet(
-  { stores }: ObserveContext,
+  { stores }: ClusterSnapshotSources,
   { metadata: { name, namespace } }: Cluster,
 ): StatefulSet | undefined {
   const found = stores.of(statefulSets).get(`${namespace}/${statefulSetName(name)}`);
@@ -296,7 +302,7 @@ function storedStatefulSet(
 }
 
 /** The Pods with the Cluster's label, except those of a deleted Cluster with the same name. */
-function observePods(observer: ObserveContext, cluster: Cluster): Pod[] {
+function observePods(observer: ClusterSnapshotSources, cluster: Cluster): Pod[] {
   const { recent, stores } = observer;
   const { name, namespace } = cluster.metadata;
   const statefulSet = storedStatefulSet(observer, cluster);
@@ -307,9 +313,9 @@ function observePods(observer: ObserveContext, cluster: Cluster): Pod[] {
 }
 
 async function observeExistingObjects(
-  observer: ObserveContext,
+  observer: ClusterSnapshotSources,
   cluster: Cluster,
-  { spec, getSecret, signal }: SecretReadContext,
+  { spec, getSecret, signal }: SecretReferenceCheckContext,
 ): Promise<Map<string, KubeObject>> {
   const { client, stores, recent } = observer;
   const { name, namespace } = cluster.metadata;
@@ -329,14 +335,13 @@ async function observeExistingObjects(
       ? await client.of(needed.type).get(ref, signal)
       : recent.latest(stored);
   };
-  // Look for an obsolete ServiceMonitor only while the StatefulSet still has an exporter container.
-  // The operator deletes the ServiceMonitor before it removes that container, so a StatefulSet
-  // without the container means that the ServiceMonitor is already gone.
+  // A leftover ServiceMonitor can exist only while the StatefulSet has an exporter container,
+  // because the operator deletes the ServiceMonitor before it removes that container.
   const hadMonitor = storedStatefulSet(observer, cluster)?.spec.template.spec.containers
-    .some((container) => container.name === EXPORTER_NAME);
-  const found = await Promise.all(neededObjects(name, spec).map(read));
+    .some((container) => container.name === METRICS_EXPORTER_NAME);
+  const found = await Promise.all(requiredOwnedObjects(name, spec).map(read));
   const former = await Promise.all(
-    obsoleteObjects(name, spec).map(async ({ type, name }) => {
+    disabledOptionalObjects(name, spec).map(async ({ type, name }) => {
       if (type.kind === serviceMonitors.kind) return hadMonitor && await getMonitor(name);
       return stores.of(type).get(`${namespace}/${name}`);
     }),
@@ -344,7 +349,7 @@ async function observeExistingObjects(
   const own = former.flatMap((object) => object && isControlledBy(object, cluster) ? object : []);
   return new Map(
     [...found, ...own].flatMap((object) =>
-      object === undefined ? [] : [[objectId(object), object]]
+      object === undefined ? [] : [[kindAndNameOf(object), object]]
     ),
   );
 }

@@ -5,14 +5,14 @@ import { parseTime } from "../../../base/clock.ts";
 import { isForbidden } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { hasMysqlContainerStarted } from "../../pod-problem.ts";
-import { idOf } from "../model/owned-objects.ts";
+import { kindAndNameKey } from "../model/owned-objects.ts";
 import { hasUnstartedPods, type PodWarnings } from "../model/pod-warnings.ts";
 
 /** Events are read only after a Pod has been starting for this long. */
 const EVENT_LOOKUP_DELAY_MS = 8_000;
 const MAX_LISTED_EVENTS = 500;
 
-export async function observeWarnings(
+export async function fetchPodWarningEvents(
   client: KubeClient,
   { pods, statefulSet, now }: {
     readonly pods: readonly Pod[];
@@ -30,7 +30,7 @@ export async function observeWarnings(
   const { namespace } = statefulSet.metadata;
   const selection = { namespace, fieldSelector: "type=Warning", limit: MAX_LISTED_EVENTS };
   try {
-    return latestWarnings((await client.of(events).list(selection, signal)).items);
+    return latestWarningEventByObject((await client.of(events).list(selection, signal)).items);
   } catch (error) {
     if (isForbidden(error)) return new Map(); // an older Role may not allow listing Events
     throw error;
@@ -38,13 +38,13 @@ export async function observeWarnings(
 }
 
 /** Keeps the most recent warning for each object. */
-export function latestWarnings(items: readonly Event[]): PodWarnings {
+export function latestWarningEventByObject(items: readonly Event[]): PodWarnings {
   const sorted = items.toSorted((a, b) => lastOccurrenceTime(a) < lastOccurrenceTime(b) ? -1 : 1);
   return new Map(sorted.flatMap(({ involvedObject: { kind = "", name = "" }, reason, message }) => {
     // Skip Events about failed probes, which do not name the cause. Also skip Events whose
     // information is already in the Pod's status.
     if (kind === "Pod" && /^(BackOff|Unhealthy|FailedScheduling)$/.test(reason ?? "")) return [];
-    return [[idOf(kind, name), `${reason}: ${message}`] as const];
+    return [[kindAndNameKey(kind, name), `${reason}: ${message}`] as const];
   }));
 }
 

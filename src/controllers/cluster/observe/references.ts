@@ -17,16 +17,16 @@ import { missingReferences, type Reference, storageReferences } from "../../refe
 import { describeArchiveAccessModeProblem } from "../model/archive-claim.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
-export type ReadContext = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
+export type ReferenceCheckContext = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
 /** `getSecret` returns a Secret's keys without their values. */
-export type SecretReadContext = ReadContext & {
+export type SecretReferenceCheckContext = ReferenceCheckContext & {
   readonly getSecret: (name: string) => Promise<Secret | undefined>;
 };
 
-export async function observeReferences(
+export async function checkReferencedObjects(
   client: KubeClient,
   { metadata: { namespace } }: Cluster,
-  { spec, getSecret, running, signal }: SecretReadContext & {
+  { spec, getSecret, running, signal }: SecretReferenceCheckContext & {
     readonly running: StatefulSet | undefined;
   },
 ): Promise<Pick<ClusterSnapshot, "missingReferences" | "userText">> {

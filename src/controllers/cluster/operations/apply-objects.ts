@@ -8,17 +8,17 @@ import type { Action } from "../../write/apply.ts";
 import { firstDifference } from "../../write/difference.ts";
 import { fingerprintOf, withFingerprint } from "../../write/fingerprint.ts";
 import {
+  disabledOptionalObjects,
   exporterSecretNames,
   generatedSecretNames,
-  idOf,
-  objectId,
-  obsoleteObjects,
-  typeOf,
+  kindAndNameKey,
+  kindAndNameOf,
+  resourceTypeOf,
 } from "../model/owned-objects.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { RenderContext } from "../render/context.ts";
 import { renderExporterSecret, renderServiceMonitor } from "../render/exporter.ts";
-import { renderObjects, renderPasswordSecret } from "../render/objects.ts";
+import { renderPasswordSecret, renderSupportingObjects } from "../render/objects.ts";
 
 /** Freshly generated passwords. Each is used only if its Secret does not exist yet. */
 export type NewPasswords = Readonly<Record<"root" | "agent" | "exporter", Secret>>;
@@ -26,27 +26,35 @@ export type NewPasswords = Readonly<Record<"root" | "agent" | "exporter", Secret
 const SERVICE_MONITOR_REMEDY = "ServiceMonitors require Prometheus Operator: " +
   "install it, or remove spec.metrics.serviceMonitor";
 
-export function applyServiceMonitor(snapshot: ClusterSnapshot, context: RenderContext): Action[] {
-  return renderServiceMonitor(context).flatMap((object) => applyIfDifferent(snapshot, object))
+export function planServiceMonitorApply(
+  snapshot: ClusterSnapshot,
+  context: RenderContext,
+): Action[] {
+  return renderServiceMonitor(context).flatMap((object) => planApplyIfDifferent(snapshot, object))
     .map((action) => ({ ...action, remedy: SERVICE_MONITOR_REMEDY }));
 }
 
-/** The writes to the objects that the Pods depend on, and the deletion of obsolete objects. */
-export function applyPrerequisites(
+/**
+ * Plans the API requests that create or update the objects needed by the Pods, such as Secrets and
+ * Services. Also plans the deletion of objects that the spec no longer needs.
+ */
+export function planSupportingObjectWrites(
   snapshot: ClusterSnapshot,
   context: RenderContext,
   passwords: NewPasswords,
 ): Action[] {
   return [
     ...missingSecrets(snapshot, context, passwords),
-    ...renderObjects(context).flatMap((object) => applyIfDifferent(snapshot, object)),
-    ...obsoleteObjects(context.cluster.metadata.name, context.spec).flatMap(({ name, type }) => {
-      const object = snapshot.live.get(idOf(type.kind, name));
-      const reason = "the spec no longer needs it";
-      return object === undefined
-        ? []
-        : [{ type: "delete", resource: type, object, reason } as const];
-    }),
+    ...renderSupportingObjects(context).flatMap((object) => planApplyIfDifferent(snapshot, object)),
+    ...disabledOptionalObjects(context.cluster.metadata.name, context.spec).flatMap(
+      ({ name, type }) => {
+        const object = snapshot.live.get(kindAndNameKey(type.kind, name));
+        const reason = "the spec no longer needs this object";
+        return object === undefined
+          ? []
+          : [{ type: "delete", resource: type, object, reason } as const];
+      },
+    ),
   ];
 }
 
@@ -57,7 +65,7 @@ function missingSecrets(
 ): Action[] {
   const { spec } = context;
   const { metadata: { name: clusterName }, status } = cluster;
-  const isMissing = (name: string) => !live.has(idOf("Secret", name));
+  const isMissing = (name: string) => !live.has(kindAndNameKey("Secret", name));
   const own = generatedSecretNames(clusterName, spec).filter(isMissing).map((name) => {
     const isAgentSecret = name === agentSecretName(clusterName);
     return renderPasswordSecret(context, name, isAgentSecret ? passwords.agent : passwords.root);
@@ -65,12 +73,17 @@ function missingSecrets(
   const exporters = exporterSecretNames(clusterName, spec).filter(isMissing)
     .map(() => renderExporterSecret(context, passwords.exporter));
   return [...status?.bootstrap === undefined ? own : [], ...exporters]
-    .map((object) => ({ type: "create", resource: typeOf(object), object, reason: "missing" }));
+    .map((object) => ({
+      type: "create",
+      resource: resourceTypeOf(object),
+      object,
+      reason: "missing",
+    }));
 }
 
-export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): Action[] {
+export function planApplyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): Action[] {
   const object = withFingerprint(desired);
-  const live = snapshot.live.get(objectId(desired));
+  const live = snapshot.live.get(kindAndNameOf(desired));
   const reason = live === undefined
     ? "missing"
     : isControlledBy(live, snapshot.cluster)
@@ -80,8 +93,8 @@ export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject)
   // Skip the server-side apply if the existing object already matches. Also skip it if the operator
   // has sent the same object before and admission control altered it, because the result would be
   // the same again.
-  if (reason === undefined || snapshot.overruled?.get(objectId(desired)) === intent) return [];
-  const resource = typeOf(object);
+  if (reason === undefined || snapshot.overruled?.get(kindAndNameOf(desired)) === intent) return [];
+  const resource = resourceTypeOf(object);
   if (live === undefined) return [{ type: "apply", resource, object, reason }];
   // The uid makes the API server reject the apply if the object has been replaced.
   const { uid } = live.metadata;
@@ -90,9 +103,9 @@ export function applyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject)
 }
 
 /**
- * Detects that a field was removed from the desired object since the last apply, by comparing the
- * hashes of the desired and the last applied object. The caller has checked that the existing
- * object has every desired field, so only a removed field can make the hashes differ.
+ * Returns a message if the operator applied a field earlier that it no longer wants. The caller has
+ * already checked that the live object has every desired field. So if the hash of the desired
+ * object differs from the last applied hash, a field must have been removed.
  */
 function describeRemovedField(object: KubeObject, live: KubeObject): string | undefined {
   return fingerprintOf(object) === fingerprintOf(live)

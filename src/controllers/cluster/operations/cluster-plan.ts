@@ -4,13 +4,13 @@
 import type { PreflightStatus } from "../../../api/cluster/status.ts";
 import type { Action } from "../../write/apply.ts";
 import type { PendingOperation } from "../model/snapshot.ts";
-import type { ClusterVerdict } from "../model/verdict.ts";
+import type { ClusterClassification } from "../model/verdict.ts";
 import type { EffectiveSpec } from "./effective-spec.ts";
 import type { OutdatedPod } from "./replace-stuck-pods.ts";
 import type { Rollout } from "./rolling-restart.ts";
 
 export type ClusterPlan = {
-  readonly verdict: ClusterVerdict;
+  readonly verdict: ClusterClassification;
   readonly actions: readonly Action[];
   /**
    * The part of the spec that can be applied now, leaving out refused and postponed changes.

@@ -1,9 +1,11 @@
-// Deletes or keeps the volumes according to `spec.deletionPolicy` at the time of deletion.
+// When a Cluster is deleted, deletes or keeps its volumes according to `spec.deletionPolicy`.
 //
 // Kubernetes deletes a volume claim together with its owner, so the claims have no owner while the
-// Cluster exists. A change to Retain is therefore safe at once, even if the Cluster is paused or no
-// operator is running. With Delete, the Cluster has a finalizer: on deletion, the operator makes
-// the Cluster the owner of its claims and then removes the finalizer.
+// Cluster exists. Changing the policy to Retain therefore protects the data at once, even if the
+// Cluster is paused or no operator is running.
+//
+// With the policy Delete, the Cluster has a finalizer. When the Cluster is deleted, the operator
+// makes it the owner of its claims and then removes the finalizer.
 
 import { clusters } from "../../../api/group.ts";
 import { persistentVolumeClaims, statefulSets } from "../../../api/kinds.ts";

@@ -9,13 +9,13 @@ import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
 import { firstDifference } from "../../write/difference.ts";
-import { withExistingSizeAndLabels } from "./expand-volumes.ts";
+import { claimTemplatesWithLiveSizeAndLabels } from "./expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
 import { renderStatefulSet } from "../render/stateful-set.ts";
 import type { RenderContext, RenderSettings } from "../render/context.ts";
-import { chooseRepository, renderedImageOf } from "../model/repository.ts";
-import { startsFirstMemberAlone } from "./restore/in-place.ts";
+import { chooseServerImageRepository, serverImageOfStatefulSet } from "../model/repository.ts";
+import { mustStartOnlyFirstMember } from "./restore/in-place.ts";
 import { planShutdown, type ShutdownStep } from "./stop.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import {
@@ -25,8 +25,8 @@ import {
 } from "./upgrade-mysql.ts";
 
 const ARCHIVE_WITHOUT_BACKUPS_WARNING =
-  "Without Backups, spec.archive allows no point-in-time recovery " +
-  `and is never pruned. ${BACKUPS_DISABLED_MESSAGE}`;
+  "Without Backups, spec.archive allows no point-in-time recovery, " +
+  `and archived binary logs are never pruned. ${BACKUPS_DISABLED_MESSAGE}`;
 
 export type EffectiveSpecSettings = RenderSettings & {
   /** True if the operator was started without the `--mysql-server-image` flag. */
@@ -47,8 +47,8 @@ export type EffectiveSpec = {
   /** Set while all members are stopping or stopped; describes the progress. */
   readonly stopping?: Pick<ShutdownStep, "reason" | "message">;
   /**
-   * True if a change of `spec.version` is refused during an unfinished upgrade, that is, while the
-   * members run different versions.
+   * True if the operator refuses a change of `spec.version` while an earlier upgrade is unfinished
+   * (the members run different MySQL versions).
    */
   readonly isMidUpgrade?: boolean;
   /** A warning, set if spec.archive is configured while Backups are disabled. */
@@ -67,8 +67,8 @@ export function computeEffectiveSpec(
   const shutdown = planShutdown(snapshot, spec, replicas);
   const stop = shutdown !== undefined && "replicas" in shutdown ? shutdown : undefined;
   if (shutdown !== undefined && "refusal" in shutdown) refusals.push(shutdown.refusal);
-  // A stopped Cluster is not scaled down: its members still belong to the group, and can leave the
-  // group only while it is running.
+  // A lower `spec.members` has no effect while the Cluster is stopped, because members can be
+  // removed from the group only while the group is running.
   const { bootstrap, members: knownMembers = 0, stopped } = cluster.status ?? {};
   const isStopped = bootstrap?.at !== undefined && (stop !== undefined || stopped !== undefined);
   const { members, message: scaleDown } = planScaleDown(
@@ -77,7 +77,7 @@ export function computeEffectiveSpec(
     isStopped ? Math.max(replicas, knownMembers) : replicas,
   );
   const flag = settings.hasDefaultRepository ? undefined : settings.serverRepository;
-  const wantedImage = serverImage(chooseRepository(snapshot, spec, flag), spec.version);
+  const wantedImage = serverImage(chooseServerImageRepository(snapshot, spec, flag), spec.version);
   const kept = checkVersionChange(snapshot, { running, version: spec.version, wantedImage });
   if (kept !== undefined) refusals.push(kept.refusal);
   const context = {
@@ -89,7 +89,7 @@ export function computeEffectiveSpec(
     settings: { ...settings, clusterDomain: domainOf(running) ?? settings.clusterDomain },
   };
   const rendered = renderStatefulSet(context);
-  const limit = stop?.replicas ?? (startsFirstMemberAlone(snapshot, replicas) ? 1 : undefined);
+  const limit = stop?.replicas ?? (mustStartOnlyFirstMember(snapshot, replicas) ? 1 : undefined);
   const effective = {
     context,
     statefulSet: limit === undefined
@@ -114,7 +114,7 @@ function checkVersionChange(
     readonly wantedImage: string;
   },
 ): { image: string; refusal: string; isMidUpgrade: boolean } | undefined {
-  const image = renderedImageOf(running);
+  const image = serverImageOfStatefulSet(running);
   const isSame = image === undefined || versionOf(image) === versionOf(wantedImage);
   if (isSame || cluster.status?.bootstrap === undefined) return undefined;
   const runningVersions = reportedServerVersions(reports.values());
@@ -137,7 +137,7 @@ function keepExistingClaimTemplates(
   if (running === undefined) return effective;
   const { volumeClaimTemplates: wanted = [], ...spec } = effective.statefulSet.spec;
   const { volumeClaimTemplates: live = [] } = running.spec;
-  const same = withExistingSizeAndLabels(wanted, live);
+  const same = claimTemplatesWithLiveSizeAndLabels(wanted, live);
   const change = firstDifference({ template: same }, { template: live });
   // The comparison above finds only added and changed fields. To find a label that the user
   // removed, also check that the desired templates have every existing label.

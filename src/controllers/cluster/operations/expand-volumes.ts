@@ -15,7 +15,7 @@ type Size = string | number | undefined;
  * Maps the name of each claim that must be expanded to its desired size. A claim is included if the
  * size in the spec exceeds the size in the StatefulSet's claim template.
  */
-export function expandedClaimSizes(
+export function desiredSizesOfClaimsToExpand(
   spec: ClusterSpec,
   statefulSet: StatefulSet,
 ): Map<string, string> {
@@ -35,7 +35,7 @@ export function expandedClaimSizes(
 }
 
 /** Patches each claim that is too small. A failed patch does not block other writes. */
-export function expandClaims(
+export function planVolumeClaimExpansion(
   { claims }: ClusterSnapshot,
   sizes: ReadonlyMap<string, string>,
 ): Action[] {
@@ -70,10 +70,10 @@ export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): P
     const cause = error !== undefined
       ? `${error.type}: ${error.message ?? "no message"}. Fix the cause; Kubernetes will retry`
       : activeConditions.some(({ type }) => type === "FileSystemResizePending")
-      ? "the node has yet to expand its file system (FileSystemResizePending). If this persists, " +
+      ? "the node has yet to expand the volume's file system (FileSystemResizePending). If this persists, " +
         "restart the Pods, which some storage drivers require: " +
         `kubectl -n ${namespace} rollout restart statefulset ${name}`
-      : "the storage driver has not expanded it yet. If this persists, see the claim's Events";
+      : "the storage driver has not expanded the volume yet. If this persists, see the claim's Events";
     const sizes = `${has} of the requested ${sizeOf(claim)}`;
     const message = `Volume claim ${claim.metadata.name} has ${sizes}: ${cause}`;
     return [{ reason: "VolumeExpansionPending", message }];
@@ -81,12 +81,12 @@ export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): P
 }
 
 /**
- * Returns the desired claim templates, adjusted so that a volume expansion does not count as a
- * change to the StatefulSet's immutable templates. If a desired template has a larger size than the
- * existing (`live`) template, it gets the existing size. The existing template's labels are copied
- * too. Defaults added by the API server are not copied, so that every apply sends the same object.
+ * Returns the desired claim templates, with the sizes and labels of the existing (`live`)
+ * templates. A StatefulSet's claim templates are immutable, so a volume expansion must not change
+ * them. A size is replaced only if the desired size is larger. Defaults that the API server added
+ * are not copied, so that every apply sends the same object.
  */
-export function withExistingSizeAndLabels(wanted: Templates, live: Templates): Templates {
+export function claimTemplatesWithLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
   return wanted.map((template) => {
     const liveTemplate = live.find(({ metadata }) => metadata?.name === template.metadata?.name);
     if (liveTemplate === undefined) return template;

@@ -1,7 +1,7 @@
-// The preflight check before a rolling restart (`status.trial`). A separate Pod with the new image
-// and configuration, and without any member's volume, runs `mysqld --validate-config`. This catches
-// an image that cannot be pulled, an unknown option or an invalid value before a member is taken
-// down for it.
+// The preflight check tests a change before a rolling restart takes any member down. It runs
+// `mysqld --validate-config` in a separate Pod, which has the new image and configuration but no
+// member's volume. This catches an image that cannot be pulled, an unknown option or an invalid
+// value. The result is stored in `status.trial`.
 
 import type { PreflightStatus } from "../../../api/cluster/status.ts";
 import { configMaps, type Pod, pods, type StatefulSet } from "../../../api/kinds.ts";
@@ -16,13 +16,13 @@ import {
   serverContainer,
 } from "../../jobs/job-pod.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
-import { idOf } from "../model/owned-objects.ts";
+import { kindAndNameKey } from "../model/owned-objects.ts";
 import { basePodSpec, inheritedPodMetadata } from "../../placement.ts";
 import { containerOf, podProblem } from "../../pod-problem.ts";
-import { type RestartBlocker, type Rollout, waiting } from "./rolling-restart.ts";
+import { type RestartBlocker, type Rollout, waitingRestartBlocker } from "./rolling-restart.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
-export type PreflightPlan = {
+export type RestartPreflightPlan = {
   readonly trial?: PreflightStatus;
   readonly actions: readonly Action[];
   /** Why the rolling restart must wait. Set until the preflight check has passed. */
@@ -33,10 +33,10 @@ export type PreflightPlan = {
  * Plans the next step of the preflight check, which validates the new image and configuration in a
  * separate Pod. The check does not advance while the rolling restart is blocked for another reason.
  */
-export function planPreflight(
+export function planRestartPreflightCheck(
   snapshot: ClusterSnapshot,
   rollout: Rollout | undefined,
-): PreflightPlan {
+): RestartPreflightPlan {
   const { cluster: { metadata, status }, preflightPod } = snapshot;
   const known = status?.trial;
   const statefulSet = ownedStatefulSet(snapshot);
@@ -47,7 +47,9 @@ export function planPreflight(
   const of = preflightHash(snapshot, statefulSet);
   if (known?.of === of && known.state !== "Running") {
     const failed = known.state === "Failed" &&
-      waiting(`The restart is paused because the preflight check failed: ${known.message}`);
+      waitingRestartBlocker(
+        `The restart is paused because the preflight check failed: ${known.message}`,
+      );
     return {
       trial: known,
       actions: evictPreflightPod(preflightPod),
@@ -55,7 +57,7 @@ export function planPreflight(
     };
   }
   const message = `Waiting for the preflight check in Pod ${preflightPodName(metadata.name)}`;
-  const blocker = waiting(message);
+  const blocker = waitingRestartBlocker(message);
   const running = { of, state: "Running" } as const;
   if (preflightPod === undefined) {
     const object = renderPreflightPod(snapshot, statefulSet, of);
@@ -82,7 +84,7 @@ export function planPreflight(
     if (!hasFailedByItself(preflightPod)) {
       return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
     }
-    const failure = problem ?? "the Pod has failed";
+    const failure = problem ?? "the preflight Pod has failed";
     return {
       trial: { of, state: "Failed", message: failure },
       actions: evictPreflightPod(preflightPod),
@@ -92,7 +94,7 @@ export function planPreflight(
   return {
     trial: { ...running, ...(problem !== undefined && { message: problem }) },
     actions: [],
-    blocker: problem === undefined ? blocker : waiting(`${message}: ${problem}`),
+    blocker: problem === undefined ? blocker : waitingRestartBlocker(`${message}: ${problem}`),
   };
 }
 
@@ -115,7 +117,7 @@ function hasFailedByItself({ status }: Pod): boolean {
  */
 function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
   const name = configMapName(snapshot.cluster.metadata.name);
-  const config = snapshot.live.get(idOf(configMaps.kind, name));
+  const config = snapshot.live.get(kindAndNameKey(configMaps.kind, name));
   const data = (config as { data?: object } | undefined)?.data ?? {};
   return fingerprint({ pod: spec.template, data, text: snapshot.userText });
 }

@@ -51,7 +51,7 @@ export function findStuckOutdatedPods(snapshot: ClusterSnapshot): OutdatedPod[] 
     });
 }
 
-export function replaceStuckPod(outdated: readonly OutdatedPod[]): Action[] {
+export function planStuckPodEviction(outdated: readonly OutdatedPod[]): Action[] {
   return outdated.filter(({ fate }) => fate === "Replaced").map(({ pod, message }) => ({
     type: "evict",
     resource: podResource,
@@ -64,7 +64,7 @@ export function replaceStuckPod(outdated: readonly OutdatedPod[]): Action[] {
 
 /** Describes the change made since the Pod was created; undefined if there is none. */
 function describeChangeSinceCreation(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
-  if (hasOldTemplate(pod, snapshot)) return "the StatefulSet's template was changed";
+  if (isFromOldStatefulSetRevision(pod, snapshot)) return "the StatefulSet's template was changed";
   const podCreatedAt = pod.metadata.creationTimestamp ?? "";
   // Timestamps have a resolution of one second, so the Pod and a ConfigMap can have equal times. If
   // the ConfigMap was updated in that second, assume that the Pod has the old content. If the
@@ -77,7 +77,10 @@ function describeChangeSinceCreation(pod: Pod, snapshot: ClusterSnapshot): strin
 }
 
 /** True if the Pod was created from an older revision of the StatefulSet's template. */
-export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): boolean {
+export function isFromOldStatefulSetRevision(
+  { metadata }: Pod,
+  snapshot: ClusterSnapshot,
+): boolean {
   const statefulSet = ownedStatefulSet(snapshot);
   const { observedGeneration, updateRevision } = statefulSet?.status ?? {};
   const isKnown = updateRevision !== undefined &&
@@ -87,13 +90,15 @@ export function hasOldTemplate({ metadata }: Pod, snapshot: ClusterSnapshot): bo
 
 /**
  * True if a running Pod differs from the StatefulSet's template in a way that needs a restart.
- * Images and resources are compared through annotations, because admission control may rewrite them
- * in Pods but not in the template. For a Pod created by an older operator, only labels and
- * annotations are compared. That is enough to detect the user's changes.
+ *
+ * Admission control may rewrite a Pod's images and resources, so those fields are not compared
+ * directly. The operator compares annotations that record the original values. If an older operator
+ * created the Pod, only labels and annotations are compared, which is enough to detect a user's
+ * change.
  */
-export function differsFromTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
+export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownedStatefulSet(snapshot)?.spec.template;
-  if (template === undefined || !hasOldTemplate(pod, snapshot)) return false;
+  if (template === undefined || !isFromOldStatefulSetRevision(pod, snapshot)) return false;
   const { metadata: { annotations: all = {}, labels } = {}, spec } = template;
   const { [AGENT_IMAGE_ANNOTATION]: _agent, ...annotations } = all;
   if (pod.metadata.annotations?.[SERVER_IMAGE_ANNOTATION] === undefined) {
@@ -117,23 +122,23 @@ function comparablePart(container: Container): Container {
 
 function reasonToKeep(pod: Pod, { pods, reports }: ClusterSnapshot): string | undefined {
   const { name } = pod.metadata;
-  if (reports.get(name)?.serverVersion) return "mysqld has already run in it";
+  if (reports.get(name)?.serverVersion) return "mysqld has already run in the Pod";
   // A restarted agent does not know whether mysqld ran before the restart.
   if (containerOf(pod, "agent")?.restartCount) {
-    return "its agent was restarted, so it is unknown whether mysqld has run in it";
+    return "the Pod's agent was restarted, so it is unknown whether mysqld has run in the Pod";
   }
   const reportingPeer = pods.find((other) =>
     reports.get(other.metadata.name)?.members.some(({ host, state }) =>
       host.split(".")[0] === name && (state === "ONLINE" || state === "RECOVERING")
     )
   );
-  return reportingPeer && `${reportingPeer.metadata.name} sees it in the group`;
+  return reportingPeer && `${reportingPeer.metadata.name} sees this Pod's member in the group`;
 }
 
 function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSnapshot): string {
   const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
   return `To recreate it: kubectl -n ${namespace} delete pod ${name}. ` +
-    (isOnVolume ? "Its volume is kept" : "The data in it will be lost");
+    (isOnVolume ? "The Pod's volume is kept" : "The Pod's data will be lost");
 }
 
 /**

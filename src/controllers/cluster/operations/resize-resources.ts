@@ -19,7 +19,7 @@ import { quantityValue } from "../../../api/quantity.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { Action } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
-import { objectId } from "../model/owned-objects.ts";
+import { kindAndNameOf } from "../model/owned-objects.ts";
 import { sidecarsOf } from "../../pod-problem.ts";
 import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
 
@@ -37,46 +37,47 @@ type ContainerResources = {
  */
 const DEFERRED_RESIZE_TIMEOUT_MINUTES = 5;
 /**
- * If the kubelet defers a resize, the operator restarts the Pod instead, but only in a group with
- * at least this many members. The recreated Pod may be unschedulable, and a smaller group cannot
- * tolerate a missing member.
+ * The smallest group in which the operator recreates a Pod whose resize the kubelet has deferred.
+ * The recreated Pod may be unschedulable, and a smaller group cannot tolerate a missing member.
  */
 const MIN_MEMBERS_FOR_RESTART = 3;
 
 /**
  * A patch that makes a Pod ineligible for an in-place resize, by removing the hash annotation that
- * `canBeResized` checks. The rolling restart then applies the new resources instead.
+ * `canBeResizedInPlace` checks. The rolling restart then applies the new resources instead.
  */
 const FALL_BACK_TO_RESTART_PATCH = {
   metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } },
 };
 
 /** True if an in-place resize is enough to make the Pod match the StatefulSet's template. */
-export function canBeResized(pod: Pod, template: Template): boolean {
+export function canBeResizedInPlace(pod: Pod, template: Template): boolean {
   const hashWithoutResources = pod.metadata.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION];
   return hashWithoutResources !== undefined &&
     hashWithoutResources === template.metadata?.annotations?.[HASH_WITHOUT_RESOURCES_ANNOTATION] &&
-    (resizeCondition(pod)?.reason !== "Infeasible" || resourcesDiffer(pod, template)) &&
+    (findPodResizeCondition(pod)?.reason !== "Infeasible" || resourcesDiffer(pod, template)) &&
     compareResources(pod, template).every(({ current, desired }) =>
       resourceKeys(current) === resourceKeys(desired)
     );
 }
 
 /** Plans the next write of the resize, for one Pod at a time. */
-export function resizeNextPod(
+export function planNextPodResize(
   instances: readonly Instance[],
   template: Template,
   { now, overruled }: Pick<ClusterSnapshot, "now" | "overruled">,
 ): Action[] {
   const desiredHash = template.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? "";
-  // If admission control altered the last resize, sending it again would change nothing.
+  // Do not repeat a resize request that admission control has altered: the result would be the
+  // same.
   const needsResizeRequest = (pod: Pod) =>
-    resourcesDiffer(pod, template) && overruled?.get(objectId(pod)) !== desiredHash;
+    resourcesDiffer(pod, template) && overruled?.get(kindAndNameOf(pod)) !== desiredHash;
   const [next] = instances.flatMap((instance) => {
     const { pod } = instance;
-    if (pod === undefined || !canBeResized(pod, template)) return [];
+    if (pod === undefined || !canBeResizedInPlace(pod, template)) return [];
     // The kubelet has not finished an earlier resize, and the desired resources have changed since.
-    const hasUnfinishedResize = resizeCondition(pod) !== undefined && needsResizeRequest(pod);
+    const hasUnfinishedResize = findPodResizeCondition(pod) !== undefined &&
+      needsResizeRequest(pod);
     return hasOutdatedHash(pod, template) || hasUnfinishedResize
       ? [{ pod, order: restartSortKey(instance) }]
       : [];
@@ -97,7 +98,7 @@ export function resizeNextPod(
       reason,
     }];
   }
-  const condition = resizeCondition(pod);
+  const condition = findPodResizeCondition(pod);
   if (condition !== undefined) {
     const since = parseTime(condition.lastTransitionTime) ?? now;
     const isOverdue = condition.reason === "Deferred" &&
@@ -119,7 +120,7 @@ export function pendingResizes(
   template: Template,
 ): PendingOperation[] {
   return instances.flatMap(({ name, pod }): PendingOperation[] => {
-    const { message: cause, reason } = pod && resizeCondition(pod) || {};
+    const { message: cause, reason } = pod && findPodResizeCondition(pod) || {};
     if (pod === undefined || reason !== "Deferred" && reason !== "Error") return [];
     const restarts = reason === "Deferred" && instances.length >= MIN_MEMBERS_FOR_RESTART &&
       hasOutdatedHash(pod, template);
@@ -136,16 +137,16 @@ export function pendingResizes(
 }
 
 /** The Pod condition that the kubelet sets while a resize is pending or in progress. */
-export function resizeCondition({ status }: Pod) {
+export function findPodResizeCondition({ status }: Pod) {
   return status?.conditions?.find(({ type, status }) =>
     status === "True" && (type === "PodResizePending" || type === "PodResizeInProgress")
   );
 }
 
 /**
- * True once the kubelet has seen the current Pod spec. Until then, a Pod without a resize condition
- * may not have been resized yet. Older kubelets report no `observedGeneration`, and are assumed to
- * have seen the current spec.
+ * True once the kubelet has seen the current Pod spec. Only then does the absence of a resize
+ * condition mean that the resize is complete. Older kubelets report no `observedGeneration`, and
+ * are assumed to have seen the current spec.
  */
 function hasKubeletSeenCurrentSpec({ metadata: { generation = 0 }, status = {} }: Pod): boolean {
   const { observedGeneration = generation } = status as { observedGeneration?: number };
@@ -179,10 +180,11 @@ function resizePatch(pod: Pod, template: Template): { spec: object } {
 }
 
 /**
- * Returns the current and the desired resources of each long-running container. A finished init
- * container is included only if its requests must be lowered, because a Pod keeps reserving at
- * least the request of its largest init container. Kubernetes before 1.36 refuses to resize init
- * containers, so on those versions the Pod is restarted instead.
+ * Returns the current and the desired resources of each long-running container.
+ *
+ * A finished init container is included too if its requests must be lowered, because its requests
+ * still count towards what the Pod reserves on the node. Kubernetes before 1.36 refuses to resize
+ * init containers, so on those versions the Pod is restarted instead.
  */
 function compareResources(pod: Pod, { spec }: Template): ContainerResources[] {
   const all = ({ containers, initContainers = [] }: PodSpec) => [...containers, ...initContainers];

@@ -19,8 +19,12 @@ import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import type { Action } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { podProblem, sidecarsOf } from "../../pod-problem.ts";
-import { canBeResized } from "./resize-resources.ts";
-import { ignoredSettings, isAppliedByRestart, preventsRejoin } from "../model/server-settings.ts";
+import { canBeResizedInPlace } from "./resize-resources.ts";
+import {
+  changePreventsRejoin,
+  describeIgnoredMysqldSettings,
+  isAppliedByRestart,
+} from "../model/server-settings.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 /** `kubectl rollout restart` sets this annotation on the Pod template. */
@@ -29,8 +33,8 @@ const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
 /** Why a rolling restart cannot restart its next member now. */
 export type RestartBlocker = {
   /**
-   * With "refused", the Ready condition becomes False with the reason ChangeRefused. "waiting" does
-   * not affect the Ready condition.
+   * "refused": the user must correct something, and the Ready condition becomes False with the
+   * reason ChangeRefused. "waiting": the restart is only delayed, and Ready is not affected.
    */
   readonly kind: "waiting" | "refused";
   /** One or more complete sentences for the user. */
@@ -48,12 +52,12 @@ export type Rollout = {
   readonly checking?: string;
 };
 
-export function waiting(message: string): RestartBlocker {
+export function waitingRestartBlocker(message: string): RestartBlocker {
   return { kind: "waiting", message };
 }
 
 /** Evicts the Pod of the first member in the restart order, unless the restart is blocked. */
-export function restartNextMember(rollout: Rollout | undefined): Action[] {
+export function planNextMemberRestart(rollout: Rollout | undefined): Action[] {
   const next = rollout?.members[0];
   if (rollout?.blocker !== undefined || next === undefined) return [];
   return [{
@@ -71,7 +75,10 @@ export function restartNextMember(rollout: Rollout | undefined): Action[] {
  * Adds the Pod spec hash annotations to Pods that an older operator created without them. Those
  * Pods are assumed to be up to date.
  */
-export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: StatefulSet): Action[] {
+export function planMissingPodSpecHashPatches(
+  snapshot: ClusterSnapshot,
+  wanted: StatefulSet,
+): Action[] {
   const restartedAt =
     annotationsOf(ownedStatefulSet(snapshot)?.spec.template)[RESTARTED_AT_ANNOTATION];
   const desired = annotationsOf(wanted.spec.template);
@@ -92,7 +99,8 @@ export function backfillPodSpecHashes(snapshot: ClusterSnapshot, wanted: Statefu
     const isOutdated = own[POD_SPEC_HASH_ANNOTATION] !== desired[POD_SPEC_HASH_ANNOTATION];
     if (hasHash && (isOutdated || own[HASH_WITHOUT_RESOURCES_ANNOTATION] !== undefined)) return [];
     const body = { metadata: { annotations: hasHash ? hashWithoutResources : all } };
-    const reason = "created by an older operator version";
+    const reason =
+      "the Pod was created by an older operator version and lacks the spec hash annotation";
     return [{ type: "patch", resource: pods, object, body, reason }];
   });
 }
@@ -114,7 +122,10 @@ export function planRollingRestart(
   const members = outdated.map(({ pod, why }) => ({ pod, why }));
   // The user reverted spec.version in the middle of an upgrade, so upgrade no further members.
   if (isMidUpgrade) {
-    return { members, blocker: waiting("The restart is paused until spec.version is corrected") };
+    return {
+      members,
+      blocker: waitingRestartBlocker("The restart is paused until spec.version is corrected"),
+    };
   }
   const { replicas = 0 } = statefulSet.spec;
   const refusal = findRefusal(snapshot, instances, outdated[0]?.pod);
@@ -123,7 +134,7 @@ export function planRollingRestart(
   const first = outdated[0]?.instance;
   const delay = findReasonToWait(statefulSet, staying, first) ??
     describeRestartRisk(snapshot, instances, first);
-  if (delay !== undefined) return { members, blocker: waiting(delay) };
+  if (delay !== undefined) return { members, blocker: waitingRestartBlocker(delay) };
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
   // Older agents do not perform the switchover check.
@@ -134,7 +145,7 @@ export function planRollingRestart(
   const message = blocked === undefined
     ? `Waiting for ${checking} to check that a switchover is possible`
     : `Waiting until the switchover from ${checking} is no longer blocked`;
-  return { members, checking, blocker: waiting(message) };
+  return { members, checking, blocker: waitingRestartBlocker(message) };
 }
 
 /**
@@ -153,7 +164,7 @@ function describeRestartRisk(
   );
   if (reasons.includes("SchemasDiffer") || hasDifferingSchemas(cluster.status)) {
     return "Waiting until the members' schemas are equal, " +
-      "because another primary might lack tables";
+      "because a restart could promote a member that lacks tables";
   }
   return reasons.includes("MetadataDamaged")
     ? "Waiting until the InnoDB Cluster metadata is repaired, " +
@@ -173,7 +184,7 @@ export function reasonToRestart(
   if (podHash === undefined) return undefined;
   const isOutdated = wanted[POD_SPEC_HASH_ANNOTATION] !== undefined &&
     wanted[POD_SPEC_HASH_ANNOTATION] !== podHash;
-  if (isOutdated && !(pod && canBeResized(pod, spec.template))) {
+  if (isOutdated && !(pod && canBeResizedInPlace(pod, spec.template))) {
     return "its Pod spec was changed";
   }
   if (wanted[RESTARTED_AT_ANNOTATION] !== own[RESTARTED_AT_ANNOTATION]) {
@@ -195,13 +206,13 @@ function findRefusal(
   first: Pod | undefined,
 ): string | undefined {
   const [variable] = instances.flatMap(({ report }) => report?.pending ?? []).filter(
-    preventsRejoin,
+    changePreventsRejoin,
   );
   if (variable !== undefined) {
-    return `Rolling restart blocked: members would not come back with the new ${variable}. ` +
+    return `Rolling restart blocked: members would fail to start or rejoin with the new ${variable}. ` +
       "Revert the change";
   }
-  const [invalid] = ignoredSettings(snapshot, true);
+  const [invalid] = describeIgnoredMysqldSettings(snapshot, true);
   if (invalid !== undefined) {
     return `Rolling restart blocked: mysqld would not start with this configuration. ${invalid}`;
   }
@@ -236,10 +247,10 @@ function findReasonToWait(
 }
 
 /**
- * True if the member `other` precedes the member `first` in the restart order, but has not received
- * the changed ConfigMap yet. `other` may then have to restart before `first`. A ConfigMap update
- * reaches the Pods in any order, and an agent can report that a restart is needed only after the
- * update has arrived.
+ * True if the restart of `first` must wait for the member `other` to receive the changed ConfigMap.
+ * ConfigMap updates reach the Pods in any order. Until the update arrives, the agent of `other`
+ * cannot report that it needs a restart. This matters only if `other` comes before `first` in the
+ * restart order.
  */
 function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
   const seen = other.report?.pendingBy;

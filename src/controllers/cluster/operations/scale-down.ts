@@ -1,13 +1,14 @@
 // Scale-down: computes how many Pods must stay while members are being removed.
 //
-// The agents remove the highest ordinals from the group, one at a time. A Pod is deleted only when
-// its member is in neither the group nor the metadata; deleting it earlier would count as a failure
-// and could cost the quorum. Its volume is kept, so a returning member needs no clone.
+// The agents remove members from the group one at a time, highest ordinal first. A Pod is deleted
+// only after its member has left both the group and the InnoDB Cluster metadata. An earlier
+// deletion would look like a member failure, and the group could lose its quorum. The member's
+// volume is kept, so that the member needs no clone if it is added again.
 
 import { podName } from "../../../api/names.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
-export type ScaleDown = {
+export type ScaleDownPlan = {
   readonly members: number;
   /**
    * A status message that names the members still to be removed, and the condition for removing
@@ -20,7 +21,7 @@ export function planScaleDown(
   { cluster, reports }: Pick<ClusterSnapshot, "cluster" | "reports">,
   wanted: number,
   running: number,
-): ScaleDown {
+): ScaleDownPlan {
   const { name } = cluster.metadata;
   // The `registered` field of a report lists the members in the InnoDB Cluster metadata, and only a
   // primary's agent sets it. Use the newest report with that field, because the report of a dead

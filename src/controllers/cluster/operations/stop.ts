@@ -17,17 +17,17 @@ export type ShutdownStep = {
   readonly message: string;
 };
 /**
- * Either the next step of stopping the members, or a message that refuses to stop them because
- * their data would be lost.
+ * Either the next step in stopping the members, or a refusal with its explanation. The operator
+ * refuses to stop members that would lose their data.
  */
-export type Shutdown = { readonly refusal: string } | ShutdownStep;
+export type ShutdownPlan = { readonly refusal: string } | ShutdownStep;
 
 /** Plans the next step of stopping; undefined if the Cluster should be running. */
 export function planShutdown(
   snapshot: Pick<ClusterSnapshot, "cluster" | "pods" | "reports" | "restoring">,
   spec: ClusterSpec,
   running: number,
-): Shutdown | undefined {
+): ShutdownPlan | undefined {
   const { cluster: { metadata, status }, pods, reports } = snapshot;
   const restore = activeRestoreName(snapshot);
   if (!spec.stopped && restore === undefined) return undefined;

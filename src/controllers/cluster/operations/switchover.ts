@@ -21,7 +21,7 @@ type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
  * the operator made for an agent upgrade (upgrade-agents.ts) is also removed if the requested
  * member is not ONLINE.
  */
-export function clearSwitchoverRequest(
+export function planSwitchoverRequestRemoval(
   { cluster }: SwitchoverInput,
   instances: readonly Instance[],
 ): Action[] {
@@ -46,7 +46,7 @@ export function clearSwitchoverRequest(
  * Sets or removes the annotation that asks the primary's agent to check whether a switchover is
  * possible.
  */
-export function requestSwitchoverCheck(
+export function planSwitchoverCheckRequest(
   { cluster }: SwitchoverInput,
   rollout: Rollout | undefined,
 ): Action[] {
@@ -57,7 +57,7 @@ export function requestSwitchoverCheck(
       annotationRemovalPatch(
         cluster,
         [RESTART_NEXT_ANNOTATION],
-        "the primary is not next to restart",
+        "no switchover check is needed, because the primary is not next to restart",
       ),
     ];
   }

@@ -11,8 +11,8 @@ import {
 } from "../../../api/cluster/sidecars.ts";
 import type { Action } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
-import { idOf } from "../model/owned-objects.ts";
-import { type Rollout, waiting } from "./rolling-restart.ts";
+import { kindAndNameKey } from "../model/owned-objects.ts";
+import { type Rollout, waitingRestartBlocker } from "./rolling-restart.ts";
 import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
 
 const hasUnreadySidecar = (pod: Pod): boolean =>
@@ -22,7 +22,7 @@ const hasUnreadySidecar = (pod: Pod): boolean =>
  * Pauses the rolling restart if a member that was already restarted has an unready sidecar. The
  * change that is being rolled out may have broken that sidecar.
  */
-export function blockOnUnreadySidecars(
+export function pauseRolloutIfSidecarUnready(
   rollout: Rollout | undefined,
   instances: readonly Instance[],
 ): Rollout | undefined {
@@ -31,26 +31,29 @@ export function blockOnUnreadySidecars(
   const needsRestart = (pod: Pod) => members.some((member) => member.pod === pod);
   const unready = instances.find(({ pod }) => pod && hasUnreadySidecar(pod) && !needsRestart(pod));
   if (unready === undefined) return rollout;
-  return { members, blocker: waiting(`Waiting for all containers of ${unready.name} to be ready`) };
+  return {
+    members,
+    blocker: waitingRestartBlocker(`Waiting for all containers of ${unready.name} to be ready`),
+  };
 }
 
 /**
- * Turns off `publishNotReadyAddresses` (the readiness override) on the primary Service when it is
- * no longer needed. That setting keeps a healthy primary reachable while a sidecar makes its Pod
- * unready. Normally an agent turns it off. The operator does so too, because in a one-member
- * Cluster no other agent remains if the primary's agent dies.
+ * Turns off `publishNotReadyAddresses` on the primary Service when it is no longer needed. That
+ * setting keeps a healthy primary reachable while a sidecar makes its Pod unready. Normally an
+ * agent turns the setting off. The operator is the fallback, for a one-member Cluster whose only
+ * agent has died.
  */
-export function endReadinessOverride(
+export function planDisablingPublishNotReadyAddresses(
   { cluster, live, now, pods }: ClusterSnapshot,
   multiPrimary: boolean,
 ): Action[] {
-  const id = idOf(services.kind, primaryServiceName(cluster.metadata.name));
+  const id = kindAndNameKey(services.kind, primaryServiceName(cluster.metadata.name));
   const object = live.get(id) as Service | undefined;
   if (object === undefined || !hasReadinessOverride(object)) return [];
   const why = reasonToEndReadinessOverride(selectedPrimaries(object, pods), now);
   if (why === undefined) return [];
   const body = { spec: readinessOverridePatch(false, multiPrimary) };
-  const reason = `the readiness override ends: ${why}`;
+  const reason = `publishNotReadyAddresses is turned off: ${why}`;
   return [{ type: "patch", resource: services, object, body, reason }];
 }
 

@@ -33,7 +33,7 @@ type TargetImage = { readonly named: string; readonly image: string };
  * Plans the next write of the agent upgrade. Returns no write if all agents are up to date, or if
  * an agent is still restarting.
  */
-export function upgradeAgents(
+export function planAgentUpgrade(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
 ): Action[] {
@@ -67,9 +67,9 @@ export function upgradeAgents(
 }
 
 /**
- * True if the Pod's agent does not run the target image. Normally the Pod's agent image annotation
- * is compared with the target. If an older operator created the Pod or last upgraded its agent,
- * that annotation is unreliable, and the container's image is compared instead.
+ * True if the Pod's agent does not run the target image. The Pod's current agent image is normally
+ * read from an annotation. Older operators did not keep that annotation up to date, so for their
+ * Pods the image is read from the container spec.
  */
 function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
   const agent = agentOf(pod.spec);
@@ -124,8 +124,8 @@ function isAgentRestarting(pod: Pod): boolean {
   const agent = containerOf(pod, AGENT_CONTAINER_NAME);
   if (agent?.ready !== true) return true;
   const { annotations = {} } = pod.metadata;
-  // If admission control rewrote the new image name back to the old name, the kubelet does not
-  // restart the agent container.
+  // Admission control may rewrite the new image name to the name that the container already has.
+  // The kubelet then sees no change and does not restart the agent.
   const isUnchanged = annotations[UPGRADED_FROM_ANNOTATION] === agentContainerIdAndImage(pod);
   return agent.containerID === annotations[UPGRADED_AGENT_ANNOTATION] && !isUnchanged;
 }

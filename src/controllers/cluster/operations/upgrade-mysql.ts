@@ -77,7 +77,9 @@ function whyChangeFromVersionRefused(
   );
   if (steps === 1 && blocking.length > 0) return blocking.join(". ");
   const isDowngrade = from === "8.0" && to === "8.0" && compareVersions(next, current) < 0;
-  return isDowngrade ? "an 8.0 group does not accept an older member" : undefined;
+  return isDowngrade
+    ? "an 8.0 group does not accept a member with an older MySQL version"
+    : undefined;
 }
 
 function compareVersionStrings(a: string, b: string): number {

@@ -9,7 +9,12 @@
 import type { Container, EnvVar, Probe } from "../../../api/kinds.ts";
 import { AGENT_PORT, MYSQL_PORT, POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import { type RenderContext, RESTRICTED_SECURITY_CONTEXT } from "./context.ts";
-import { agentMounts, operatorImageMounts, sharedMounts, tlsMounts } from "./volumes.ts";
+import {
+  agentMounts,
+  mountsForAllContainers,
+  mountsForOperatorImageContainers,
+  tlsMounts,
+} from "./volumes.ts";
 
 export const CLUSTER_DOMAIN_ENV_NAME = "CLUSTER_DOMAIN";
 
@@ -49,9 +54,9 @@ function agentEnvironment({ cluster, settings }: RenderContext): EnvVar[] {
 }
 
 /**
- * The environment variables that pass the details of the last in-place Restore to the `config` init
- * container. They are set in the Pod template rather than in a ConfigMap, because a mounted
- * ConfigMap could be out of date when the Pod starts.
+ * Returns environment variables that tell the `config` init container about the last in-place
+ * Restore. A ConfigMap is not used for this, because a mounted ConfigMap could be out of date when
+ * the Pod starts.
  */
 function restoreEnvironment({ cluster }: RenderContext): EnvVar[] {
   const { restore } = cluster.status?.bootstrap ?? {};
@@ -109,8 +114,8 @@ function amountsAsStrings(
 
 export function renderInitContainers(context: RenderContext): Container[] {
   const settings = [
-    ...sharedMounts(context),
-    ...operatorImageMounts(context),
+    ...mountsForAllContainers(context),
+    ...mountsForOperatorImageContainers(context),
     ...tlsMounts(context),
   ];
   return [{
@@ -123,7 +128,7 @@ export function renderInitContainers(context: RenderContext): Container[] {
     name: "initialize",
     ...serverImageContainerFields(context),
     command: ["/bin/sh", `${POD_PATHS.run}/initialize.sh`],
-    volumeMounts: sharedMounts(context),
+    volumeMounts: mountsForAllContainers(context),
   }, {
     name: "agent",
     ...agentImageContainerFields(context),
@@ -153,6 +158,6 @@ export function renderServerContainer(context: RenderContext): Container {
     // The preStop hook calls the agent's /drain endpoint. The agent acts on that request only after
     // it has verified that the Pod is terminating (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
-    volumeMounts: [...sharedMounts(context), ...tlsMounts(context)],
+    volumeMounts: [...mountsForAllContainers(context), ...tlsMounts(context)],
   };
 }

@@ -26,7 +26,7 @@ import {
 } from "./context.ts";
 
 /** The name of the exporter's container and of its port. */
-export const EXPORTER_NAME = "exporter";
+export const METRICS_EXPORTER_NAME = "exporter";
 const LOGIN_VOLUME_NAME = "exporter-login";
 const EXPORTER_RESOURCES = { requests: { cpu: "10m", memory: "32Mi" } };
 /**
@@ -80,17 +80,17 @@ export function exporterMounts({ spec }: RenderContext): NonNullable<Container["
     : [{ name: LOGIN_VOLUME_NAME, mountPath: POD_PATHS.exporter, readOnly: true }];
 }
 
-export function renderExporter(context: RenderContext): Container[] {
+export function renderMetricsExporterContainer(context: RenderContext): Container[] {
   const { settings, spec: { metrics } } = context;
   if (metrics === undefined) return [];
   return [{
-    name: EXPORTER_NAME,
+    name: METRICS_EXPORTER_NAME,
     image: metrics.exporterImage,
     imagePullPolicy: settings.imagePullPolicy,
     // Depending on its version, the exporter reads .my.cnf from HOME or its working directory.
     env: [{ name: "HOME", value: POD_PATHS.exporter }],
     workingDir: POD_PATHS.exporter,
-    ports: [{ name: EXPORTER_NAME, containerPort: EXPORTER_PORT, protocol: "TCP" }],
+    ports: [{ name: METRICS_EXPORTER_NAME, containerPort: EXPORTER_PORT, protocol: "TCP" }],
     resources: EXPORTER_RESOURCES,
     securityContext: RESTRICTED_SECURITY_CONTEXT,
     terminationMessagePolicy: "FallbackToLogsOnError",
@@ -108,7 +108,7 @@ export function renderServiceMonitor(context: RenderContext): ServiceMonitor[] {
       // This selector matches all of the Cluster's Services, but only the headless Service has the
       // exporter port.
       selector: { matchLabels: selectorLabels(metadata.name) },
-      endpoints: [{ port: EXPORTER_NAME }],
+      endpoints: [{ port: METRICS_EXPORTER_NAME }],
     },
   }];
 }

@@ -43,7 +43,7 @@ import type { Secret as SecretValue } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { leases } from "../../../kube/resource.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
-import { EXPORTER_NAME } from "./exporter.ts";
+import { METRICS_EXPORTER_NAME } from "./exporter.ts";
 
 const MYSQL_SERVICE_PORTS = [{
   name: "mysql",
@@ -52,10 +52,10 @@ const MYSQL_SERVICE_PORTS = [{
   protocol: "TCP",
 }];
 /** The key of the settings file in the agents' ConfigMap. */
-export const SETTINGS_KEY = "cluster.json";
+export const AGENT_SETTINGS_CONFIG_MAP_KEY = "cluster.json";
 
 /** The objects that the Pods depend on, except Secrets, in creation order. */
-export function renderObjects(context: RenderContext): KubeObject[] {
+export function renderSupportingObjects(context: RenderContext): KubeObject[] {
   return [
     renderServiceAccount(context),
     renderRole(context),
@@ -162,7 +162,7 @@ function renderConfigMap(context: RenderContext): ConfigMap {
   };
   return {
     ...renderObjectMetadata(context, { type: configMaps, name: configMapName(name) }),
-    data: { [SETTINGS_KEY]: `${JSON.stringify(settings, null, 2)}\n` },
+    data: { [AGENT_SETTINGS_CONFIG_MAP_KEY]: `${JSON.stringify(settings, null, 2)}\n` },
   };
 }
 
@@ -171,7 +171,12 @@ function withSortedKeys(map: object): Record<string, unknown> {
 }
 
 const EXPORTER_PORTS = [
-  { name: EXPORTER_NAME, port: EXPORTER_PORT, targetPort: EXPORTER_NAME, protocol: "TCP" },
+  {
+    name: METRICS_EXPORTER_NAME,
+    port: EXPORTER_PORT,
+    targetPort: METRICS_EXPORTER_NAME,
+    protocol: "TCP",
+  },
 ];
 
 /** The headless Service, which has the Cluster's name and gives each member a DNS name. */
@@ -193,11 +198,11 @@ function renderHeadlessService(context: RenderContext): Service {
 }
 
 /**
- * Renders the Service `<cluster>-primary`, which clients use for writes. In single-primary mode the
- * operator applies the Service without a selector, so that the agents can own that field. The
- * primary's agent sets the selector to its own Pod's name. Changing the selector redirects clients
- * ten times faster than moving a role label between Pods. In multi-primary mode the Service selects
- * by role label.
+ * Renders the Service `<cluster>-primary`, which clients use for writes.
+ *
+ * In single-primary mode the operator leaves the selector out, and the primary's agent sets it to
+ * select the primary's Pod by name. This redirects clients ten times faster than moving a role
+ * label between Pods. In multi-primary mode the Service selects Pods by their role label.
  */
 function renderPrimaryService(context: RenderContext): Service {
   const { cluster, spec } = context;

@@ -11,7 +11,7 @@ import { fingerprint } from "../../write/fingerprint.ts";
  * The Cluster spec fields that determine a member's Pod. Changes to the content of my.cnf are not
  * hashed; the agents detect and report those.
  */
-export const POD_SPEC_FIELDS = [
+export const SPEC_FIELDS_AFFECTING_PODS = [
   "affinity",
   "archive",
   "config",
@@ -33,11 +33,11 @@ export const POD_SPEC_FIELDS = [
 ] as const satisfies readonly (keyof ClusterSpec)[];
 
 export function podSpecHash(spec: ClusterSpec, excludedField?: keyof ClusterSpec): string {
-  const fields = POD_SPEC_FIELDS.filter((field) => field !== excludedField);
+  const fields = SPEC_FIELDS_AFFECTING_PODS.filter((field) => field !== excludedField);
   const hashed = Object.fromEntries(fields.map((field) => [field, spec[field]]));
   hashed["metrics"] = spec.metrics?.exporterImage;
-  // Removing a field's last setting leaves an empty object. That object must give the same hash as
-  // an absent field.
+  // Treat an empty object, such as `mysqld: {}`, like an absent field, so that both give the same
+  // hash.
   for (const field of ["mysqld", "resources", "podMetadata"] as const) {
     if (Object.keys(spec[field] ?? {}).length === 0) delete hashed[field];
   }

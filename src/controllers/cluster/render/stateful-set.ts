@@ -29,7 +29,7 @@ import { AGENT_PORT } from "../../../api/agent/pod-paths.ts";
 import { podSpecHash } from "./pod-spec-hash.ts";
 import { renderInitContainers, renderServerContainer } from "./containers.ts";
 import { type RenderContext, renderObjectMetadata } from "./context.ts";
-import { renderExporter } from "./exporter.ts";
+import { renderMetricsExporterContainer } from "./exporter.ts";
 import { renderClaimTemplates, renderVolumes } from "./volumes.ts";
 
 const SAFE_TO_EVICT_VOLUMES_ANNOTATION =
@@ -99,7 +99,7 @@ function renderPod(context: RenderContext): PodSpec {
   const { cluster, spec } = context;
   return {
     initContainers: renderInitContainers(context),
-    containers: [renderServerContainer(context), ...renderExporter(context)],
+    containers: [renderServerContainer(context), ...renderMetricsExporterContainer(context)],
     volumes: renderVolumes(context),
     serviceAccountName: agentServiceAccountName(cluster.metadata.name),
     automountServiceAccountToken: false,

@@ -79,7 +79,7 @@ function apiTokenVolume(): Volume {
 }
 
 /** The mounts that every container has: the data volume, the in-memory volume `run`, and /tmp. */
-export function sharedMounts({ spec }: RenderContext): Mount[] {
+export function mountsForAllContainers({ spec }: RenderContext): Mount[] {
   const data = spec.volumeClaimTemplate?.metadata.name ?? DEFAULT_DATA_VOLUME;
   return [
     { name: data, mountPath: POD_PATHS.volume, subPath: "mysql" },
@@ -95,7 +95,7 @@ export function tlsMounts({ spec }: RenderContext): Mount[] {
 }
 
 /** The additional mounts of the containers that run the operator's image. */
-export function operatorImageMounts({ spec }: RenderContext): Mount[] {
+export function mountsForOperatorImageContainers({ spec }: RenderContext): Mount[] {
   const mounts: Mount[] = [
     { name: "agent-files", mountPath: POD_PATHS.agent },
     { name: "config", mountPath: POD_PATHS.config, readOnly: true },

@@ -1,9 +1,10 @@
-// Derives `status.recoveryWindow` and the Archiving condition from the primary's report.
+// Derives `status.recoveryWindow` and the Archiving condition from the report of the primary's
+// agent.
 //
-// The recovery window is the range of times that point-in-time recovery can restore. The last
-// reported window is kept while no agent reports, because those times stay restorable. It is
-// dropped when a new epoch (one unbroken transaction history) begins. The condition describes the
-// present, and is True only if the archive has a recent checkpoint.
+// The recovery window is the range of times that point-in-time recovery can restore. While no agent
+// reports, the last window is kept, because those times stay restorable. The window is dropped when
+// the Cluster starts a new transaction history (an "epoch"). The Archiving condition is True only
+// if binary logs have been archived up to a recent time.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { findCondition, type NewCondition } from "../../../api/conditions.ts";
@@ -27,9 +28,9 @@ export type ArchivingConditionInput = {
 type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
 /**
- * Archiving counts as late when the last time up to which the archive is known to be complete (its
- * newest checkpoint) is older than this margin plus `spec.archive.intervalSeconds`. The margin
- * allows for clock skew, and for agents that report only once a minute.
+ * A checkpoint records the time up to which the binary log archive is complete. Archiving counts as
+ * late when the newest checkpoint is older than this value plus `spec.archive.intervalSeconds`. The
+ * value allows for clock skew, and for agents that report only once a minute.
  */
 const MAX_CHECKPOINT_AGE_MS = 300_000;
 
@@ -64,16 +65,16 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
   if (reported !== undefined && now - timeOf(reported) > maxAgeMs) {
     return no(
       "ArchiveLate",
-      `The archive's newest checkpoint is from ${reported.latest}. ` +
+      `Binary log archiving is behind. The archive's newest checkpoint is from ${reported.latest}. ` +
         "See the log of the primary's agent",
     );
   }
   if (primaries.some(({ report }) => report?.lacksBackup)) {
     return no(
       "NoBackup",
-      "Point-in-time recovery is not possible: the archive's storage has no backup that the " +
-        "archived binary logs continue without a gap. Create a physical Backup with the " +
-        "storageProvider of spec.archive; a BackupSchedule with that storage does so automatically",
+      "Point-in-time recovery is not possible: the archive's storage has no backup from which " +
+        "the archived binary logs continue without a gap. Create a physical Backup with the " +
+        "storageProvider of spec.archive; a BackupSchedule with that storage creates one automatically",
     );
   }
   if (reported?.earliest !== undefined) {
@@ -84,10 +85,11 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
 }
 
 /**
- * Returns the stored Archiving condition if its reason is ArchiveLate. This keeps an archiving
- * failure visible across restarts and failovers, until an agent reports new archiving progress.
- * Older agents never report progress, so for them the failure is cleared as soon as a primary's
- * report contains no archiving error.
+ * Returns the stored Archiving condition if its reason is ArchiveLate. An archiving failure thus
+ * stays visible across restarts and failovers, until an agent reports new progress.
+ *
+ * Older agents never report progress. With such an agent, the failure is cleared as soon as the
+ * primary's report has no archiving error.
  */
 function unresolvedFailure(
   { cluster, primaries }: ArchivingConditionInput,
@@ -106,8 +108,8 @@ function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
     return { status: "Unknown", reason: "NoPrimary", message };
   }
   const message = `The agent of ${primary.name} has not reported a recovery window yet. ` +
-    "If this persists, see the condition Applied: its Pod may predate spec.archive, " +
-    "or its agent may be an older version";
+    "If this persists, see the condition Applied: the Pod may have been created before spec.archive was set, " +
+    "or the agent may be an older version";
   return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
 }
 

@@ -14,13 +14,13 @@
 
 import type { NewCondition, Reason } from "../../../api/conditions.ts";
 import {
-  type ConditionInput,
-  describeMembers,
+  type ClusterConditionInput,
+  describeUnhealthyMembers,
+  hasFullOrStalledDisk,
   hasLostMembers,
-  isBlockedByDisk,
   isStartingAfterStop,
   type MemberSummary,
-  mostSevereReason,
+  mostSevereAgentWaitReason,
   PERSISTENT_FAULT_REASONS,
   type ReconcileOutcome,
 } from "./member-health.ts";
@@ -30,10 +30,10 @@ import { describeProblems, filterByConditionImpact } from "./problems.ts";
 import {
   type ConditionState,
   deriveProgressConditions,
-  describeUpdate,
-  writesStatefulSet,
+  describeUpdateInProgress,
+  planUpdatesStatefulSet,
 } from "./progress.ts";
-import { ignoredSettings } from "../model/server-settings.ts";
+import { describeIgnoredMysqldSettings } from "../model/server-settings.ts";
 import { describeBlockedSwitchover } from "../operations/switchover.ts";
 import {
   describeAllowedVersions,
@@ -54,14 +54,16 @@ export function deriveConditions(
     stopping: outcome.plan.verdict.state === "free" ? outcome.plan.effective?.stopping : undefined,
     // Ignore ordinals at or above the member count: a scale-down is removing those Pods.
     absent: summary.instances.filter((one) =>
-      one.ordinal < summary.members && (one.state !== "Online" || isBlockedByDisk(one))
+      one.ordinal < summary.members && (one.state !== "Online" || hasFullOrStalledDisk(one))
     ),
-    primaries: summary.primaries.filter((one) => !isBlockedByDisk(one) && !one.report?.readOnly),
+    primaries: summary.primaries.filter((one) =>
+      !hasFullOrStalledDisk(one) && !one.report?.readOnly
+    ),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
-  // After an outage, the agents may propose a recovery plan that the user must approve. While that
-  // plan lists a member as "Absent" (not reachable), the Cluster does not count as waiting for
-  // approval. The absent member may still return and make the plan unnecessary.
+  // After an outage, the agents may propose a recovery plan for the user to approve. The plan may
+  // list an unreachable member as "Absent". In that case, do not report that approval is needed:
+  // the member may still return and make the plan unnecessary.
   const awaitsApproval = facts.stopping === undefined &&
     summary.instances.some(({ report }) =>
       report?.plan?.members.every(({ fate }) => fate !== "Absent")
@@ -85,7 +87,7 @@ export function deriveConditions(
 
 const NO_PRIMARY_MESSAGE = "No member is an ONLINE primary that accepts writes";
 
-function ready(facts: ConditionInput): ConditionState {
+function ready(facts: ClusterConditionInput): ConditionState {
   const { plan, failure, online, instances, members, primaries, stopping } = facts;
   const { effective, verdict } = plan;
   if (verdict.state !== "free" && verdict.state !== "paused") {
@@ -94,7 +96,7 @@ function ready(facts: ConditionInput): ConditionState {
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = effective?.refusals ?? [];
   const blocker = plan.rollout?.blocker;
-  const restartRefusals = writesStatefulSet(plan)
+  const restartRefusals = planUpdatesStatefulSet(plan)
     ? []
     : [plan.trial?.message ?? [], blocker?.kind === "refused" ? blocker.message : []].flat();
   if (refusals.length + restartRefusals.length > 0) {
@@ -103,12 +105,12 @@ function ready(facts: ConditionInput): ConditionState {
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   const count = `${online.length} of ${members} members are ONLINE`;
   const damage = filterByConditionImpact(facts.problems, "unready");
-  if (online.length < members || instances.some(isBlockedByDisk)) {
-    const missing = { message: `${count}. ${describeMembers(facts)}` };
+  if (online.length < members || instances.some(hasFullOrStalledDisk)) {
+    const missing = { message: `${count}. ${describeUnhealthyMembers(facts)}` };
     return no(reasonForMissingMembers(facts), describeProblems([missing, ...damage]));
   }
   if (primaries.length === 0) {
-    return no("NoPrimary", `${count}. ${NO_PRIMARY_MESSAGE}. ${describeMembers(facts)}`);
+    return no("NoPrimary", `${count}. ${NO_PRIMARY_MESSAGE}. ${describeUnhealthyMembers(facts)}`);
   }
   if (damage[0] !== undefined) return no(damage[0].reason, `${count}. ${describeProblems(damage)}`);
   if (verdict.state === "paused") return yes("Paused", `${count}. ${verdict.message}`);
@@ -117,14 +119,16 @@ function ready(facts: ConditionInput): ConditionState {
   const restored = restoredTo === undefined
     ? ""
     : `Restored to ${describeRecoveryPoint(restoredTo)}`;
-  const sentences = [count, describeMembers(facts), restored].filter((sentence) => sentence !== "");
+  const sentences = [count, describeUnhealthyMembers(facts), restored].filter((sentence) =>
+    sentence !== ""
+  );
   return yes("AllMembersOnline", sentences.join(". "));
 }
 
 /** The reason why fewer members than desired are ONLINE. */
-function reasonForMissingMembers(facts: ConditionInput): Reason {
+function reasonForMissingMembers(facts: ClusterConditionInput): Reason {
   const { plan: { verdict, outdated = [] }, absent, created } = facts;
-  const severe = mostSevereReason(facts);
+  const severe = mostSevereAgentWaitReason(facts);
   if (severe !== undefined) return severe;
   if (verdict.state === "paused") return verdict.reason;
   if (outdated.length > 0) return "PodOutdated";
@@ -134,7 +138,7 @@ function reasonForMissingMembers(facts: ConditionInput): Reason {
   return hasLostMembers(facts) ? "MembersNotOnline" : "Joining";
 }
 
-function available(facts: ConditionInput): ConditionState {
+function available(facts: ClusterConditionInput): ConditionState {
   const { primaries, instances, created, stopping } = facts;
   if (primaries.length > 0) {
     const names = primaries.map(({ name }) => name).join(", ");
@@ -142,18 +146,21 @@ function available(facts: ConditionInput): ConditionState {
   }
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   if (!created) {
-    return no("NoGroup", `The group has not been created yet. ${describeMembers(facts)}`);
+    return no("NoGroup", `The group has not been created yet. ${describeUnhealthyMembers(facts)}`);
   }
   if (instances.every(({ report }) => report === undefined)) {
-    return no("NoReport", `No agent has reported. ${describeMembers(facts)}`);
+    return no(
+      "NoReport",
+      `No agent has reported the state of its member. ${describeUnhealthyMembers(facts)}`,
+    );
   }
   return no(
-    mostSevereReason(facts) ?? "NoPrimary",
-    `${NO_PRIMARY_MESSAGE}. ${describeMembers(facts)}`,
+    mostSevereAgentWaitReason(facts) ?? "NoPrimary",
+    `${NO_PRIMARY_MESSAGE}. ${describeUnhealthyMembers(facts)}`,
   );
 }
 
-function progressing(facts: ConditionInput): ConditionState {
+function progressing(facts: ClusterConditionInput): ConditionState {
   const { plan, failure, absent, created, stopping } = facts;
   const { verdict, outdated = [] } = plan;
   if (verdict.state !== "free") {
@@ -168,41 +175,41 @@ function progressing(facts: ConditionInput): ConditionState {
   if (absent.length === 0) {
     const { scaleDown } = plan.effective ?? {};
     if (scaleDown !== undefined) return yes("Leaving", scaleDown);
-    const update = describeUpdate(facts.snapshot, plan);
+    const update = describeUpdateInProgress(facts.snapshot, plan);
     return update === undefined
       ? no("Stable", "No change is in progress")
       : yes("Updating", update);
   }
-  const severe = mostSevereReason(facts);
-  if (severe !== undefined) return no(severe, describeMembers(facts));
+  const severe = mostSevereAgentWaitReason(facts);
+  if (severe !== undefined) return no(severe, describeUnhealthyMembers(facts));
   if (outdated.length > 0) {
     const isInProgress = outdated.some(({ fate }) => fate !== "Kept");
-    return (isInProgress ? yes : no)("PodOutdated", describeMembers(facts));
+    return (isInProgress ? yes : no)("PodOutdated", describeUnhealthyMembers(facts));
   }
   const isRejoining = isStartingAfterStop(facts) || hasLostMembers(facts);
   const reason = !created ? "Creating" : isRejoining ? "Rejoining" : "Joining";
-  return yes(reason, describeMembers(facts));
+  return yes(reason, describeUnhealthyMembers(facts));
 }
 
-function degraded(facts: ConditionInput): ConditionState {
+function degraded(facts: ClusterConditionInput): ConditionState {
   const { created, absent, stopping } = facts;
   const problems = filterByConditionImpact(facts.problems, "unready", "degraded", "warning");
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
   if (isStartingAfterStop(facts)) {
-    const persistent = mostSevereReason(facts, PERSISTENT_FAULT_REASONS);
-    if (persistent !== undefined) return yes(persistent, describeMembers(facts));
+    const persistent = mostSevereAgentWaitReason(facts, PERSISTENT_FAULT_REASONS);
+    if (persistent !== undefined) return yes(persistent, describeUnhealthyMembers(facts));
     return no("Rejoining", "The members that were stopped are starting; see the condition Ready");
   }
   if (created && absent.length > 0 && hasLostMembers(facts)) {
-    const message = describeProblems([{ message: describeMembers(facts) }, ...problems]);
-    return yes(mostSevereReason(facts) ?? "MemberDown", message);
+    const message = describeProblems([{ message: describeUnhealthyMembers(facts) }, ...problems]);
+    return yes(mostSevereAgentWaitReason(facts) ?? "MemberDown", message);
   }
   const [worst] = problems;
   if (worst === undefined) return no("AsExpected", "No member is missing");
   return (worst.effect === "warning" ? no : yes)(worst.reason, describeProblems(problems));
 }
 
-function upgradeable(facts: ConditionInput): ConditionState {
+function upgradeable(facts: ClusterConditionInput): ConditionState {
   const { snapshot, plan, absent, created, failure, stopping } = facts;
   const versions = reportedServerVersions(snapshot.reports.values());
   const [version] = versions;
@@ -213,7 +220,7 @@ function upgradeable(facts: ConditionInput): ConditionState {
   if (!created || version === undefined) return no("NoGroup", "The group has not been created yet");
   if (failure !== undefined) return no("ReconcileFailed", failure);
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
-  if (absent.length > 0) return no("MembersNotOnline", describeMembers(facts));
+  if (absent.length > 0) return no("MembersNotOnline", describeUnhealthyMembers(facts));
   const where = `The members run ${version} and can change to ${describeAllowedVersions(version)}`;
   const obstacles = upgradeObstacles(snapshot.reports.values());
   if (obstacles.length === 0) return yes("AsExpected", where);
@@ -224,13 +231,14 @@ function upgradeable(facts: ConditionInput): ConditionState {
 }
 
 function applied(
-  { snapshot, plan: { rollout, effective, verdict }, failure, instances, problems }: ConditionInput,
+  { snapshot, plan: { rollout, effective, verdict }, failure, instances, problems }:
+    ClusterConditionInput,
 ): ConditionState {
   if (verdict.state !== "free") return no(verdict.reason, verdict.message);
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = effective?.refusals ?? [];
   const pending = describePendingChanges(snapshot, rollout);
-  const ignored = ignoredSettings(snapshot);
+  const ignored = describeIgnoredMysqldSettings(snapshot);
   const switchover = describeBlockedSwitchover(snapshot, instances);
   const withReason = (
     reason: Reason,

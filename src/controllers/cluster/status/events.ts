@@ -7,12 +7,12 @@ import { FINDING_REASONS, isFindingReason } from "../../../api/agent/findings.ts
 import { sameJson } from "../../../base/json.ts";
 import type { EventContent } from "../../write/recorder.ts";
 import type { Action, WriteResults } from "../../write/apply.ts";
-import { type PendingChanges, summarizeChanges } from "./pending-changes.ts";
-import { type ClusterVerdict, describeNameConflict } from "../model/verdict.ts";
-import type { OperatorStatus } from "./status.ts";
+import { describeChangedSettings, type PendingChanges } from "./pending-changes.ts";
+import { type ClusterClassification, describeNameConflict } from "../model/verdict.ts";
+import type { OperatorOwnedStatus } from "./status.ts";
 
 /** The Events table in deploy/docs/reference/status.md is generated from this list. */
-export const EVENTS = {
+export const CLUSTER_EVENT_DEFINITIONS = {
   Synced: { type: "Normal", when: "objects were created or updated and every write succeeded" },
   ErrResourceExists: {
     type: "Warning",
@@ -79,19 +79,20 @@ export const EVENTS = {
   },
 } as const satisfies Record<string, { type: EventContent["type"]; when: string }>;
 
-export type EventReason = keyof typeof EVENTS;
+export type EventReason = keyof typeof CLUSTER_EVENT_DEFINITIONS;
 
-export type StatusChange = {
+export type ClusterStatusChange = {
   readonly before: ClusterStatus | undefined;
-  readonly after: OperatorStatus;
-  readonly verdict: ClusterVerdict;
+  readonly after: OperatorOwnedStatus;
+  readonly verdict: ClusterClassification;
   readonly performed: WriteResults;
   readonly pending: PendingChanges;
 };
 
 /**
- * The reasons for which an agent may be waiting that resolve without user action. These reasons
- * emit the Normal Event InstanceWaiting. All other reasons emit the Warning Event InstanceStuck.
+ * An agent that cannot proceed reports a wait reason. The reasons listed here clear without user
+ * action, and cause the Normal Event InstanceWaiting. All others cause the Warning Event
+ * InstanceStuck.
  */
 const TRANSIENT_WAIT_REASONS = new Set<string>([
   "ServerStarting",
@@ -103,7 +104,7 @@ const TRANSIENT_WAIT_REASONS = new Set<string>([
 ]);
 
 /** The Events for one status change, ordered so that a cause comes before its effects. */
-export function eventsOf(change: StatusChange): EventContent[] {
+export function eventsForStatusChange(change: ClusterStatusChange): EventContent[] {
   return [
     ...nameConflictEvents(change),
     ...readyReasonEvents(change),
@@ -122,14 +123,14 @@ export function eventsOf(change: StatusChange): EventContent[] {
 }
 
 function event(reason: EventReason, message: string): EventContent {
-  return { type: EVENTS[reason].type, reason, message };
+  return { type: CLUSTER_EVENT_DEFINITIONS[reason].type, reason, message };
 }
 
 /**
- * One Event for each object whose name conflicts, as in oracle/mysql-operator. A conflict that the
- * stored status already reports emits no further Event.
+ * Returns one Event for each unrelated object that has a name that the Cluster needs, as
+ * oracle/mysql-operator does. Conflicts that the stored status already reports are skipped.
  */
-function nameConflictEvents({ before, verdict }: StatusChange): EventContent[] {
+function nameConflictEvents({ before, verdict }: ClusterStatusChange): EventContent[] {
   if (verdict.state !== "blocked") return [];
   const ready = condition(before, "Ready");
   const reported = ready?.reason === "ResourceExists" ? ready.message : "";
@@ -138,7 +139,7 @@ function nameConflictEvents({ before, verdict }: StatusChange): EventContent[] {
     .map((sentence) => event("ErrResourceExists", sentence));
 }
 
-/** Maps reasons of the condition Ready to the Event that they emit. */
+/** The Event to emit when the Ready condition changes to one of these reasons. */
 const EVENT_FOR_READY_REASON = {
   InvalidSpec: "FailedValidation",
   InvalidConfig: "FailedValidation",
@@ -149,7 +150,7 @@ const EVENT_FOR_READY_REASON = {
   ReconcileFailed: "ReconcileFailed",
 } as const;
 
-function readyReasonEvents({ before, after }: StatusChange): EventContent[] {
+function readyReasonEvents({ before, after }: ClusterStatusChange): EventContent[] {
   const was = condition(before, "Ready");
   const is = condition(after, "Ready");
   const reason = is && EVENT_FOR_READY_REASON[is.reason as keyof typeof EVENT_FOR_READY_REASON];
@@ -164,7 +165,7 @@ function readyReasonEvents({ before, after }: StatusChange): EventContent[] {
  * reason as the condition.
  */
 function eventOnNewReason(
-  { before, after }: StatusChange,
+  { before, after }: ClusterStatusChange,
   type: ConditionType,
   reasons: readonly EventReason[],
 ): EventContent[] {
@@ -191,7 +192,7 @@ const WARNINGS_WITH_EVENT = new Set([
 ]);
 
 /** Returns one Event for each new entry of `status.warnings`, with the same reason as the entry. */
-function warningEvents({ before, after }: StatusChange): EventContent[] {
+function warningEvents({ before, after }: ClusterStatusChange): EventContent[] {
   return (after.warnings ?? [])
     .filter(({ reason }) => WARNINGS_WITH_EVENT.has(reason))
     .filter((warning) => !before?.warnings?.some((known) => sameJson(known, warning)))
@@ -202,18 +203,18 @@ function warningEvents({ before, after }: StatusChange): EventContent[] {
  * The Events for the Applied condition. RestartNeeded is emitted once for each set of pending
  * changes, not again each time a member restarts.
  */
-function pendingChangeEvents(change: StatusChange): EventContent[] {
+function pendingChangeEvents(change: ClusterStatusChange): EventContent[] {
   const is = condition(change.after, "Applied");
   if (is?.reason !== "RestartNeeded") {
     return eventOnNewReason(change, "Applied", ["SettingIgnored"]);
   }
   const was = condition(change.before, "Applied");
   const isReported = was?.reason === is.reason &&
-    was.message.startsWith(summarizeChanges(change.pending));
+    was.message.startsWith(describeChangedSettings(change.pending));
   return isReported ? [] : [event(is.reason, is.message)];
 }
 
-function writeEvents({ performed: { done, failure } }: StatusChange): EventContent[] {
+function writeEvents({ performed: { done, failure } }: ClusterStatusChange): EventContent[] {
   const replaced = done.flatMap(({ event: eventReason, reason }) =>
     eventReason ? [event(eventReason, reason)] : []
   );
@@ -244,7 +245,7 @@ function isFirstApply({ type, live }: Action): boolean {
   return type === "apply" && live === undefined;
 }
 
-function transitionEvents({ before, after }: StatusChange): EventContent[] {
+function transitionEvents({ before, after }: ClusterStatusChange): EventContent[] {
   const events: EventContent[] = [];
   const changedTo = (type: ConditionType, to: Condition["status"]) =>
     condition(after, type)?.status === to && (condition(before, type)?.status ?? "False") !== to;
@@ -281,11 +282,11 @@ function isDegradedByLostMember(status: ClusterStatus | undefined): boolean {
 }
 
 /** True if the members are stopped on purpose, so that their absence needs no warning. */
-function isStopping(status: StatusChange["after"]): boolean {
+function isStopping(status: ClusterStatusChange["after"]): boolean {
   return ["Stopped", "Restoring"].includes(condition(status, "Ready")?.reason ?? "");
 }
 
-function instanceEvents({ before, after }: StatusChange): EventContent[] {
+function instanceEvents({ before, after }: ClusterStatusChange): EventContent[] {
   return (after.instances ?? []).flatMap((is) => {
     const was = before?.instances?.find(({ name }) => name === is.name);
     const restarts = is.restarts ?? 0;

@@ -11,7 +11,7 @@ export const MAX_HISTORY_ENTRIES = 20;
  * Returns the stored history plus the state changes seen in this reconcile, oldest first. `now` is
  * in milliseconds since 1970.
  */
-export function deriveStateHistory(
+export function deriveMemberStateHistory(
   before: ClusterStatus | undefined,
   instances: readonly InstanceStatus[],
   now: number,

@@ -33,8 +33,8 @@ export type MemberSummary = {
 const DISK_REASONS: readonly WaitReason[] = ["DiskFull", "DiskStalled"];
 
 /**
- * The reasons for which an agent may be waiting that do not resolve until the user acts or a lost
- * member returns. The most severe reason comes first.
+ * An agent that cannot proceed reports a wait reason. The reasons listed here persist until the
+ * user acts or a lost member returns. The most severe reason comes first.
  */
 const SEVERE_WAIT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
@@ -63,7 +63,7 @@ export const PERSISTENT_FAULT_REASONS: readonly WaitReason[] = [
   "DiskFull",
 ];
 
-export type ConditionInput = ReconcileOutcome & MemberSummary & {
+export type ClusterConditionInput = ReconcileOutcome & MemberSummary & {
   readonly created: boolean;
   /** Members that are not ONLINE, or are blocked by a disk problem. */
   readonly absent: readonly Instance[];
@@ -73,18 +73,18 @@ export type ConditionInput = ReconcileOutcome & MemberSummary & {
 
 /** True if the Cluster was stopped on purpose and not all members are back yet. */
 export function isStartingAfterStop(
-  { absent, snapshot: { cluster: { status } } }: ConditionInput,
+  { absent, snapshot: { cluster: { status } } }: ClusterConditionInput,
 ): boolean {
   return status?.stopped !== undefined && absent.length > 0;
 }
 
 /**
- * True if the group has lost a member, meaning that a former member is not ONLINE now. The result
- * stays true until all members are back. Otherwise a lost member whose Pod was just recreated, and
- * so has no agent report yet, would be mistaken for a new member.
+ * True if the group has lost a member, that is, if a member that once joined is not ONLINE now. The
+ * result stays true until all members are back. This matters when a lost member's Pod is recreated:
+ * the new Pod has no agent report yet, and would otherwise look like a new member.
  */
 export function hasLostMembers(
-  { snapshot: { cluster }, absent, created }: ConditionInput,
+  { snapshot: { cluster }, absent, created }: ClusterConditionInput,
 ): boolean {
   if (!created) return false;
   const before = cluster.status;
@@ -107,18 +107,18 @@ function isJoining({ state, report }: Instance): boolean {
     report?.state === "Online" && state === "Recovering";
 }
 
-export function isBlockedByDisk({ report }: Instance): boolean {
+export function hasFullOrStalledDisk({ report }: Instance): boolean {
   return report?.waiting !== undefined && DISK_REASONS.includes(report.waiting.reason);
 }
 
-export function mostSevereReason(
-  { instances, problems }: ConditionInput,
+export function mostSevereAgentWaitReason(
+  { instances, problems }: ClusterConditionInput,
   among = SEVERE_WAIT_REASONS,
 ): Reason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
-  // When the InnoDB Cluster metadata is missing, agents wait with the reason ForeignData, which is
-  // misleading. If MetadataDamaged is reported too, return that reason instead.
+  // Missing InnoDB Cluster metadata makes the agents report ForeignData, which is only a symptom.
+  // If they also report the real cause, MetadataDamaged, return that reason instead.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }
@@ -128,7 +128,9 @@ export function mostSevereReason(
  * a read-only primary. It also describes any Pods that fail to start with an outdated
  * configuration.
  */
-export function describeMembers({ instances, plan: { outdated = [] } }: ConditionInput): string {
+export function describeUnhealthyMembers(
+  { instances, plan: { outdated = [] } }: ClusterConditionInput,
+): string {
   const clauses = instances
     .filter(({ state, report }) => state !== "Online" || report?.waiting || report?.readOnly)
     .map(({ name, state, message }) => `${name} is ${state}${message ? ` (${message})` : ""}`);

@@ -5,14 +5,14 @@
 // (operations/rolling-restart.ts). Settings that the operator ignores never count as pending.
 
 import {
-  type ChangeKind,
+  classifySettingChange,
   isAppliedByRestart,
-  kindOfChange,
-  MUST_MATCH_FOR_CLONE,
+  type SettingChangeKind,
+  VARIABLES_THAT_MUST_MATCH_FOR_CLONE,
 } from "../model/server-settings.ts";
 import { deriveInstances } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
-import { differsFromTemplate } from "../operations/replace-stuck-pods.ts";
+import { differsFromPodTemplate } from "../operations/replace-stuck-pods.ts";
 import type { Rollout } from "../operations/rolling-restart.ts";
 
 export type PendingChanges = {
@@ -23,7 +23,10 @@ export type PendingChanges = {
 };
 
 /** Advice for the changes that a restart does not apply. */
-const ADVICE_BY_CHANGE_KIND: readonly { readonly kind: ChangeKind; readonly text: string }[] = [
+const ADVICE_BY_CHANGE_KIND: readonly {
+  readonly kind: SettingChangeKind;
+  readonly text: string;
+}[] = [
   {
     kind: "fixedAtInitialization",
     text: "A server with existing data cannot start with the new value: revert the change",
@@ -34,16 +37,17 @@ const ADVICE_BY_CHANGE_KIND: readonly { readonly kind: ChangeKind; readonly text
   },
   {
     kind: "rootPassword",
-    text: "The server keeps its password until ALTER USER 'root'@'%' sets the one in the Secret",
+    text:
+      "The server keeps the old root password. Run ALTER USER 'root'@'%' to set the password that is in the Secret",
   },
 ];
 
 export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
-  // Pass 0 as the desired member count, because only members that have a Pod matter here.
+  // A desired member count of 0 makes deriveInstances return only the members that have a Pod.
   const instances = deriveInstances(snapshot.cluster.metadata.name, 0, snapshot);
   const outdated = instances.flatMap(({ name, pod, report }) => {
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
-    const template = differsFromTemplate(pod, snapshot) ? ["the Pod template"] : [];
+    const template = differsFromPodTemplate(pod, snapshot) ? ["the Pod template"] : [];
     const changes = [...report?.pending ?? [], ...template];
     return changes.length === 0 ? [] : [{ name, changes }];
   });
@@ -57,7 +61,7 @@ export function findPendingChanges(snapshot: ClusterSnapshot): PendingChanges {
  * Returns the first sentence of the RestartNeeded message. That sentence lists the changes but not
  * the members, so it stays the same during a rolling restart.
  */
-export function summarizeChanges({ changes }: PendingChanges): string {
+export function describeChangedSettings({ changes }: PendingChanges): string {
   return `Changed: ${changes.join(", ")}. `;
 }
 
@@ -69,21 +73,21 @@ export function describePendingChanges(
   const pending = findPendingChanges(snapshot);
   const { changes, members } = pending;
   if (members.length === 0) return undefined;
-  const kinds = new Set(changes.map(kindOfChange));
+  const kinds = new Set(changes.map(classifySettingChange));
   const sentences = [
     `Not yet applied to ${members.join(", ")}`,
     ...ADVICE_BY_CHANGE_KIND.filter(({ kind }) => kinds.has(kind)).map(({ text }) => text),
   ];
   if (rollout !== undefined) sentences.push(describeRollout(rollout));
   else if (changes.some(isAppliedByRestart)) sentences.push(describeManualRestart(snapshot));
-  const cloneSettings = changes.filter((change) => MUST_MATCH_FOR_CLONE.has(change));
+  const cloneSettings = changes.filter((change) => VARIABLES_THAT_MUST_MATCH_FOR_CLONE.has(change));
   if (cloneSettings.length > 0) {
     sentences.push(
       `Until every member has the same ${cloneSettings.join(" and ")}, members cannot be cloned ` +
         "from each other: do not delete a volume during that time",
     );
   }
-  return summarizeChanges(pending) + sentences.join(". ");
+  return describeChangedSettings(pending) + sentences.join(". ");
 }
 
 export function describeRollout({ blocker, members }: Rollout): string {
@@ -95,7 +99,7 @@ function describeManualRestart({ cluster, parsed }: ClusterSnapshot): string {
   const { name, namespace } = cluster.metadata;
   if (parsed.ok && parsed.spec.volumeClaimTemplate === undefined && parsed.spec.members === 1) {
     return "The change takes effect when the Pod is recreated, but without " +
-      "spec.volumeClaimTemplate that deletes the data";
+      "spec.volumeClaimTemplate, recreating the Pod deletes the data";
   }
   return "The change takes effect when each Pod is recreated. To start a rolling restart: " +
     `kubectl -n ${namespace} rollout restart statefulset ${name}`;

@@ -39,7 +39,7 @@ const EFFECTS_BY_SEVERITY: readonly ConditionImpact[] = [
 ];
 const OOM_WARNING_DURATION_MS = 3_600_000;
 
-export function findProblems(observed: ProblemInput): Problem[] {
+export function findClusterProblems(observed: ProblemInput): Problem[] {
   const { archiving, instances, now, plan } = observed;
   if (plan.effective?.stopping !== undefined) return keepSchemaWarning(observed);
   const isArchiveBroken = archiving.reason === "ArchiveLate" || archiving.reason === "NoBackup";
@@ -136,9 +136,13 @@ function redundancyWarnings({ members, plan }: ProblemInput): Problem[] {
     const message = "Without spec.volumeClaimTemplate a member's data is lost with its Pod";
     warnings.push(warning("EphemeralStorage", message));
   }
-  if (members === 1) warnings.push(warning("SingleMember", "One member tolerates no failure"));
+  if (members === 1) {
+    warnings.push(warning("SingleMember", "A Cluster with only one member tolerates no failure"));
+  }
   if (members > 0 && members % 2 === 0) {
-    const message = `${members} members tolerate no more failures than ${members - 1}`;
+    const message = `${members} members tolerate no more failures than ${
+      members - 1
+    } members do. Use an odd number of members`;
     warnings.push(warning("EvenMembers", message));
   }
   return warnings;

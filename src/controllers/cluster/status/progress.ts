@@ -35,18 +35,22 @@ const STALLED_REASONS: readonly Reason[] = [
  * True if the plan updates the StatefulSet. In that case, `plan.rollout` (the rolling restart) and
  * `plan.trial` (the preflight check) still refer to the previous spec.
  */
-export function writesStatefulSet({ actions }: ClusterPlan): boolean {
-  // Count an apply as an update only if the StatefulSet's hash differs from the last applied hash.
-  // The operator may also send an unchanged StatefulSet again, after admission control altered it.
+export function planUpdatesStatefulSet({ actions }: ClusterPlan): boolean {
+  // The operator sometimes applies an unchanged StatefulSet again, because admission control
+  // altered the stored one. That is not an update, so compare with the hash of the last applied
+  // StatefulSet.
   return actions.some(({ live, object }) =>
     object.kind === "StatefulSet" && fingerprintOf(object) !== fingerprintOf(live)
   );
 }
 
 /** Describes the update in progress, if any, while all members are ONLINE. */
-export function describeUpdate(snapshot: ClusterSnapshot, plan: ClusterPlan): string | undefined {
+export function describeUpdateInProgress(
+  snapshot: ClusterSnapshot,
+  plan: ClusterPlan,
+): string | undefined {
   const { rollout, trial } = plan;
-  if (writesStatefulSet(plan)) return "The StatefulSet is being updated";
+  if (planUpdatesStatefulSet(plan)) return "The StatefulSet is being updated";
   if (trial?.state === "Failed" || rollout?.blocker?.kind === "refused") return undefined;
   if (rollout !== undefined) return describeRollout(rollout);
   const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");

@@ -12,17 +12,17 @@ import { formatSelector, selectorLabels } from "../../../api/labels.ts";
 import { deriveArchivingCondition, deriveRecoveryWindow } from "./archiving.ts";
 import { deriveConditions } from "./conditions.ts";
 import type { ReconcileOutcome } from "./member-health.ts";
-import { deriveStateHistory } from "./history.ts";
-import { deriveInstances, type Instance, instanceStatus } from "../model/instances.ts";
-import { findProblems } from "./problems.ts";
+import { deriveMemberStateHistory } from "./history.ts";
+import { buildInstanceStatus, deriveInstances, type Instance } from "../model/instances.ts";
+import { findClusterProblems } from "./problems.ts";
 import { reportedServerVersions } from "../operations/upgrade-mysql.ts";
 
 /** The part of the status that the operator owns. */
-export type OperatorStatus = Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo"> & {
+export type OperatorOwnedStatus = Omit<ClusterStatus, "bootstrap" | "recovery" | "restoredTo"> & {
   conditions: Condition[];
 };
 
-export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorStatus {
+export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorOwnedStatus {
   const { snapshot, plan, now } = outcome;
   const { cluster, pods } = snapshot;
   const { name, generation } = cluster.metadata;
@@ -30,12 +30,12 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorStatus {
   const instances = deriveInstances(name, members, snapshot);
   const online = instances.filter(({ state }) => state === "Online");
   const primaries = currentPrimaries(online, outcome);
-  const version = runningVersion(instances);
+  const version = runningMysqlVersion(instances);
   const image = plan.effective?.context.serverImage ?? cluster.status?.image;
   const instanceStatuses = instances.map((one) =>
-    instanceStatus(one, cluster.status?.instances, now)
+    buildInstanceStatus(one, cluster.status?.instances, now)
   );
-  const history = deriveStateHistory(cluster.status, instanceStatuses, now);
+  const history = deriveMemberStateHistory(cluster.status, instanceStatuses, now);
   const plans = instances.flatMap(({ report }) => report?.plan ?? []);
   const isStopped = plan.effective?.stopping !== undefined && pods.length === 0;
   const before = cluster.status?.stopped;
@@ -47,7 +47,7 @@ export function deriveClusterStatus(outcome: ReconcileOutcome): OperatorStatus {
   const recoveryWindow = deriveRecoveryWindow(cluster, primaries);
   const stopping = plan.verdict.state === "free" ? plan.effective?.stopping : undefined;
   const archiving = deriveArchivingCondition({ cluster, primaries, stopping, now });
-  const problems = findProblems({
+  const problems = findClusterProblems({
     stored: cluster.status,
     plan,
     instances,
@@ -96,7 +96,7 @@ function currentPrimaries(online: readonly Instance[], { snapshot }: ReconcileOu
 }
 
 /** The MySQL version of the reporting members, or `mixed` if they differ. */
-export function runningVersion(instances: readonly Instance[]): string | undefined {
+export function runningMysqlVersion(instances: readonly Instance[]): string | undefined {
   const versions = reportedServerVersions(instances.flatMap(({ report }) => report ?? []));
   return versions.length > 1 ? "mixed" : versions[0];
 }
@@ -112,7 +112,7 @@ function withTransitionTimes(
 }
 
 /** True if writing `next` would change the stored status. Key order is ignored. */
-export function statusDiffers(cluster: Cluster, next: OperatorStatus): boolean {
+export function differsFromStoredStatus(cluster: Cluster, next: OperatorOwnedStatus): boolean {
   const { bootstrap: _bootstrap, recovery: _recovery, restoredTo: _restore, ...stored } =
     cluster.status ?? {};
   return !sameJson(stored, next);

@@ -4,7 +4,7 @@ import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
+import { eventsForStatusChange } from "../../../../src/controllers/cluster/status/events.ts";
 import { findPendingChanges } from "../../../../src/controllers/cluster/status/pending-changes.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
@@ -143,7 +143,7 @@ const rows: {
     spec: { members: 1 },
     pods: [member(0, "old")],
     reason: "RestartNeeded",
-    message: /without spec\.volumeClaimTemplate that deletes the data$/,
+    message: /without spec\.volumeClaimTemplate, recreating the Pod deletes the data$/,
   },
   {
     name: "settings that the operator decides, and a file that lies elsewhere",
@@ -195,7 +195,7 @@ t.test("a change is told once, however many members take it one after the other"
   const of = (...pending: (string[] | undefined)[]) =>
     derive(running(cluster, pending.map((names, ordinal) => member(ordinal, "new", names))));
   const told = (before: ReturnType<typeof of>, after: ReturnType<typeof of>) =>
-    eventsOf({
+    eventsForStatusChange({
       before: before.status,
       after: after.status,
       verdict: after.plan.verdict,

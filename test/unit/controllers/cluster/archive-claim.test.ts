@@ -3,7 +3,7 @@
 import t from "tap";
 import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
-import { observeReferences } from "../../../../src/controllers/cluster/observe/references.ts";
+import { checkReferencedObjects } from "../../../../src/controllers/cluster/observe/references.ts";
 import type { KubeClient } from "../../../../src/kube/client.ts";
 import { aCluster, DATA_VOLUME, liveObjects } from "./builders.ts";
 
@@ -36,7 +36,7 @@ for (const { name, mode, spec, before, isRefused } of rows) {
     const claim = { metadata: { name: "logs", namespace: "db" }, spec: { accessModes: [mode] } };
     const client = { of: () => ({ get: async () => claim }) } as unknown as KubeClient;
     const running = before && liveObjects(aCluster({ ...DATA_VOLUME, ...before })).at(-1);
-    const { missingReferences } = await observeReferences(client, cluster, {
+    const { missingReferences } = await checkReferencedObjects(client, cluster, {
       spec: parsed.spec,
       running: running as StatefulSet | undefined,
       getSecret: async () => undefined,

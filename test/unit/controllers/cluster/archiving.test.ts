@@ -5,11 +5,11 @@ import type { Cluster, ClusterStatus } from "../../../../src/api/cluster/cluster
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
+import { eventsForStatusChange } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import {
   deriveClusterStatus,
-  statusDiffers,
+  differsFromStoredStatus,
 } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
@@ -49,7 +49,7 @@ function reconcile(cluster: Cluster, pods: readonly Pod[]) {
   const [archiving, degraded] = (["Archiving", "Degraded"] as const)
     .map((type) => findCondition(after.conditions, type))
     .map((one) => `${one?.status} ${one?.reason}`);
-  const events = eventsOf(change).map(({ reason }) => reason)
+  const events = eventsForStatusChange(change).map(({ reason }) => reason)
     .filter((reason) => /Archiv|NoBackup/.test(reason));
   const next = { ...cluster, status: { ...cluster.status, ...after } };
   return { after, archiving, degraded, events, next };
@@ -184,5 +184,5 @@ t.test("status.restoredTo is neither sent nor a reason to write", async (t) => {
   const { next } = reconcile(known(SPEC, { restoredTo: { time: WINDOW.earliest } }), pods);
   const { after } = reconcile(next, pods);
   t.notOk("restoredTo" in after);
-  t.notOk(statusDiffers(next, after));
+  t.notOk(differsFromStoredStatus(next, after));
 });

@@ -13,9 +13,12 @@ import {
 } from "../../../../src/api/agent/instance-report.ts";
 import { INSTANCE_ANNOTATION, selectorLabels } from "../../../../src/api/labels.ts";
 import { Secret } from "../../../../src/base/secret.ts";
-import { idOf, objectId } from "../../../../src/controllers/cluster/model/owned-objects.ts";
+import {
+  kindAndNameKey,
+  kindAndNameOf,
+} from "../../../../src/controllers/cluster/model/owned-objects.ts";
 import { agentReportsByPod } from "../../../../src/controllers/cluster/observe/observe.ts";
-import { planCluster, type PlanOptions } from "../../../../src/controllers/cluster/plan.ts";
+import { type ClusterPlanOptions, planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { ClusterSnapshot } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import type { ContainerStatus, Pod } from "../../../../src/api/kinds.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
@@ -29,7 +32,7 @@ export const SETTINGS = {
   clusterDomain: "cluster.local",
   operatorVersion: "0.1.0",
 };
-export const OPTIONS: PlanOptions = {
+export const OPTIONS: ClusterPlanOptions = {
   settings: SETTINGS,
   passwords: {
     root: new Secret("root-password"),
@@ -72,7 +75,7 @@ type SnapshotOptions = Partial<Omit<ClusterSnapshot, "live">> & {
 
 export function aSnapshot(options: SnapshotOptions = {}): ClusterSnapshot {
   const cluster = options.cluster ?? aCluster();
-  const live = new Map((options.live ?? []).map((object) => [objectId(object), object]));
+  const live = new Map((options.live ?? []).map((object) => [kindAndNameOf(object), object]));
   return {
     now: NOW,
     cluster,
@@ -98,11 +101,11 @@ export function liveObjects(cluster: Cluster): KubeObject[] {
   const live = secrets.map(({ object }) => object);
   return [...secrets, ...madeFor(aSnapshot({ cluster, live }))].map(({ object }) => ({
     ...structuredClone(object),
-    metadata: { ...structuredClone(object.metadata), uid: `uid-of-${objectId(object)}` },
+    metadata: { ...structuredClone(object.metadata), uid: `uid-of-${kindAndNameOf(object)}` },
   }));
 }
 
-export const SERVICE_ID = idOf("Service", "main");
+export const SERVICE_ID = kindAndNameKey("Service", "main");
 
 type PodOptions = {
   /** What the agent says; none if it has not reported. */

@@ -6,10 +6,10 @@ import { createLogger } from "../../../../src/base/log.ts";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import {
   type ClusterControllerOptions,
-  ClusterCounter,
-  clusterKeysOf,
+  ClusterCountMetrics,
   clusterWatches,
   createClusterController,
+  owningClusterKeys,
 } from "../../../../src/controllers/cluster/controller.ts";
 import { Stores } from "../../../../src/runtime/stores.ts";
 import { generatePassword } from "../../../../src/controllers/cluster/passwords.ts";
@@ -35,13 +35,13 @@ const rows: [string, object, string[]][] = [
 ];
 
 for (const [name, metadata, expected] of rows) {
-  t.test(`clusterKeysOf() by ${name}`, async (t) => {
+  t.test(`owningClusterKeys() by ${name}`, async (t) => {
     const object = {
       apiVersion: "v1",
       kind: "X",
       metadata: { name: "x", namespace: "db", ...metadata },
     };
-    t.strictSame(clusterKeysOf(object), expected);
+    t.strictSame(owningClusterKeys(object), expected);
   });
 }
 
@@ -67,7 +67,7 @@ t.test("a Cluster whose newest state cannot be read is left alone, and said so",
   const stores = new Stores({ name: "cluster", client, watched, clock, log, metrics });
   const controller = createClusterController({
     ...{ client, stores, clock, log, metrics, workers: 1, startWhen: Promise.resolve() },
-    ...{ counter: new ClusterCounter(metrics, "op"), recorder: { emit() {} } },
+    ...{ counter: new ClusterCountMetrics(metrics, "op"), recorder: { emit() {} } },
     availability: { isDisabled: false, onChange() {} },
     plan: {} as ClusterControllerOptions["plan"],
   });
@@ -86,9 +86,9 @@ t.test("a Cluster whose newest state cannot be read is left alone, and said so",
   );
 });
 
-t.test("ClusterCounter counts under the original names", async (t) => {
+t.test("ClusterCountMetrics counts under the original names", async (t) => {
   const metrics = new MetricRegistry();
-  const counter = new ClusterCounter(metrics, "op");
+  const counter = new ClusterCountMetrics(metrics, "op");
   const values = () =>
     Object.fromEntries(
       [...metrics.render().matchAll(/^mysql_operator_cluster_(\w+)\{podName="op"\} (\d+)$/gm)]

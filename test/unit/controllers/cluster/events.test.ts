@@ -6,10 +6,13 @@ import t from "tap";
 import type { ClusterStatus, InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
 import type { ConditionType, Reason } from "../../../../src/api/conditions.ts";
 import type { WriteResults } from "../../../../src/controllers/write/apply.ts";
-import type { ClusterVerdict } from "../../../../src/controllers/cluster/model/verdict.ts";
-import { EVENTS, eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
+import type { ClusterClassification } from "../../../../src/controllers/cluster/model/verdict.ts";
+import {
+  CLUSTER_EVENT_DEFINITIONS,
+  eventsForStatusChange,
+} from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { OperatorStatus } from "../../../../src/controllers/cluster/status/status.ts";
+import type { OperatorOwnedStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import { aSnapshot, NO_PENDING_CHANGES, OPTIONS } from "./builders.ts";
 
 type Condition = readonly ["True" | "False", Reason, string?];
@@ -17,7 +20,7 @@ type Condition = readonly ["True" | "False", Reason, string?];
 function aStatus(
   conditions: Partial<Record<ConditionType, Condition>>,
   more: Partial<ClusterStatus> = {},
-): OperatorStatus {
+): OperatorOwnedStatus {
   return {
     ...more,
     conditions: Object.entries(conditions).map(([type, [status, reason, message = ""]]) => ({
@@ -36,7 +39,7 @@ const instance = (more: Partial<InstanceStatus> = {}): InstanceStatus => ({
   state: "Offline",
   ...more,
 });
-const blocked: ClusterVerdict = {
+const blocked: ClusterClassification = {
   state: "blocked",
   reason: "ResourceExists",
   message: "",
@@ -53,8 +56,8 @@ const good = aStatus(
 type Row = {
   readonly name: string;
   readonly before?: ClusterStatus;
-  readonly after: OperatorStatus;
-  readonly verdict?: ClusterVerdict;
+  readonly after: OperatorOwnedStatus;
+  readonly verdict?: ClusterClassification;
   readonly performed?: WriteResults;
   readonly events: readonly string[];
 };
@@ -146,18 +149,28 @@ const rows: Row[] = [
 ];
 
 for (const { name, before, after, ...row } of rows) {
-  t.test(`eventsOf() ${name}`, async (t) => {
+  t.test(`eventsForStatusChange() ${name}`, async (t) => {
     const { verdict = { state: "free" }, performed = { done: [] } } = row;
-    const events = eventsOf({ before, after, verdict, performed, pending: NO_PENDING_CHANGES });
+    const events = eventsForStatusChange({
+      before,
+      after,
+      verdict,
+      performed,
+      pending: NO_PENDING_CHANGES,
+    });
     t.strictSame(events.map(({ type, reason }) => `${type} ${reason}`), row.events);
   });
 }
 
 t.test("the reference's table of Events is the catalogue", async (t) => {
   const readme = readFileSync("deploy/docs/reference/status.md", "utf8");
-  for (const [reason, { type, when }] of Object.entries(EVENTS)) {
+  for (const [reason, { type, when }] of Object.entries(CLUSTER_EVENT_DEFINITIONS)) {
     t.match(readme, `| \`${reason}\` | ${type} | ${when} |`, reason);
   }
   const section = readme.split("### Events")[1]?.split("\n## ")[0] ?? "";
-  t.equal(section.match(/^\| `/gm)?.length, Object.keys(EVENTS).length, "no further rows");
+  t.equal(
+    section.match(/^\| `/gm)?.length,
+    Object.keys(CLUSTER_EVENT_DEFINITIONS).length,
+    "no further rows",
+  );
 });

@@ -1,7 +1,7 @@
 import t from "tap";
 import type { InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
 import {
-  deriveStateHistory,
+  deriveMemberStateHistory,
   MAX_HISTORY_ENTRIES,
 } from "../../../../src/controllers/cluster/status/history.ts";
 import { NOW } from "./builders.ts";
@@ -17,26 +17,33 @@ const one = (
   ...more,
 });
 
-t.test("deriveStateHistory() has changes of state and role, and nothing else", (t) => {
+t.test("deriveMemberStateHistory() has changes of state and role, and nothing else", (t) => {
   const before = { instances: [one("Online", { role: "primary" })] };
-  t.same(deriveStateHistory(before, [one("Online", { role: "primary", message: "new" })], NOW), []);
-  t.match(deriveStateHistory(before, [one("Online", { role: "secondary" })], NOW), [
+  t.same(
+    deriveMemberStateHistory(before, [one("Online", { role: "primary", message: "new" })], NOW),
+    [],
+  );
+  t.match(deriveMemberStateHistory(before, [one("Online", { role: "secondary" })], NOW), [
     { at: AT, name: "main-0", from: "Online primary", to: "Online secondary" },
   ]);
-  t.match(deriveStateHistory(before, [one("Down", { message: "killed" })], NOW), [
+  t.match(deriveMemberStateHistory(before, [one("Down", { message: "killed" })], NOW), [
     { from: "Online primary", to: "Down", message: "killed" },
   ]);
-  t.match(deriveStateHistory(undefined, [one("Starting")], NOW), [{ to: "Starting" }]);
+  t.match(deriveMemberStateHistory(undefined, [one("Starting")], NOW), [{ to: "Starting" }]);
   t.end();
 });
 
-t.test("deriveStateHistory() keeps the last ones, oldest first", (t) => {
+t.test("deriveMemberStateHistory() keeps the last ones, oldest first", (t) => {
   const history = Array.from({ length: MAX_HISTORY_ENTRIES }, (_, n) => ({
     at: AT,
     name: "main-1",
     to: `${n}`,
   }));
-  const kept = deriveStateHistory({ history, instances: [one("Down")] }, [one("Starting")], NOW);
+  const kept = deriveMemberStateHistory(
+    { history, instances: [one("Down")] },
+    [one("Starting")],
+    NOW,
+  );
   t.equal(kept.length, MAX_HISTORY_ENTRIES);
   t.match([kept[0], kept.at(-1)], [{ to: "1" }, { from: "Down", to: "Starting" }]);
   t.end();

@@ -1,7 +1,7 @@
 import t from "tap";
 import {
+  buildInstanceStatus,
   deriveInstances,
-  instanceStatus,
 } from "../../../../src/controllers/cluster/model/instances.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import { aMember, anOnlinePod, aPod, aSnapshot, NOW } from "./builders.ts";
@@ -18,7 +18,7 @@ t.test("why an instance waits is in one word, too, while its agent can be believ
     anOnlinePod(2),
   ];
   const reasons = deriveInstances("main", 3, aSnapshot({ pods }))
-    .map((instance) => instanceStatus(instance, undefined, NOW))
+    .map((instance) => buildInstanceStatus(instance, undefined, NOW))
     .map(({ state, waiting }) => ({ state, waiting }));
   t.strictSame(reasons, [
     { state: "Online", waiting: "DiskFull" },
@@ -109,7 +109,7 @@ const instanceRows: InstanceRow[] = [
 for (const { name, pods, states } of instanceRows) {
   t.test(`an instance: ${name}`, async (t) => {
     const instances = deriveInstances("main", pods.length, aSnapshot({ pods }))
-      .map((instance) => instanceStatus(instance, undefined, NOW));
+      .map((instance) => buildInstanceStatus(instance, undefined, NOW));
     t.strictSame(instances.map(({ state }) => state), states);
     for (const { state, role } of instances) {
       if (state !== "Online") t.equal(role, undefined, "no role unless Online");

@@ -4,7 +4,7 @@ import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import type { InstanceReport } from "../../../../src/api/agent/instance-report.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
+import { eventsForStatusChange } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { ConfigMapTimestamps } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
@@ -165,14 +165,14 @@ const rows: Row[] = [
     pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
     ready: "PodOutdated",
     message:
-      /not replaced automatically, because mysqld has already run in it\. .*pod main-2\. The data in it will be lost/,
+      /not replaced automatically, because mysqld has already run in the Pod\. .*pod main-2\. The Pod's data will be lost/,
   },
   {
     name: "nor then if its data is on a volume: a person may do it",
     pods: [failing(2, { report: { ...down, serverVersion: "9.7.4" } })],
     cluster: aCluster({ ...DATA_VOLUME, config: { name: "mine" } }, bootstrapped()),
     ready: "PodOutdated",
-    message: /kubectl -n db delete pod main-2\. Its volume is kept/,
+    message: /kubectl -n db delete pod main-2\. The Pod's volume is kept/,
   },
   {
     name: "not if its mysqld runs and another container fails",
@@ -189,7 +189,7 @@ const rows: Row[] = [
     name: "not if another member sees it in the group",
     pods: [seeing(2, "ONLINE"), failing(2)],
     ready: "PodOutdated",
-    message: /main-0 sees it in the group/,
+    message: /main-0 sees this Pod's member in the group/,
   },
   {
     name: "but if another member only waits for its return",
@@ -241,7 +241,7 @@ for (const { name, pods, cluster = plain, changes = corrected, ...row } of rows)
     const ready = after.conditions.find(({ type }) => type === "Ready");
     t.equal(ready?.reason, row.ready);
     if (row.message) t.match(ready?.message, row.message);
-    const told = eventsOf({
+    const told = eventsForStatusChange({
       before: after,
       after,
       verdict: plan.verdict,

@@ -5,8 +5,8 @@ import type { ContainerStatus, Event, Pod, StatefulSet } from "../../../../src/a
 import { deriveInstances } from "../../../../src/controllers/cluster/model/instances.ts";
 import { failureCauseFromLog, podProblem } from "../../../../src/controllers/pod-problem.ts";
 import {
-  latestWarnings,
-  observeWarnings,
+  fetchPodWarningEvents,
+  latestWarningEventByObject,
 } from "../../../../src/controllers/cluster/observe/pod-warnings.ts";
 import { ApiError } from "../../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../../src/kube/client.ts";
@@ -73,7 +73,7 @@ const event = (
 });
 
 t.test("the last warning about each object is quoted", async (t) => {
-  const warnings = latestWarnings([
+  const warnings = latestWarningEventByObject([
     event(["StatefulSet", "main"], "FailedCreate", "exceeded quota: small", 5),
     event(["StatefulSet", "main"], "FailedCreate", "an older one", 2),
     event(["Pod", "main-0"], "FailedMount", 'secret "tls" not found', 3),
@@ -104,5 +104,5 @@ t.test("without the right to list Events nothing is quoted, and the work goes on
     now: NOW,
   };
   const signal = new AbortController().signal;
-  t.equal((await observeWarnings(client, seen, signal)).size, 0);
+  t.equal((await fetchPodWarningEvents(client, seen, signal)).size, 0);
 });

@@ -6,11 +6,11 @@ import { findCondition } from "../../../../src/api/conditions.ts";
 import { CONDITION_IMPACT_BY_REASON } from "../../../../src/api/agent/findings.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../../src/api/labels.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
+import { eventsForStatusChange } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import {
   deriveClusterStatus,
-  type OperatorStatus,
+  type OperatorOwnedStatus,
 } from "../../../../src/controllers/cluster/status/status.ts";
 import {
   aCluster,
@@ -31,18 +31,18 @@ function statusOf(
   pods: readonly Pod[],
   cluster: Cluster = healthy,
   made = cluster,
-): OperatorStatus {
+): OperatorOwnedStatus {
   const snapshot = aSnapshot({ cluster, live: liveObjects(made), pods });
   return deriveClusterStatus({ snapshot, plan: planCluster(snapshot, OPTIONS), now: NOW });
 }
 
-function verdict({ conditions }: OperatorStatus, type: string): string {
+function verdict({ conditions }: OperatorOwnedStatus, type: string): string {
   const found = conditions.find((one) => one.type === type);
   return `${found?.status} ${found?.reason}`;
 }
 
-function eventsBetween(before: OperatorStatus, after: OperatorStatus): string[] {
-  return eventsOf({
+function eventsBetween(before: OperatorOwnedStatus, after: OperatorOwnedStatus): string[] {
+  return eventsForStatusChange({
     before,
     after,
     verdict: { state: "free" },
@@ -178,7 +178,7 @@ t.test("in progress, done and refused can be told apart", async (t) => {
     plan: { action: "RestartGroup" as const, hash: "h", seed: "main-0", members: [] },
   };
   const absent = { ...outage.plan, members: [{ name: "main-1", fate: "Absent" as const }] };
-  const rows: [string, OperatorStatus, string, string][] = [
+  const rows: [string, OperatorOwnedStatus, string, string][] = [
     ["done", statusOf(online), "False Stable", "False AsExpected"],
     ["new", statusOf([], aCluster(DATA_VOLUME)), "True Creating", "False AsExpected"],
     ["first seen", statusOf(online, tuned, healthy), "True Updating", "False AsExpected"],
@@ -251,7 +251,7 @@ t.test("the operator's own waits show in a condition and an Event", async (t) =>
 t.test("the Event of a new Cluster says what was created", async (t) => {
   const { actions, verdict } = planCluster(aSnapshot(), OPTIONS);
   const after = { conditions: [] };
-  const [synced] = eventsOf({
+  const [synced] = eventsForStatusChange({
     before: undefined,
     after,
     verdict,

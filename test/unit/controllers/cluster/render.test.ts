@@ -9,7 +9,7 @@ import t from "tap";
 import { stringify } from "yaml";
 import { type ClusterSpecInput, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { RenderContext } from "../../../../src/controllers/cluster/render/context.ts";
-import { renderObjects } from "../../../../src/controllers/cluster/render/objects.ts";
+import { renderSupportingObjects } from "../../../../src/controllers/cluster/render/objects.ts";
 import { renderStatefulSet } from "../../../../src/controllers/cluster/render/stateful-set.ts";
 import { fingerprint } from "../../../../src/controllers/write/fingerprint.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
@@ -32,7 +32,7 @@ function contextOf(input: ClusterSpecInput = {}): RenderContext {
 }
 
 const renderAll = (context: RenderContext): KubeObject[] => [
-  ...renderObjects(context),
+  ...renderSupportingObjects(context),
   renderStatefulSet(context),
 ];
 
@@ -62,7 +62,9 @@ t.test("the Pod template does not depend on the number of members", async (t) =>
   });
   t.equal(new Set(templates).size, 1);
   const maps = [1, 3, 9].map((members) =>
-    JSON.stringify(renderObjects(contextOf({ members })).find(({ kind }) => kind === "ConfigMap"))
+    JSON.stringify(
+      renderSupportingObjects(contextOf({ members })).find(({ kind }) => kind === "ConfigMap"),
+    )
   );
   t.equal(new Set(maps).size, 1, "nor does the agents' configuration");
 });
@@ -123,7 +125,7 @@ for (const [name, spec] of Object.entries({ minimal: {}, everything: EVERYTHING 
 
 t.test("the agents' rights are on named objects, without wildcards", async (t) => {
   for (const spec of [{}, EVERYTHING, { multiPrimary: true }]) {
-    const role = renderObjects(contextOf(spec)).find(({ kind }) => kind === "Role");
+    const role = renderSupportingObjects(contextOf(spec)).find(({ kind }) => kind === "Role");
     const { rules } = role as KubeObject & {
       rules: { resources: string[]; verbs: string[]; resourceNames?: string[] }[];
     };

@@ -6,7 +6,7 @@ import type { ClusterStatus } from "../../../../src/api/cluster/cluster.ts";
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { Job, PersistentVolumeClaim } from "../../../../src/api/kinds.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
-import type { InitFromObjects } from "../../../../src/controllers/cluster/model/snapshot.ts";
+import type { InitFromBackupObjects } from "../../../../src/controllers/cluster/model/snapshot.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import { aJob, aTry } from "../jobs.ts";
 import { aCluster, aSnapshot, DATA_VOLUME, NOW, OPTIONS } from "./builders.ts";
@@ -38,7 +38,7 @@ const claim = (name: string, creationTimestamp: string): PersistentVolumeClaim =
 
 /** One pass over a Cluster without members. */
 function pass(
-  facts: Partial<InitFromObjects>,
+  facts: Partial<InitFromBackupObjects>,
   initFrom: object = { location: { storageProvider, path } },
   { spec, status }: { spec?: object; status?: ClusterStatus } = {},
 ) {

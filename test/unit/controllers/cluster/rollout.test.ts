@@ -302,7 +302,7 @@ t.test("Pods of earlier versions get what is asked for now, and are not restarte
     {
       type: "patch",
       object: { metadata: { name: "main-0" } },
-      reason: "created by an older operator version",
+      reason: "the Pod was created by an older operator version and lacks the spec hash annotation",
     },
     { type: "patch", object: { metadata: { name: "main-1" } } },
   ]);

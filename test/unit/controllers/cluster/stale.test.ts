@@ -6,10 +6,10 @@ import {
   hashConfigTexts,
   PENDING_ROOT_PASSWORD,
 } from "../../../../src/api/agent/instance-report.ts";
-import { dropStalePendingChanges } from "../../../../src/controllers/cluster/observe/observe.ts";
+import { dropPendingSettingsOfOutdatedConfig } from "../../../../src/controllers/cluster/observe/observe.ts";
 import { aReport } from "./builders.ts";
 
-t.test("dropStalePendingChanges()", async (t) => {
+t.test("dropPendingSettingsOfOutdatedConfig()", async (t) => {
   const now = { settings: "{}", userText: "[mysqld]" };
   const pending = ["max_connections", PENDING_ROOT_PASSWORD];
   const rows: [string, string | undefined, string[]][] = [
@@ -20,12 +20,12 @@ t.test("dropStalePendingChanges()", async (t) => {
   ];
   for (const [name, pendingBy, expected] of rows) {
     const report = aReport({ pending, ...(pendingBy && { pendingBy }) });
-    const reports = dropStalePendingChanges(new Map([["main-0", report]]), now);
+    const reports = dropPendingSettingsOfOutdatedConfig(new Map([["main-0", report]]), now);
     t.strictSame(reports.get("main-0")?.pending, expected, name);
   }
   const none = aReport({ pendingBy: hashConfigTexts("", "") });
   t.strictSame(
-    dropStalePendingChanges(new Map([["main-0", none]]), {}).get("main-0"),
+    dropPendingSettingsOfOutdatedConfig(new Map([["main-0", none]]), {}).get("main-0"),
     none,
     "no my.cnf",
   );

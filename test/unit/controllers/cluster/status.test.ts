@@ -6,7 +6,7 @@ import { CONDITION_TYPES, REASONS } from "../../../../src/api/conditions.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import {
   deriveClusterStatus,
-  statusDiffers,
+  differsFromStoredStatus,
 } from "../../../../src/controllers/cluster/status/status.ts";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import {
@@ -184,7 +184,7 @@ const rows: Row[] = [
     pods: online.map((_, ordinal) => anOnlinePod(ordinal, 3, { quorum: false })),
     conditions: { Ready: "False MembersNotOnline", Available: "False NoPrimary" },
     status: { onlineMembers: 0, primary: undefined },
-    message: /main-0 is Unreachable \(it is cut off from the majority\)/,
+    message: /main-0 is Unreachable \(the member is cut off from the majority of the group\)/,
   },
   {
     name: "the primary's disk is full: it is ONLINE, and nobody can write",
@@ -292,24 +292,30 @@ for (const { name, cluster = aCluster({}, bootstrapped()), pods, ...row } of row
       t.equal(observedGeneration, 2);
     }
     const written = { ...cluster, status: { ...cluster.status, ...status } };
-    t.notOk(statusDiffers(written, statusOf(written, pods, row.failure)), "the same once written");
+    t.notOk(
+      differsFromStoredStatus(written, statusOf(written, pods, row.failure)),
+      "the same once written",
+    );
   });
 }
 
 t.test("deriveClusterStatus() keeps times while nothing changes", async (t) => {
   const first = statusOf(aCluster({}, bootstrapped()), online);
   const cluster = aCluster({}, bootstrapped(first));
-  t.notOk(statusDiffers(cluster, statusOf(cluster, online)), "the same facts, the same status");
+  t.notOk(
+    differsFromStoredStatus(cluster, statusOf(cluster, online)),
+    "the same facts, the same status",
+  );
   const snapshot = aSnapshot({ cluster, live: liveObjects(cluster), pods: online });
   const plan = planCluster(snapshot, OPTIONS);
   const later = deriveClusterStatus({ snapshot, plan, now: NOW + 60_000 });
-  t.notOk(statusDiffers(cluster, later), "also later");
+  t.notOk(differsFromStoredStatus(cluster, later), "also later");
   const lost = deriveClusterStatus({
     snapshot: { ...snapshot, pods: online.slice(0, 2) },
     plan,
     now: NOW + 60_000,
   });
-  t.ok(statusDiffers(cluster, lost));
+  t.ok(differsFromStoredStatus(cluster, lost));
   t.equal(lost.conditions[0]?.lastTransitionTime, "2026-01-02T03:05:05Z");
   t.equal(lost.instances?.[0]?.since, "2026-01-02T03:04:05Z");
   t.equal(lost.instances?.[2]?.since, "2026-01-02T03:05:05Z");

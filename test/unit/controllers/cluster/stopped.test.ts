@@ -5,7 +5,7 @@ import type { Node, Pod } from "../../../../src/api/kinds.ts";
 import type { RecoveryPlan } from "../../../../src/api/agent/recovery-plan.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
-import { findStopEvidence } from "../../../../src/controllers/cluster/model/stop-proof.ts";
+import { findEvidenceThatMysqldExited } from "../../../../src/controllers/cluster/model/stop-proof.ts";
 import { aCluster, aPod, aSnapshot, bootstrapped, NOW, OPTIONS } from "./builders.ts";
 
 const node = (ready: "True" | "False" | "Unknown", taint?: string): Node => ({
@@ -61,9 +61,9 @@ const rows: readonly [name: string, pod: Pod | undefined, node: Node | undefined
 ];
 
 for (const [name, pod, node, proof] of rows) {
-  t.test(`findStopEvidence(): ${name}`, (t) => {
-    if (proof === undefined) t.equal(findStopEvidence(pod, node), undefined);
-    else t.match(findStopEvidence(pod, node), proof);
+  t.test(`findEvidenceThatMysqldExited(): ${name}`, (t) => {
+    if (proof === undefined) t.equal(findEvidenceThatMysqldExited(pod, node), undefined);
+    else t.match(findEvidenceThatMysqldExited(pod, node), proof);
     t.end();
   });
 }

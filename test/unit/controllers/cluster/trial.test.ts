@@ -10,7 +10,7 @@ import {
   POD_SPEC_HASH_ANNOTATION,
   PREFLIGHT_HASH_ANNOTATION,
 } from "../../../../src/api/labels.ts";
-import { eventsOf } from "../../../../src/controllers/cluster/status/events.ts";
+import { eventsForStatusChange } from "../../../../src/controllers/cluster/status/events.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { podSpecHash } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
 import { deriveClusterStatus } from "../../../../src/controllers/cluster/status/status.ts";
@@ -65,7 +65,7 @@ function pass(
     performed: { done: [] },
     pending: NO_PENDING_CHANGES,
   };
-  const events = eventsOf(change).filter(({ type }) => type === "Warning");
+  const events = eventsForStatusChange(change).filter(({ type }) => type === "Warning");
   const actions = plan.actions.map(({ type, object }) => `${type} ${object.metadata.name}`);
   return { plan, after, actions, told: events.map(({ reason }) => reason) };
 }

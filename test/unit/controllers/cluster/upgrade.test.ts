@@ -18,7 +18,7 @@ const rows: Row[] = [
   ["8.4.7", "8.4.3"],
   ["8.0.34", "8.0.45"],
   ["8.0.45", "8.0"],
-  ["8.0.45", "8.0.34", /an 8\.0 group does not accept an older member/],
+  ["8.0.45", "8.0.34", /an 8\.0 group does not accept a member with an older MySQL version/],
   ["8.0.45", "8.4.7"],
   ["8.0.45", "8.4"],
   ["8.4.7", "9.7.4"],

@@ -9,7 +9,7 @@ import { POD_PATHS } from "../../../../src/api/agent/pod-paths.ts";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
 import {
   activeRestoreName,
-  endRestore,
+  planRestoreAnnotationRemoval,
 } from "../../../../src/controllers/cluster/operations/restore/in-place.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
 import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
@@ -224,14 +224,17 @@ t.test("activeRestoreName(), and the end of it", async (t) => {
   ];
   for (const [name, cluster, restoring, expected] of rows) {
     t.equal(activeRestoreName({ cluster, restoring }) !== undefined, expected, name);
-    const [end] = endRestore({ cluster, restoring });
+    const [end] = planRestoreAnnotationRemoval({ cluster, restoring });
     t.strictSame(
       end?.body,
       expected ? undefined : { metadata: { annotations: { "mysql.oracle.com/restore": null } } },
       `${name}: the annotation`,
     );
   }
-  t.strictSame(endRestore({ cluster: aClusterWith({}), restoring: undefined }), []);
+  t.strictSame(
+    planRestoreAnnotationRemoval({ cluster: aClusterWith({}), restoring: undefined }),
+    [],
+  );
 });
 
 t.test("latest is refused before members stop if the archive has moved", async (t) => {

@@ -1,7 +1,8 @@
-// Checks the volume claims of a Cluster with `spec.initFrom` before the Cluster has members. An
-// annotation on the first member's claim records which `initFrom` was restored to that claim. A
-// Cluster that is deleted and created again therefore uses its retained volumes instead of
-// restoring over them.
+// Checks the existing volume claims before the backup in `spec.initFrom` is restored.
+//
+// After a restore, an annotation on the first member's claim records which backup was restored. If
+// the Cluster is deleted and created again, the operator finds that annotation and reuses the
+// volumes instead of overwriting them.
 
 import type { Cluster } from "../../../../api/cluster/cluster.ts";
 import { clusters } from "../../../../api/group.ts";
@@ -12,7 +13,7 @@ import type { Action } from "../../../write/apply.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
 
-export type RestoreClaimsState =
+export type InitFromVolumeClaimsState =
   /** The backup in `spec.initFrom` is already restored. The volumes may also hold later writes. */
   | { readonly state: "restored" }
   /**
@@ -21,35 +22,37 @@ export type RestoreClaimsState =
   | { readonly state: "free" }
   | { readonly state: "deleting" | "occupied"; readonly message: string };
 
-export function classifyClaims(
+export function classifyVolumeClaimsForRestore(
   cluster: Cluster,
   effective: EffectiveSpec,
   claims: readonly PersistentVolumeClaim[],
-): RestoreClaimsState {
+): InitFromVolumeClaimsState {
   const deleting = claims.filter((claim) => isBeingDeleted(claim, cluster));
   if (deleting.length > 0) {
     const message = `Waiting until the volume claims ${namesOf(deleting)} are deleted`;
     return { state: "deleting", message };
   }
-  const { name } = renderFirstClaim(effective).metadata;
+  const { name } = renderFirstMemberVolumeClaim(effective).metadata;
   const first = claims.find(({ metadata }) => metadata.name === name);
   const restored = first?.metadata.annotations?.[INIT_FROM_ANNOTATION];
   if (restored === hashOfInitFrom(effective)) return { state: "restored" };
-  // Detect volumes that an earlier Cluster's members used. A restore that failed creates only
-  // member 0's claim. So if another claim is older than this Cluster, an earlier Cluster had
-  // members.
+  // Detect whether an earlier Cluster of this name had running members. Member 0's claim does not
+  // prove that, because a failed restore also leaves it behind. Any other claim that is older than
+  // this Cluster does.
   const hadMembers = claims.some((claim) => claim !== first && isOlderThanCluster(claim, cluster));
   if (restored === undefined && !hadMembers) return { state: "free" };
   const message =
     `The volume claims ${namesOf(claims)} belong to an earlier Cluster of this name ` +
-    "and are not known to come from this spec.initFrom, so nothing is restored over them. To " +
+    "and may hold other data than the backup in spec.initFrom, so nothing is restored over them. To " +
     "start with their data, remove spec.initFrom; a Restore can replace the data later. To keep " +
-    "both, give the Cluster another name";
+    "the old volumes and also restore the backup, give the Cluster another name";
   return { state: "occupied", message };
 }
 
 /** The first member's claim, as the StatefulSet would create it. */
-export function renderFirstClaim({ context, statefulSet }: EffectiveSpec): PersistentVolumeClaim {
+export function renderFirstMemberVolumeClaim(
+  { context, statefulSet }: EffectiveSpec,
+): PersistentVolumeClaim {
   const { name, namespace } = context.cluster.metadata;
   const [template] = statefulSet.spec.volumeClaimTemplates ?? [];
   return {
@@ -65,7 +68,10 @@ export function renderFirstClaim({ context, statefulSet }: EffectiveSpec): Persi
   } as PersistentVolumeClaim;
 }
 
-export function markRestored(claim: PersistentVolumeClaim, effective: EffectiveSpec): Action {
+export function planMarkingClaimAsRestored(
+  claim: PersistentVolumeClaim,
+  effective: EffectiveSpec,
+): Action {
   return {
     type: "patch",
     resource: persistentVolumeClaims,

@@ -21,11 +21,11 @@ export function activeRestoreName({ cluster, restoring }: RestoreInput): string 
 }
 
 /**
- * True while only member 0 may run. After a Restore with `previousData: Delete`, each member
- * deletes its old data when it starts. The other members keep their old data, by staying stopped,
- * until member 0's agent reports that mysqld runs on the restored data.
+ * True while only member 0 may run, after a Restore with `previousData: Delete`. With that setting,
+ * each member deletes its old data when it starts. To keep the old data until the restore has
+ * worked, the other members stay stopped until member 0's mysqld runs on the restored data.
  */
-export function startsFirstMemberAlone(
+export function mustStartOnlyFirstMember(
   { cluster, reports }: Pick<ClusterSnapshot, "cluster" | "reports">,
   replicas: number,
 ): boolean {
@@ -35,7 +35,7 @@ export function startsFirstMemberAlone(
 }
 
 /** Removes the restore annotation once the Restore no longer needs the members stopped. */
-export function endRestore(snapshot: RestoreInput): Action[] {
+export function planRestoreAnnotationRemoval(snapshot: RestoreInput): Action[] {
   const { cluster } = snapshot;
   const name = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   if (name === undefined || activeRestoreName(snapshot) !== undefined) return [];

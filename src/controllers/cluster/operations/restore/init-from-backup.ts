@@ -29,10 +29,14 @@ import {
 } from "../../../jobs/restore-job.ts";
 import { describeRecoveryPoint, recordRecoveryPoint } from "../../../jobs/restored-point.ts";
 import { describeJobDelay, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
-import { expandClaims } from "../expand-volumes.ts";
-import { classifyClaims, markRestored, renderFirstClaim } from "./claims.ts";
+import { planVolumeClaimExpansion } from "../expand-volumes.ts";
+import {
+  classifyVolumeClaimsForRestore,
+  planMarkingClaimAsRestored,
+  renderFirstMemberVolumeClaim,
+} from "./claims.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
-import type { ClusterSnapshot, InitFromObjects } from "../../model/snapshot.ts";
+import type { ClusterSnapshot, InitFromBackupObjects } from "../../model/snapshot.ts";
 
 type RestorePlan = {
   readonly reason: Extract<
@@ -59,11 +63,11 @@ export function findBackupLocation(
   return { path, storageProvider, encryptionKeySecret } as RestoreSource;
 }
 
-/** A Job annotation with the hash of the spec fields that determine whether the Job can succeed. */
+/** This Job annotation holds a hash of the Cluster settings that the restore depends on. */
 const INPUTS_HASH_ANNOTATION = "mysql.oracle.com/restore-inputs";
 
 /** Returns 1 for the Job NAME-restore, 2 for NAME-restore-2 and so on; 0 for any other name. */
-export function restoreJobNumber(clusterName: string, { metadata: { name } }: Job): number {
+export function restoreJobSequenceNumber(clusterName: string, { metadata: { name } }: Job): number {
   const first = initFromJobName(clusterName);
   if (name === first) return 1;
   const suffix = name.startsWith(`${first}-`) ? name.slice(first.length + 1) : "";
@@ -79,13 +83,13 @@ function restoreStep(
 }
 
 /** Plans the next step; undefined if there is nothing to restore or the restore is complete. */
-export function planRestore(
+export function planInitFromBackup(
   snapshot: ClusterSnapshot,
   effective: EffectiveSpec,
 ): RestorePlan | undefined {
   const { cluster, restore } = snapshot;
   if (restore === undefined) return undefined;
-  const claims = classifyClaims(cluster, effective, restore.claims);
+  const claims = classifyVolumeClaimsForRestore(cluster, effective, restore.claims);
   if (claims.state === "restored") return undefined;
   if (claims.state === "deleting") return restoreStep("Restoring", claims.message);
   if (claims.state === "occupied") return restoreStep("RestoreFailed", claims.message);
@@ -93,7 +97,7 @@ export function planRestore(
   const outcome = job && jobOutcome(job, pods, RESTORE_CONTAINER);
   const isCurrent = job !== undefined && isForThisSpec(job, snapshot, effective);
   const recorded = cluster.status?.restoredTo;
-  const { name: claimName } = renderFirstClaim(effective).metadata;
+  const { name: claimName } = renderFirstMemberVolumeClaim(effective).metadata;
   const claim = restore.claims.find(({ metadata }) => metadata.name === claimName);
   const isDone = isCurrent
     ? outcome?.state === "succeeded"
@@ -107,7 +111,7 @@ export function planRestore(
     // `status.restoredTo` is set, the API server rejects further changes to `spec.initFrom`.
     const actions = [
       ...reached ? [recordRecoveryPoint(cluster, reached)] : [],
-      markRestored(claim, effective),
+      planMarkingClaimAsRestored(claim, effective),
     ];
     return restoreStep(
       "Restoring",
@@ -120,8 +124,8 @@ export function planRestore(
       ? `is restoring ${
         findBackupLocation(effective.context.spec, restore.backup)?.path ?? "the backup"
       }`
-      : "was created for an earlier spec. A new Job starts when it ends or is deleted. " +
-        "It is still running";
+      : "was created for an earlier spec. A new Job starts when the old Job ends or is deleted. " +
+        "The old Job is still running";
     return restoreStep("Restoring", `Job ${job.metadata.name} ${what}${describeJobDelay(outcome)}`);
   }
   if (isCurrent && outcome?.state === "failed") {
@@ -164,7 +168,7 @@ function describeUnusableBackup(
   if (backup === undefined) {
     return {
       reason: "ReferenceMissing",
-      message: `${what} does not exist: create it, or name another one. To start with the ` +
+      message: `${what} does not exist: create it, or name another Backup. To start with the ` +
         "volumes of an earlier Cluster of this name, remove spec.initFrom",
     };
   }
@@ -172,10 +176,10 @@ function describeUnusableBackup(
     const remedy = "Remove spec.initFrom, and load the dump with a Restore";
     return { reason: "RestoreFailed", message: `${what} is a dump. ${remedy}` };
   }
-  const { message = "it has no status yet" } =
+  const { message = "the Backup has no status yet" } =
     findCondition(backup.status?.conditions, "Complete") ?? {};
   if (isTrue(backup.status?.conditions, "Failed")) {
-    const remedy = "Name another one";
+    const remedy = "Name another Backup";
     return { reason: "RestoreFailed", message: `${what} has failed: ${message}. ${remedy}` };
   }
   return { reason: "Restoring", message: `${what} is not complete yet: ${message}` };
@@ -188,7 +192,7 @@ function describeUnusableBackup(
 function startRestoreJob(
   snapshot: ClusterSnapshot,
   effective: EffectiveSpec,
-  { backup, claim, job: previous, missing, sourceCluster }: InitFromObjects & {
+  { backup, claim, job: previous, missing, sourceCluster }: InitFromBackupObjects & {
     readonly claim: PersistentVolumeClaim | undefined;
   },
 ): RestorePlan {
@@ -207,14 +211,16 @@ function startRestoreJob(
   if (moved) return restoreStep("RestoreFailed", moved);
   if (missing.length > 0) return restoreStep("ReferenceMissing", missing.join(". "));
   const clusterName = cluster.metadata.name;
-  const suffix = previous === undefined ? "" : `-${restoreJobNumber(clusterName, previous) + 1}`;
+  const suffix = previous === undefined
+    ? ""
+    : `-${restoreJobSequenceNumber(clusterName, previous) + 1}`;
   const metadata = {
     ...jobMetadata(initFromJobName(clusterName) + suffix, cluster, clusterName),
     annotations: { [INPUTS_HASH_ANNOTATION]: hashRestoreInputs(snapshot, effective) },
   };
   const { template, volumeClaimTemplates } = effective.statefulSet.spec;
   const volume = volumeClaimTemplates?.[0]?.metadata?.name ?? "";
-  const wanted = renderFirstClaim(effective);
+  const wanted = renderFirstMemberVolumeClaim(effective);
   const claimName = wanted.metadata.name;
   const job = renderRestoreJob(
     metadata,
@@ -231,7 +237,7 @@ function startRestoreJob(
   const size = String(wanted.spec?.resources?.requests?.["storage"] ?? 0);
   const prepare = claim === undefined
     ? [{ ...createAction, resource: persistentVolumeClaims, object: wanted }]
-    : expandClaims({ ...snapshot, claims: [claim] }, new Map([[claimName, size]]));
+    : planVolumeClaimExpansion({ ...snapshot, claims: [claim] }, new Map([[claimName, size]]));
   const actions = [...prepare, { ...createAction, resource: jobs, object: job }];
   return restoreStep("Restoring", `Job ${metadata.name} is restoring ${source.path}`, actions);
 }

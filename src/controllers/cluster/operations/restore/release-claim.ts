@@ -15,7 +15,7 @@ export function isFinishedJobPodUsingClaim(
   return isFinished && isOfJob && claims.includes(claimName);
 }
 
-export function evictPodsBlockingClaimDeletion(holders: readonly Pod[] = []): Action[] {
+export function planEvictionOfPodsBlockingClaimDeletion(holders: readonly Pod[] = []): Action[] {
   const reason = "the finished Job Pod blocks the deletion of a volume claim";
   return holders.map((object) => ({ type: "evict", resource: pods, object, reason }));
 }
