@@ -4,7 +4,7 @@
 // Only one disruptive operation runs at a time. An operation marked `isDisruptive` affects a
 // running member, and is skipped while any operation before it in the list is in progress.
 
-import type { Action } from "../write/apply.ts";
+import type { KubeWrite } from "../write/apply.ts";
 import { deriveInstances, type Instance } from "./model/instances.ts";
 import { hasUnstartedPods } from "./model/pod-warnings.ts";
 import { type ClusterSnapshot, ownedStatefulSet, type PendingOperation } from "./model/snapshot.ts";
@@ -47,16 +47,16 @@ type OperationInput = {
   readonly effective: EffectiveSpec;
   readonly instances: readonly Instance[];
   /** The API requests that create or update the objects needed by the Pods, such as Secrets. */
-  readonly prerequisites: readonly Action[];
+  readonly prerequisites: readonly KubeWrite[];
   /** Actions that add the Pod spec hash to Pods that an older operator created. */
-  readonly hashBackfill: readonly Action[];
-  readonly preflightActions: readonly Action[];
+  readonly hashBackfill: readonly KubeWrite[];
+  readonly preflightActions: readonly KubeWrite[];
   readonly outdated: readonly OutdatedPod[];
   readonly rollout: Rollout | undefined;
 };
 
 type OperationStep = {
-  readonly actions: readonly Action[];
+  readonly actions: readonly KubeWrite[];
   /** If true, the disruptive operations later in OPERATIONS are skipped in this reconcile. */
   readonly isInProgress?: boolean;
   /** True if the Cluster must be polled, because these writes might not cause a watch event. */
@@ -173,7 +173,7 @@ const OPERATIONS: readonly Operation[] = [
  * any request to send. That postpones member restarts, so that a recreated Pod sees the updated
  * objects.
  */
-function stepForAppliedObjects(actions: readonly Action[]): OperationStep {
+function stepForAppliedObjects(actions: readonly KubeWrite[]): OperationStep {
   // Poll after updating an existing object. If admission control reverts the update, the object
   // does not change and no watch event arrives.
   const needsPolling = actions.some(({ live }) => live !== undefined);
@@ -196,7 +196,7 @@ type OperationsPlan = Pick<ClusterPlan, "actions" | "outdated" | "rollout" | "tr
 export function planClusterOperations(
   snapshot: ClusterSnapshot,
   effective: EffectiveSpec,
-  prerequisites: readonly Action[],
+  prerequisites: readonly KubeWrite[],
 ): OperationsPlan {
   const { cluster, members } = effective.context;
   const instances = deriveInstances(cluster.metadata.name, members, snapshot);

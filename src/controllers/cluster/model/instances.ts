@@ -13,7 +13,12 @@ import { isServing, unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { isOlderView } from "../../../mysql/replication/view-id.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
-import { containerOf, containersWereReady, podProblem, readyCondition } from "../../pod-problem.ts";
+import {
+  containerStatusOf,
+  containersWereReady,
+  podProblem,
+  readyCondition,
+} from "../../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 import { findEvidenceThatMysqldExited, membersMarkedAbsentInRecoveryPlans } from "./stop-proof.ts";
 import { findPodStartWarning } from "./pod-warnings.ts";
@@ -146,7 +151,7 @@ function stateFromReport(
   report: InstanceReport,
   { now, problem }: { readonly now: number; readonly problem: string | undefined },
 ): ReportedState {
-  if (!containerOf(pod, "agent")?.state?.running) {
+  if (!containerStatusOf(pod, "agent")?.state?.running) {
     return { state: "Unknown", message: problem ?? "its agent is not running" };
   }
   if (report.state !== "Online") {

@@ -10,7 +10,7 @@ import { ApiError, isTooManyRequests } from "../../../kube/api-error.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import type { KubeRequest } from "../../../kube/request.ts";
 import { resourcePath } from "../../../kube/resource.ts";
-import { containerOf, emptyDirsForClaimTemplates } from "../../jobs/job-pod.ts";
+import { containerInTemplate, emptyDirsForClaimTemplates } from "../../jobs/job-pod.ts";
 
 /**
  * Submits a member's Pod as a dry run, and returns the agent image as admission control has
@@ -49,7 +49,7 @@ export async function fetchAgentImageAfterAdmissionControl(
 function renderDryRunPod(statefulSet: StatefulSet): object {
   const { template } = statefulSet.spec;
   const { containers, initContainers = [], volumes = [] } = template.spec;
-  const { resources } = containerOf(template, "agent");
+  const { resources } = containerInTemplate(template, "agent");
   const generateName = `${preflightPodName(statefulSet.metadata.name)}-`;
   return {
     apiVersion: "v1",

@@ -15,7 +15,7 @@ import { isFinishedJobPodUsingClaim } from "../operations/restore/release-claim.
 import type { ReferenceCheckContext } from "./references.ts";
 
 /** The claims that may be deleted with the Cluster, including those of removed members. */
-export async function fetchVolumeClaimsToDelete(
+export async function fetchClaimsToDelete(
   client: KubeClient,
   { metadata: { name, namespace, finalizers } }: Cluster,
   { spec, signal }: ReferenceCheckContext,
@@ -28,11 +28,11 @@ export async function fetchVolumeClaimsToDelete(
       (_, ordinal) => dataClaimName(template.metadata.name, podName(name, ordinal)),
     )
   );
-  const found = await fetchVolumeClaimsByName(client, { namespace, names }, signal);
+  const found = await fetchNamedClaims(client, { namespace, names }, signal);
   return found.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] === name);
 }
 
-export async function fetchVolumeClaimsByName(
+export async function fetchNamedClaims(
   client: KubeClient,
   { namespace, names }: { namespace: string | undefined; names: readonly string[] },
   signal: AbortSignal,

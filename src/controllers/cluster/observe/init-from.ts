@@ -9,8 +9,12 @@ import { formatSelector, selectorLabels } from "../../../api/labels.ts";
 import { dataClaimName, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { findBackup } from "../../backup/availability.ts";
-import { archiveKeyReferences, missingReferences, storageReferences } from "../../references.ts";
-import { podsOf } from "../../jobs/storage-job.ts";
+import {
+  archiveKeyReferences,
+  describeMissingReferences,
+  storageReferences,
+} from "../../references.ts";
+import { listPodsOfJobs } from "../../jobs/storage-job.ts";
 import {
   findBackupLocation,
   restoreJobSequenceNumber,
@@ -53,9 +57,9 @@ export async function fetchObjectsForInitFromBackup(
     sourceCluster: sourceName ? await client.of(clusters).get(of(sourceName), signal) : undefined,
     backup,
     job: live,
-    pods: await podsOf(client, live === undefined ? [] : [live], signal),
+    pods: await listPodsOfJobs(client, live === undefined ? [] : [live], signal),
     areBackupsDisabled,
     claims: found.flatMap((claim) => claim ?? []),
-    missing: await missingReferences(client, { namespace, references }, signal),
+    missing: await describeMissingReferences(client, { namespace, references }, signal),
   };
 }

@@ -54,17 +54,12 @@ import {
 } from "../model/owned-objects.ts";
 import { podProblem } from "../../pod-problem.ts";
 import type { ClusterSnapshot, ConfigMapTimestamps } from "../model/snapshot.ts";
-import {
-  fetchPodsBlockingClaimDeletion,
-  fetchVolumeClaimsByName,
-  fetchVolumeClaimsToDelete,
-} from "./claims.ts";
+import { fetchClaimsToDelete, fetchNamedClaims, fetchPodsBlockingClaimDeletion } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
 import { membersMarkedAbsentInRecoveryPlans } from "../model/stop-proof.ts";
 import { hasUnstartedPods } from "../model/pod-warnings.ts";
 import { fetchPodWarningEvents } from "./pod-warnings.ts";
 
-/** Read access to the watch caches. */
 export type ClusterWatchCaches = {
   readonly clusters: Store<Cluster>;
   readonly pods: Store<Pod>;
@@ -117,7 +112,7 @@ export async function readClusterSnapshot(
       ...seen,
       live: new Map(stored && [[kindAndNameOf(stored), stored]]),
       claims: parsed.ok
-        ? await fetchVolumeClaimsToDelete(observer.client, cluster, { spec: parsed.spec, signal })
+        ? await fetchClaimsToDelete(observer.client, cluster, { spec: parsed.spec, signal })
         : [],
       missingReferences: [],
       nodes: new Map(),
@@ -153,7 +148,7 @@ export async function readClusterSnapshot(
   const names = statefulSet === undefined
     ? []
     : [...desiredSizesOfClaimsToExpand(parsed.spec, statefulSet).keys()];
-  const claims = await fetchVolumeClaimsByName(observer.client, { namespace, names }, signal);
+  const claims = await fetchNamedClaims(observer.client, { namespace, names }, signal);
   const needsInitialRestore = parsed.spec.initFrom !== undefined && statefulSet === undefined &&
     cluster.status?.bootstrap === undefined;
   const backup = needsInitialRestore

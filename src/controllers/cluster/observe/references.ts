@@ -13,7 +13,11 @@ import {
 import { PASSWORD_KEY } from "../../../api/names.ts";
 import { decodeText } from "../../../base/text.ts";
 import type { KubeClient } from "../../../kube/client.ts";
-import { missingReferences, type Reference, storageReferences } from "../../references.ts";
+import {
+  describeMissingReferences,
+  type SpecObjectReference,
+  storageReferences,
+} from "../../references.ts";
 import { describeArchiveAccessModeProblem } from "../model/archive-claim.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
@@ -32,7 +36,7 @@ export async function checkReferencedObjects(
 ): Promise<Pick<ClusterSnapshot, "missingReferences" | "userText">> {
   let userText: string | undefined;
   let unsharedClaimMessage: string | undefined;
-  const seen = ({ field, type }: Reference, object: Partial<ConfigMap>) => {
+  const seen = ({ field, type }: SpecObjectReference, object: Partial<ConfigMap>) => {
     if (type === persistentVolumeClaims) {
       unsharedClaimMessage = describeArchiveAccessModeProblem(
         object as PersistentVolumeClaim,
@@ -43,7 +47,7 @@ export async function checkReferencedObjects(
     if (field === "spec.config") userText = textOf(object, "my.cnf");
   };
   const asked = { namespace, references: referencesOf(spec), getSecret, seen };
-  const missing = await missingReferences(client, asked, signal);
+  const missing = await describeMissingReferences(client, asked, signal);
   return {
     missingReferences: unsharedClaimMessage === undefined
       ? missing
@@ -52,10 +56,10 @@ export async function checkReferencedObjects(
   };
 }
 
-function referencesOf(spec: ClusterSpec): Reference[] {
+function referencesOf(spec: ClusterSpec): SpecObjectReference[] {
   const of = (
     field: "rootPasswordSecret" | "sslSecret" | "config",
-    type: Reference["type"],
+    type: SpecObjectReference["type"],
     keys: readonly string[],
   ) => {
     const name = spec[field]?.name;

@@ -4,7 +4,7 @@ import { agentSecretName } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Secret } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { firstDifference } from "../../write/difference.ts";
 import { fingerprintOf, withFingerprint } from "../../write/fingerprint.ts";
 import {
@@ -29,7 +29,7 @@ const SERVICE_MONITOR_REMEDY = "ServiceMonitors require Prometheus Operator: " +
 export function planServiceMonitorApply(
   snapshot: ClusterSnapshot,
   context: RenderContext,
-): Action[] {
+): KubeWrite[] {
   return renderServiceMonitor(context).flatMap((object) => planApplyIfDifferent(snapshot, object))
     .map((action) => ({ ...action, remedy: SERVICE_MONITOR_REMEDY }));
 }
@@ -42,7 +42,7 @@ export function planSupportingObjectWrites(
   snapshot: ClusterSnapshot,
   context: RenderContext,
   passwords: NewPasswords,
-): Action[] {
+): KubeWrite[] {
   return [
     ...missingSecrets(snapshot, context, passwords),
     ...renderSupportingObjects(context).flatMap((object) => planApplyIfDifferent(snapshot, object)),
@@ -62,7 +62,7 @@ function missingSecrets(
   { cluster, live }: ClusterSnapshot,
   context: RenderContext,
   passwords: NewPasswords,
-): Action[] {
+): KubeWrite[] {
   const { spec } = context;
   const { metadata: { name: clusterName }, status } = cluster;
   const isMissing = (name: string) => !live.has(kindAndNameKey("Secret", name));
@@ -81,7 +81,7 @@ function missingSecrets(
     }));
 }
 
-export function planApplyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): Action[] {
+export function planApplyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): KubeWrite[] {
   const object = withFingerprint(desired);
   const live = snapshot.live.get(kindAndNameOf(desired));
   const reason = live === undefined

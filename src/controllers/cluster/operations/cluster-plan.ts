@@ -2,7 +2,7 @@
 // from which the status is derived.
 
 import type { PreflightStatus } from "../../../api/cluster/status.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import type { PendingOperation } from "../model/snapshot.ts";
 import type { ClusterClassification } from "../model/verdict.ts";
 import type { EffectiveSpec } from "./effective-spec.ts";
@@ -11,7 +11,7 @@ import type { Rollout } from "./rolling-restart.ts";
 
 export type ClusterPlan = {
   readonly verdict: ClusterClassification;
-  readonly actions: readonly Action[];
+  readonly actions: readonly KubeWrite[];
   /**
    * The part of the spec that can be applied now, leaving out refused and postponed changes.
    * Undefined if the spec is invalid.

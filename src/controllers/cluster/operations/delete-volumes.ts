@@ -10,7 +10,7 @@
 import { clusters } from "../../../api/group.ts";
 import { persistentVolumeClaims, statefulSets } from "../../../api/kinds.ts";
 import type { KubeObject } from "../../../kube/object.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 /**
@@ -25,7 +25,7 @@ const ORPHAN_FINALIZER = "orphan";
  * Plans the writes to the Cluster's finalizer and to the claims' owner references. This runs even
  * for a paused or invalid Cluster.
  */
-export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
+export function planVolumeDeletion(snapshot: ClusterSnapshot): KubeWrite[] {
   const { cluster, parsed, claims } = snapshot;
   const { finalizers = [], deletionTimestamp } = cluster.metadata;
   const hasFinalizer = finalizers.includes(DELETE_VOLUMES_FINALIZER);
@@ -45,7 +45,7 @@ export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
   const { apiVersion, kind, metadata: { name, uid = "" } } = cluster;
   const owned = !deletes || finalizers.includes(ORPHAN_FINALIZER) ? [] : claims
     .filter(({ metadata }) => !metadata.ownerReferences?.some((owner) => owner.uid === uid))
-    .map((claim): Action => {
+    .map((claim): KubeWrite => {
       const owner = { apiVersion, kind, name, uid };
       const ownerReferences = [...claim.metadata.ownerReferences ?? [], owner];
       const body = { metadata: { ownerReferences } };
@@ -62,7 +62,7 @@ export function planVolumeDeletion(snapshot: ClusterSnapshot): Action[] {
  * Sets the StatefulSet's claim retention policy `whenDeleted` to "Retain". Older operator versions
  * set it to "Delete", which made the StatefulSet own the claims.
  */
-function retainClaimsOfStatefulSet(snapshot: ClusterSnapshot): Action[] {
+function retainClaimsOfStatefulSet(snapshot: ClusterSnapshot): KubeWrite[] {
   const statefulSet = ownedStatefulSet(snapshot);
   const { whenDeleted } = statefulSet?.spec.persistentVolumeClaimRetentionPolicy ?? {};
   if (statefulSet === undefined || whenDeleted !== "Delete") return [];
@@ -71,7 +71,11 @@ function retainClaimsOfStatefulSet(snapshot: ClusterSnapshot): Action[] {
   return [{ type: "patch", resource: statefulSets, object: statefulSet, body, reason }];
 }
 
-function setFinalizers(cluster: KubeObject, finalizers: readonly string[], reason: string): Action {
+function setFinalizers(
+  cluster: KubeObject,
+  finalizers: readonly string[],
+  reason: string,
+): KubeWrite {
   return {
     type: "patch",
     resource: clusters,

@@ -5,7 +5,7 @@ import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { persistentVolumeClaims, type StatefulSet } from "../../../api/kinds.ts";
 import { dataClaimName, podName } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import type { ClusterSnapshot, PendingOperation } from "../model/snapshot.ts";
 
 type Templates = NonNullable<StatefulSet["spec"]["volumeClaimTemplates"]>;
@@ -38,7 +38,7 @@ export function desiredSizesOfClaimsToExpand(
 export function planVolumeClaimExpansion(
   { claims }: ClusterSnapshot,
   sizes: ReadonlyMap<string, string>,
-): Action[] {
+): KubeWrite[] {
   return claims.flatMap((claim) => {
     const storage = sizes.get(claim.metadata.name);
     if (storage === undefined || !isLarger(storage, sizeOf(claim))) return [];
@@ -70,10 +70,11 @@ export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): P
     const cause = error !== undefined
       ? `${error.type}: ${error.message ?? "no message"}. Fix the cause; Kubernetes will retry`
       : activeConditions.some(({ type }) => type === "FileSystemResizePending")
-      ? "the node has yet to expand the volume's file system (FileSystemResizePending). If this persists, " +
-        "restart the Pods, which some storage drivers require: " +
+      ? "the node has yet to expand the volume's file system (FileSystemResizePending). " +
+        "If this persists, restart the Pods, which some storage drivers require: " +
         `kubectl -n ${namespace} rollout restart statefulset ${name}`
-      : "the storage driver has not expanded the volume yet. If this persists, see the claim's Events";
+      : "the storage driver has not expanded the volume yet. " +
+        "If this persists, see the claim's Events";
     const sizes = `${has} of the requested ${sizeOf(claim)}`;
     const message = `Volume claim ${claim.metadata.name} has ${sizes}: ${cause}`;
     return [{ reason: "VolumeExpansionPending", message }];

@@ -9,7 +9,7 @@ import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
 import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import {
   configContainer,
   emptyDirsForClaimTemplates,
@@ -18,13 +18,13 @@ import {
 import { fingerprint } from "../../write/fingerprint.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
 import { basePodSpec, inheritedPodMetadata } from "../../placement.ts";
-import { containerOf, podProblem } from "../../pod-problem.ts";
+import { containerStatusOf, podProblem } from "../../pod-problem.ts";
 import { type RestartBlocker, type Rollout, waitingRestartBlocker } from "./rolling-restart.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 export type RestartPreflightPlan = {
   readonly trial?: PreflightStatus;
-  readonly actions: readonly Action[];
+  readonly actions: readonly KubeWrite[];
   /** Why the rolling restart must wait. Set until the preflight check has passed. */
   readonly blocker?: RestartBlocker;
 };
@@ -74,7 +74,7 @@ export function planRestartPreflightCheck(
   const problem = podProblem(preflightPod);
   // Use the mysql container's exit code, not only the Pod's phase. A container that a webhook
   // injected may keep the Pod running, or may fail for unrelated reasons.
-  const exitCode = containerOf(preflightPod, "mysql")?.state?.terminated?.exitCode;
+  const exitCode = containerStatusOf(preflightPod, "mysql")?.state?.terminated?.exitCode;
   if (exitCode === 0 || preflightPod.status?.phase === "Succeeded") {
     return { trial: { of, state: "Passed" }, actions: evictPreflightPod(preflightPod), blocker };
   }
@@ -122,7 +122,7 @@ function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string
   return fingerprint({ pod: spec.template, data, text: snapshot.userText });
 }
 
-function evictPreflightPod(pod: Pod | undefined): Action[] {
+function evictPreflightPod(pod: Pod | undefined): KubeWrite[] {
   if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return [];
   return [{
     type: "evict",

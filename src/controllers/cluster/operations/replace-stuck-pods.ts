@@ -9,9 +9,9 @@
 
 import { type Container, type Pod, pods as podResource } from "../../../api/kinds.ts";
 import { AGENT_IMAGE_ANNOTATION, SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { firstDifference } from "../../write/difference.ts";
-import { containerOf, podProblem, sidecarsOf } from "../../pod-problem.ts";
+import { containerStatusOf, podProblem, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 export type OutdatedPod = {
@@ -51,7 +51,7 @@ export function findStuckOutdatedPods(snapshot: ClusterSnapshot): OutdatedPod[] 
     });
 }
 
-export function planStuckPodEviction(outdated: readonly OutdatedPod[]): Action[] {
+export function planStuckPodEviction(outdated: readonly OutdatedPod[]): KubeWrite[] {
   return outdated.filter(({ fate }) => fate === "Replaced").map(({ pod, message }) => ({
     type: "evict",
     resource: podResource,
@@ -124,7 +124,7 @@ function reasonToKeep(pod: Pod, { pods, reports }: ClusterSnapshot): string | un
   const { name } = pod.metadata;
   if (reports.get(name)?.serverVersion) return "mysqld has already run in the Pod";
   // A restarted agent does not know whether mysqld ran before the restart.
-  if (containerOf(pod, "agent")?.restartCount) {
+  if (containerStatusOf(pod, "agent")?.restartCount) {
     return "the Pod's agent was restarted, so it is unknown whether mysqld has run in the Pod";
   }
   const reportingPeer = pods.find((other) =>
@@ -146,7 +146,7 @@ function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSn
  * is not enough, because another container may fail while mysqld runs.
  */
 function doesNotStart(pod: Pod): boolean {
-  return podProblem(pod) !== undefined && !containerOf(pod, "mysql")?.started;
+  return podProblem(pod) !== undefined && !containerStatusOf(pod, "mysql")?.started;
 }
 
 function isTerminating({ metadata }: Pod): boolean {

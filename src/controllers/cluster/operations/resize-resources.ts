@@ -17,7 +17,7 @@ import {
 } from "../../../api/labels.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { parseTime } from "../../../base/clock.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { kindAndNameOf } from "../model/owned-objects.ts";
 import { sidecarsOf } from "../../pod-problem.ts";
@@ -66,7 +66,7 @@ export function planNextPodResize(
   instances: readonly Instance[],
   template: Template,
   { now, overruled }: Pick<ClusterSnapshot, "now" | "overruled">,
-): Action[] {
+): KubeWrite[] {
   const desiredHash = template.metadata?.annotations?.[POD_SPEC_HASH_ANNOTATION] ?? "";
   // Do not repeat a resize request that admission control has altered: the result would be the
   // same.

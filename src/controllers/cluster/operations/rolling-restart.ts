@@ -16,7 +16,7 @@ import {
 } from "../../../api/labels.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
 import { podProblem, sidecarsOf } from "../../pod-problem.ts";
 import { canBeResizedInPlace } from "./resize-resources.ts";
@@ -57,7 +57,7 @@ export function waitingRestartBlocker(message: string): RestartBlocker {
 }
 
 /** Evicts the Pod of the first member in the restart order, unless the restart is blocked. */
-export function planNextMemberRestart(rollout: Rollout | undefined): Action[] {
+export function planNextMemberRestart(rollout: Rollout | undefined): KubeWrite[] {
   const next = rollout?.members[0];
   if (rollout?.blocker !== undefined || next === undefined) return [];
   return [{
@@ -78,7 +78,7 @@ export function planNextMemberRestart(rollout: Rollout | undefined): Action[] {
 export function planMissingPodSpecHashPatches(
   snapshot: ClusterSnapshot,
   wanted: StatefulSet,
-): Action[] {
+): KubeWrite[] {
   const restartedAt =
     annotationsOf(ownedStatefulSet(snapshot)?.spec.template)[RESTARTED_AT_ANNOTATION];
   const desired = annotationsOf(wanted.spec.template);
@@ -209,8 +209,8 @@ function findRefusal(
     changePreventsRejoin,
   );
   if (variable !== undefined) {
-    return `Rolling restart blocked: members would fail to start or rejoin with the new ${variable}. ` +
-      "Revert the change";
+    return "Rolling restart blocked: members would fail to start or rejoin " +
+      `with the new ${variable}. Revert the change`;
   }
   const [invalid] = describeIgnoredMysqldSettings(snapshot, true);
   if (invalid !== undefined) {

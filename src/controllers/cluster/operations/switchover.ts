@@ -9,7 +9,7 @@ import {
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../../api/labels.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
 import type { Rollout } from "./rolling-restart.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
@@ -24,7 +24,7 @@ type SwitchoverInput = Pick<ClusterSnapshot, "cluster">;
 export function planSwitchoverRequestRemoval(
   { cluster }: SwitchoverInput,
   instances: readonly Instance[],
-): Action[] {
+): KubeWrite[] {
   const { annotations = {} } = cluster.metadata;
   const ended: string[] = [SET_PRIMARY_ANNOTATION, UPGRADE_SWITCHOVER_ANNOTATION].filter(
     (annotation) => {
@@ -49,7 +49,7 @@ export function planSwitchoverRequestRemoval(
 export function planSwitchoverCheckRequest(
   { cluster }: SwitchoverInput,
   rollout: Rollout | undefined,
-): Action[] {
+): KubeWrite[] {
   const primary = rollout?.checking;
   if (primary === cluster.metadata.annotations?.[RESTART_NEXT_ANNOTATION]) return [];
   if (primary === undefined) {
@@ -71,7 +71,7 @@ export function annotationRemovalPatch(
   cluster: SwitchoverInput["cluster"],
   names: readonly string[],
   reason: string,
-): Action {
+): KubeWrite {
   const body = { metadata: { annotations: Object.fromEntries(names.map((name) => [name, null])) } };
   return { type: "patch", resource: clusters, object: cluster, body, reason };
 }

@@ -9,7 +9,7 @@ import {
   selectedPrimaries,
   unreadySidecars,
 } from "../../../api/cluster/sidecars.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
 import { type Rollout, waitingRestartBlocker } from "./rolling-restart.ts";
@@ -46,7 +46,7 @@ export function pauseRolloutIfSidecarUnready(
 export function planDisablingPublishNotReadyAddresses(
   { cluster, live, now, pods }: ClusterSnapshot,
   multiPrimary: boolean,
-): Action[] {
+): KubeWrite[] {
   const id = kindAndNameKey(services.kind, primaryServiceName(cluster.metadata.name));
   const object = live.get(id) as Service | undefined;
   if (object === undefined || !hasReadinessOverride(object)) return [];

@@ -14,9 +14,9 @@ import {
   UPGRADED_AGENT_ANNOTATION,
   UPGRADED_FROM_ANNOTATION,
 } from "../../../api/labels.ts";
-import type { Action } from "../../write/apply.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
-import { containerOf, sidecarsOf } from "../../pod-problem.ts";
+import { containerStatusOf, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 const AGENT_CONTAINER_NAME = "agent";
@@ -36,7 +36,7 @@ type TargetImage = { readonly named: string; readonly image: string };
 export function planAgentUpgrade(
   snapshot: ClusterSnapshot,
   instances: readonly Instance[],
-): Action[] {
+): KubeWrite[] {
   const { parsed } = snapshot;
   const template = ownedStatefulSet(snapshot)?.spec.template;
   const image = template && agentOf(template.spec)?.image;
@@ -50,7 +50,7 @@ export function planAgentUpgrade(
   if (unchanged.length > 0) return unchanged.map(({ pod }) => recordAgentImage(pod, target));
   // An agent whose image cannot be pulled, or that is in a crash loop, is replaced at once.
   const broken = old.find(({ pod }) =>
-    containerOf(pod, AGENT_CONTAINER_NAME)?.state?.waiting !== undefined
+    containerStatusOf(pod, AGENT_CONTAINER_NAME)?.state?.waiting !== undefined
   );
   if (broken !== undefined) return [upgradeAgent(broken.pod, target)];
   const areAllHealthy = members.length === instances.length &&
@@ -81,10 +81,10 @@ function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
 }
 
 /** Records the agent image in the Pod's annotations. Changing annotations restarts no container. */
-function recordAgentImage(pod: Pod, { named }: TargetImage): Action {
+function recordAgentImage(pod: Pod, { named }: TargetImage): KubeWrite {
   const annotations = {
     [AGENT_IMAGE_ANNOTATION]: named,
-    [UPGRADED_AGENT_ANNOTATION]: containerOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? "",
+    [UPGRADED_AGENT_ANNOTATION]: containerStatusOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? "",
     [UPGRADED_FROM_ANNOTATION]: agentContainerIdAndImage(pod),
   };
   const reason = `${pod.metadata.name}'s agent already runs ${named}`;
@@ -92,7 +92,7 @@ function recordAgentImage(pod: Pod, { named }: TargetImage): Action {
   return { type: "patch", resource: pods, object: pod, body, reason };
 }
 
-function upgradeAgent(pod: Pod, target: TargetImage): Action {
+function upgradeAgent(pod: Pod, target: TargetImage): KubeWrite {
   const { image } = target;
   const initContainers = pod.spec.initContainers?.map((container) =>
     container.name === AGENT_CONTAINER_NAME ? { ...container, image } : container
@@ -104,14 +104,16 @@ function upgradeAgent(pod: Pod, target: TargetImage): Action {
 }
 
 function agentContainerIdAndImage(pod: Pod): string {
-  return `${containerOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? ""} ${agentOf(pod.spec)?.image}`;
+  return `${containerStatusOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? ""} ${
+    agentOf(pod.spec)?.image
+  }`;
 }
 
 /**
  * Requests a switchover to the member `name`. That member's agent performs the switchover, because
  * the primary's agent may be too old to support it.
  */
-function requestSwitchover(name: string, { cluster }: ClusterSnapshot): Action[] {
+function requestSwitchover(name: string, { cluster }: ClusterSnapshot): KubeWrite[] {
   const { annotations = {} } = cluster.metadata;
   if (annotations[SET_PRIMARY_ANNOTATION] ?? annotations[UPGRADE_SWITCHOVER_ANNOTATION]) return [];
   const body = { metadata: { annotations: { [UPGRADE_SWITCHOVER_ANNOTATION]: name } } };
@@ -121,7 +123,7 @@ function requestSwitchover(name: string, { cluster }: ClusterSnapshot): Action[]
 
 /** True while the old agent container is still running or the new one is not ready. */
 function isAgentRestarting(pod: Pod): boolean {
-  const agent = containerOf(pod, AGENT_CONTAINER_NAME);
+  const agent = containerStatusOf(pod, AGENT_CONTAINER_NAME);
   if (agent?.ready !== true) return true;
   const { annotations = {} } = pod.metadata;
   // Admission control may rewrite the new image name to the name that the container already has.

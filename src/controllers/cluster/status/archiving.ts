@@ -65,8 +65,8 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
   if (reported !== undefined && now - timeOf(reported) > maxAgeMs) {
     return no(
       "ArchiveLate",
-      `Binary log archiving is behind. The archive's newest checkpoint is from ${reported.latest}. ` +
-        "See the log of the primary's agent",
+      "Binary log archiving is behind. The archive's newest checkpoint is from " +
+        `${reported.latest}. See the log of the primary's agent`,
     );
   }
   if (primaries.some(({ report }) => report?.lacksBackup)) {
@@ -74,7 +74,8 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
       "NoBackup",
       "Point-in-time recovery is not possible: the archive's storage has no backup from which " +
         "the archived binary logs continue without a gap. Create a physical Backup with the " +
-        "storageProvider of spec.archive; a BackupSchedule with that storage creates one automatically",
+        "storageProvider of spec.archive; " +
+        "a BackupSchedule with that storage creates one automatically",
     );
   }
   if (reported?.earliest !== undefined) {
@@ -108,8 +109,8 @@ function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
     return { status: "Unknown", reason: "NoPrimary", message };
   }
   const message = `The agent of ${primary.name} has not reported a recovery window yet. ` +
-    "If this persists, see the condition Applied: the Pod may have been created before spec.archive was set, " +
-    "or the agent may be an older version";
+    "If this persists, see the condition Applied: the Pod may have been created before " +
+    "spec.archive was set, or the agent may be an older version";
   return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
 }
 

@@ -6,7 +6,7 @@ import { type Condition, type ConditionType, findCondition } from "../../../api/
 import { FINDING_REASONS, isFindingReason } from "../../../api/agent/findings.ts";
 import { sameJson } from "../../../base/json.ts";
 import type { EventContent } from "../../write/recorder.ts";
-import type { Action, WriteResults } from "../../write/apply.ts";
+import type { KubeWrite, WriteResults } from "../../write/apply.ts";
 import { describeChangedSettings, type PendingChanges } from "./pending-changes.ts";
 import { type ClusterClassification, describeNameConflict } from "../model/verdict.ts";
 import type { OperatorOwnedStatus } from "./status.ts";
@@ -226,7 +226,7 @@ function writeEvents({ performed: { done, failure } }: ClusterStatusChange): Eve
   return [event("Synced", sentences.join(". ")), ...replaced];
 }
 
-function verbOf(action: Action): string {
+function verbOf(action: KubeWrite): string {
   if (action.type === "delete") return "Deleted";
   return action.type === "create" || isFirstApply(action) ? "Created" : "Updated";
 }
@@ -235,13 +235,13 @@ function verbOf(action: Action): string {
  * Describes a write for the Synced Event. The reason for the write is omitted if the object was
  * simply missing.
  */
-function describeWrite(action: Action): string {
+function describeWrite(action: KubeWrite): string {
   const { kind, metadata: { name } } = action.object;
   const wasMissing = isFirstApply(action) || kind === "Secret";
   return wasMissing ? `${kind} ${name}` : `${kind} ${name} (${action.reason})`;
 }
 
-function isFirstApply({ type, live }: Action): boolean {
+function isFirstApply({ type, live }: KubeWrite): boolean {
   return type === "apply" && live === undefined;
 }
 

@@ -37,8 +37,8 @@ const ADVICE_BY_CHANGE_KIND: readonly {
   },
   {
     kind: "rootPassword",
-    text:
-      "The server keeps the old root password. Run ALTER USER 'root'@'%' to set the password that is in the Secret",
+    text: "The server keeps the old root password. " +
+      "Run ALTER USER 'root'@'%' to set the password that is in the Secret",
   },
 ];
 

@@ -10,7 +10,7 @@ import {
   isKnownFinding,
 } from "../../../api/agent/findings.ts";
 import { parseTime } from "../../../base/clock.ts";
-import { containerOf } from "../../pod-problem.ts";
+import { containerStatusOf } from "../../pod-problem.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 
@@ -111,7 +111,7 @@ function outOfMemoryWarnings({ name, pod }: Instance, now: number): Problem[] {
     { container: "agent", field: "agent" },
   ];
   return containers.flatMap(({ container, field }) => {
-    const status = containerOf(pod, container);
+    const status = containerStatusOf(pod, container);
     const ended = status?.state?.terminated ?? status?.lastState?.terminated;
     const endedAt = parseTime(ended?.finishedAt);
     if (ended?.reason !== "OOMKilled" || endedAt === undefined) return [];

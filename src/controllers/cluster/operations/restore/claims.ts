@@ -9,7 +9,7 @@ import { clusters } from "../../../../api/group.ts";
 import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../../api/kinds.ts";
 import { INIT_FROM_ANNOTATION, selectorLabels } from "../../../../api/labels.ts";
 import { dataClaimName, podName } from "../../../../api/names.ts";
-import type { Action } from "../../../write/apply.ts";
+import type { KubeWrite } from "../../../write/apply.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
 import type { EffectiveSpec } from "../effective-spec.ts";
 
@@ -43,9 +43,9 @@ export function classifyVolumeClaimsForRestore(
   if (restored === undefined && !hadMembers) return { state: "free" };
   const message =
     `The volume claims ${namesOf(claims)} belong to an earlier Cluster of this name ` +
-    "and may hold other data than the backup in spec.initFrom, so nothing is restored over them. To " +
-    "start with their data, remove spec.initFrom; a Restore can replace the data later. To keep " +
-    "the old volumes and also restore the backup, give the Cluster another name";
+    "and may hold other data than the backup in spec.initFrom, so nothing is restored over " +
+    "them. To start with their data, remove spec.initFrom; a Restore can replace the data later. " +
+    "To keep the old volumes and also restore the backup, give the Cluster another name";
   return { state: "occupied", message };
 }
 
@@ -71,7 +71,7 @@ export function renderFirstMemberVolumeClaim(
 export function planMarkingClaimAsRestored(
   claim: PersistentVolumeClaim,
   effective: EffectiveSpec,
-): Action {
+): KubeWrite {
   return {
     type: "patch",
     resource: persistentVolumeClaims,

@@ -3,8 +3,8 @@
 
 import { RESTORE_ANNOTATION } from "../../../../api/labels.ts";
 import { podName } from "../../../../api/names.ts";
-import type { Action } from "../../../write/apply.ts";
-import { isFinished } from "../../../jobs/job-controller.ts";
+import type { KubeWrite } from "../../../write/apply.ts";
+import { isFinishedOrDeleting } from "../../../jobs/job-controller.ts";
 import type { ClusterSnapshot } from "../../model/snapshot.ts";
 import { annotationRemovalPatch } from "../switchover.ts";
 
@@ -15,7 +15,7 @@ type RestoreInput = Pick<ClusterSnapshot, "cluster" | "restoring">;
  * undefined once that Restore has finished or has been deleted.
  */
 export function activeRestoreName({ cluster, restoring }: RestoreInput): string | undefined {
-  if (restoring === undefined || isFinished(restoring)) return undefined;
+  if (restoring === undefined || isFinishedOrDeleting(restoring)) return undefined;
   const { name, uid } = restoring.metadata;
   return cluster.status?.bootstrap?.restore?.uid === uid ? undefined : name;
 }
@@ -35,7 +35,7 @@ export function mustStartOnlyFirstMember(
 }
 
 /** Removes the restore annotation once the Restore no longer needs the members stopped. */
-export function planRestoreAnnotationRemoval(snapshot: RestoreInput): Action[] {
+export function planRestoreAnnotationRemoval(snapshot: RestoreInput): KubeWrite[] {
   const { cluster } = snapshot;
   const name = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   if (name === undefined || activeRestoreName(snapshot) !== undefined) return [];

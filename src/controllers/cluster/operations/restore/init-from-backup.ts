@@ -18,7 +18,7 @@ import {
 import { initFromJobName } from "../../../../api/names.ts";
 import { parseRecoveryPoint } from "../../../../api/backup/recovery-point.ts";
 import { describeRecoveryTargetProblem } from "../../../../api/backup/recovery-target.ts";
-import type { Action } from "../../../write/apply.ts";
+import type { KubeWrite } from "../../../write/apply.ts";
 import { describeArchiveStorageChange } from "../../../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../../backup/availability.ts";
 import { fingerprint } from "../../../write/fingerprint.ts";
@@ -44,7 +44,7 @@ type RestorePlan = {
     "Restoring" | "RestoreFailed" | "ReferenceMissing" | "BackupsDisabled"
   >;
   readonly message: string;
-  readonly actions: readonly Action[];
+  readonly actions: readonly KubeWrite[];
 };
 
 /**
@@ -77,7 +77,7 @@ export function restoreJobSequenceNumber(clusterName: string, { metadata: { name
 function restoreStep(
   reason: RestorePlan["reason"],
   message: string,
-  actions: Action[] = [],
+  actions: KubeWrite[] = [],
 ): RestorePlan {
   return { reason, message, actions };
 }

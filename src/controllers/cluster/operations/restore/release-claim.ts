@@ -3,7 +3,7 @@
 // so that its log can be read, and evicts it only when the claim is being deleted.
 
 import { type Pod, pods } from "../../../../api/kinds.ts";
-import type { Action } from "../../../write/apply.ts";
+import type { KubeWrite } from "../../../write/apply.ts";
 
 export function isFinishedJobPodUsingClaim(
   { metadata, spec, status }: Pod,
@@ -15,7 +15,7 @@ export function isFinishedJobPodUsingClaim(
   return isFinished && isOfJob && claims.includes(claimName);
 }
 
-export function planEvictionOfPodsBlockingClaimDeletion(holders: readonly Pod[] = []): Action[] {
+export function planEvictionOfPodsBlockingClaimDeletion(holders: readonly Pod[] = []): KubeWrite[] {
   const reason = "the finished Job Pod blocks the deletion of a volume claim";
   return holders.map((object) => ({ type: "evict", resource: pods, object, reason }));
 }
