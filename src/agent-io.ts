@@ -4,11 +4,14 @@
 import { existsSync, readFileSync } from "node:fs";
 import { access, readFile } from "node:fs/promises";
 import type { ArchiveLocation } from "./agent/tasks/archive/archive.ts";
-import type { PerformOptions } from "./agent/act/call.ts";
+import type { ActionDependencies } from "./agent/act/call.ts";
 import { EncryptedPasswordHistory } from "./agent/tasks/accounts/password-history.ts";
-import { saveErrant } from "./agent/act/save-errant.ts";
-import { type Account, previousPasswords } from "./agent/tasks/accounts/secret-login.ts";
-import { MisnumberingRecord } from "./agent/observe/misnumbering.ts";
+import { saveErrantTransactions } from "./agent/act/save-errant.ts";
+import {
+  previousPasswords,
+  type SecretBackedAccount,
+} from "./agent/tasks/accounts/secret-login.ts";
+import { GtidMisnumberingMarkerFile } from "./agent/observe/misnumbering.ts";
 import type { OpenSession } from "./agent/context.ts";
 import {
   agentDirectoryOf,
@@ -21,16 +24,16 @@ import {
   writeClientOptionFile,
   writeStartupSql,
 } from "./agent/init/init.ts";
-import { dataDirectory } from "./agent/init/scripts.ts";
+import { dataDirectoryPath } from "./agent/init/scripts.ts";
 import { createDiskIo, type DiskIo } from "./agent/observe/disk.ts";
-import type { ServerFiles } from "./agent/observe/pending.ts";
-import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/settings.ts";
+import type { MyCnfFilesReader } from "./agent/observe/pending.ts";
+import { type AgentSettings, type InstanceIdentity, parseAgentSettings } from "./agent/settings.ts";
 import { AGENT_USER } from "./api/names.ts";
 import { archiveRoot } from "./api/backup/log-archive.ts";
 import { hashConfigTexts } from "./api/agent/instance-report.ts";
 import { POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "./api/agent/pod-paths.ts";
 import { storagePrefixOf } from "./api/backup/storage-provider.ts";
-import { openStore, readBackupEncryptionKey } from "./backup/storage.ts";
+import { openBackupStore, readBackupEncryptionKey } from "./backup/storage.ts";
 import type { Clock } from "./base/clock.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
@@ -47,7 +50,7 @@ const SETTINGS_FILE = "cluster.json";
 type InstanceContext = {
   readonly config: AgentConfig & { readonly env: Readonly<Record<string, string | undefined>> };
   readonly settings: AgentSettings;
-  readonly identity: Identity;
+  readonly identity: InstanceIdentity;
   readonly clock: Clock;
 };
 
@@ -60,8 +63,8 @@ export type AgentIo = {
    * which are tried if the current one is refused.
    */
   readonly login: () => Promise<Login>;
-  readonly agentAccount: Account;
-  readonly rootAccount: Account;
+  readonly agentAccount: SecretBackedAccount;
+  readonly rootAccount: SecretBackedAccount;
   /**
    * Writes the agents' password to two files: MySQL Shell's option file, and the SQL file that
    * mysqld runs when it next starts. Call it only after the local server has accepted the password.
@@ -72,14 +75,14 @@ export type AgentIo = {
   /** Whether the mysqld process is running, as recorded by its wrapper script mysqld.sh. */
   readonly isRunning: () => Promise<boolean>;
   readonly countRestarts: () => number;
-  readonly saveErrant: PerformOptions["saveErrant"];
+  readonly saveErrant: ActionDependencies["saveErrant"];
   readonly readRestored: () => Promise<string | undefined>;
   /** Resolves to undefined if the spec has no binary log archive. */
   readonly openArchive: () => Promise<ArchiveLocation | undefined>;
   readonly disk: DiskIo;
   /** Absent in the simulation, whose fake servers have no files. */
-  readonly misnumbering?: MisnumberingRecord;
-  readonly serverFiles: ServerFiles;
+  readonly misnumbering?: GtidMisnumberingMarkerFile;
+  readonly serverFiles: MyCnfFilesReader;
   /** Reads accounts from the grant tables. Absent in the simulation, which has no such tables. */
   readonly readAccounts?: typeof readAccounts;
 };
@@ -89,8 +92,12 @@ export function createAgentIo(
 ): AgentIo {
   const { runDirectory, volumeDirectory } = config;
   const agentDirectory = agentDirectoryOf(config);
-  const places = { volumeDirectory, dataDirectory: dataDirectory(config) };
-  const createAccount = (user: string, passwordFile: string, historyFile: string): Account => ({
+  const places = { volumeDirectory, dataDirectory: dataDirectoryPath(config) };
+  const createAccount = (
+    user: string,
+    passwordFile: string,
+    historyFile: string,
+  ): SecretBackedAccount => ({
     login: async () => ({
       user,
       password: new Secret(await readPassword(passwordFile)),
@@ -106,7 +113,10 @@ export function createAgentIo(
     config.agentPasswordFile,
     `${agentDirectory}/agent-passwords.json`,
   );
-  const withPersistentHistory = (account: Account, name: string): Account => {
+  const withPersistentHistory = (
+    account: SecretBackedAccount,
+    name: string,
+  ): SecretBackedAccount => {
     const file = `${volumeDirectory}/${name}-passwords`;
     return {
       ...account,
@@ -149,12 +159,12 @@ export function createAgentIo(
     },
     openArchive: () => openArchive({ clock, config, identity, settings }, log),
     disk: createDiskIo(volumeDirectory),
-    misnumbering: new MisnumberingRecord(places.dataDirectory),
+    misnumbering: new GtidMisnumberingMarkerFile(places.dataDirectory),
     serverFiles: async () => ({
-      // `by` is a hash of the mounted configuration. It tells the operator which version of the
-      // configuration this result describes. Compute the hash before reading the files below. If
-      // the configuration changes in between, the result carries the old hash, so the operator
-      // ignores the result and waits for the next one.
+      // `by` is a hash of the mounted configuration files. The operator uses it to tell which
+      // version of the configuration the agent has checked. Compute the hash before reading the
+      // files below. If the configuration changes in between, the agent reports the old hash, and
+      // the operator waits for a newer report.
       by: hashConfigTexts(
         await readFile(`${config.configDirectory}/${SETTINGS_FILE}`, "utf8"),
         await readOptionalFile(config.userConfigFile),
@@ -171,10 +181,11 @@ export function createAgentIo(
       },
       user: {
         userText: await readOptionalFile(config.userConfigFile),
-        mysqld: (await readSettings(config)).mysqld,
+        mysqld: (await readAgentSettings(config)).mysqld,
       },
     }),
-    saveErrant: (session, discarded) => saveErrant({ session, ...discarded, ...places }),
+    saveErrant: (session, discarded) =>
+      saveErrantTransactions({ session, ...discarded, ...places }),
   };
 }
 
@@ -201,7 +212,7 @@ async function openArchive(
   const { clusterName: name, namespace } = identity;
   return {
     key: await readBackupEncryptionKey(storage),
-    store: openStore(storage, ARCHIVE_RETRY_TIMEOUT_MS),
+    store: openBackupStore(storage, ARCHIVE_RETRY_TIMEOUT_MS),
     root: archiveRoot(storagePrefixOf(archive.storageProvider), { name, namespace, uid }),
     intervalMs: archive.intervalSeconds * 1000,
   };
@@ -217,17 +228,17 @@ async function readCaBundle(config: AgentConfig): Promise<string> {
 }
 
 /** Reads the inputs from which the server's option files are rendered. */
-export async function readMyCnfInputs(config: AgentConfig, identity: Identity) {
+export async function readMyCnfInputs(config: AgentConfig, identity: InstanceIdentity) {
   return {
     ...config,
     identity,
-    settings: await readSettings(config),
+    settings: await readAgentSettings(config),
     temporaryDirectory: TEMPORARY_DIRECTORY,
     userConfigFiles: [config.userConfigFile],
   };
 }
 
-export async function readSettings(config: AgentConfig): Promise<AgentSettings> {
+export async function readAgentSettings(config: AgentConfig): Promise<AgentSettings> {
   const file = `${config.configDirectory}/${SETTINGS_FILE}`;
   try {
     return parseAgentSettings(await readFile(file, "utf8"));

@@ -8,13 +8,13 @@ import type { KubeClient } from "../kube/client.ts";
 import type { Login, Session, SessionOptions } from "../mysql/session.ts";
 import type { Shell } from "../mysql/shell/shell.ts";
 import type { LeaseLock } from "../runtime/lease.ts";
-import type { AgentSettings, Identity } from "./settings.ts";
+import type { AgentSettings, InstanceIdentity } from "./settings.ts";
 
 /** Connects to a server. @throws SqlError */
 export type OpenSession = (options: SessionOptions) => Promise<Session>;
 
 export type AgentContext = AgentSettings & {
-  readonly identity: Identity;
+  readonly identity: InstanceIdentity;
   readonly clock: Clock;
   readonly log: Logger;
   readonly client: KubeClient;
@@ -28,7 +28,7 @@ export type AgentContext = AgentSettings & {
  * The agent's context without the Lease and MySQL Shell. Only the components that change the
  * replication group receive those two.
  */
-export type BaseContext = Omit<AgentContext, "lease" | "shell">;
+export type ContextWithoutLeaseOrShell = Omit<AgentContext, "lease" | "shell">;
 
-/** The part of the context that a component needs, such as `Uses<"client" | "clock">`. */
-export type Uses<K extends keyof AgentContext> = Pick<AgentContext, K>;
+/** The part of the context that a component needs, such as `ContextFields<"client" | "clock">`. */
+export type ContextFields<K extends keyof AgentContext> = Pick<AgentContext, K>;

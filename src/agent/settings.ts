@@ -45,7 +45,7 @@ export function parseAgentSettings(text: string): AgentSettings {
 }
 
 /** The names and addresses of this instance, and the addresses of its peers. */
-export type Identity = {
+export type InstanceIdentity = {
   readonly clusterName: string;
   readonly namespace: string;
   readonly podName: string;
@@ -66,14 +66,14 @@ export type Identity = {
 const ADMIN_PORT = 33_062;
 
 /** Builds an instance's Identity from its Pod. @throws if the Pod's name has no ordinal */
-export function identityOf(pod: {
+export function instanceIdentityOf(pod: {
   clusterName: string;
   podNamespace: string;
   podName: string;
   podUid: string;
   clusterDomain: string;
   port: number;
-}): Identity {
+}): InstanceIdentity {
   const { clusterName, podNamespace: namespace, clusterDomain: domain, port } = pod;
   const ordinal = ordinalOf(pod.podName);
   if (ordinal === undefined) throw new Error(`Pod name ${pod.podName} does not end in an ordinal`);
@@ -93,17 +93,17 @@ export function identityOf(pod: {
 }
 
 /** The address at which other members reach this instance. */
-export function ownEndpoint(identity: Identity): Endpoint {
+export function ownEndpoint(identity: InstanceIdentity): Endpoint {
   return identity.endpointOf(identity.ordinal);
 }
 
 /** The `host:port` of the instance with this ordinal, as MySQL Shell's metadata records it. */
-export function addressOfOrdinal(identity: Identity, ordinal: number): string {
+export function addressOfOrdinal(identity: InstanceIdentity, ordinal: number): string {
   return address(identity.endpointOf(ordinal));
 }
 
 /** The name of a member's Pod; undefined if the member does not belong to this Cluster. */
-export function podOfMember(identity: Identity, member: Endpoint): string | undefined {
+export function podNameOfMember(identity: InstanceIdentity, member: Endpoint): string | undefined {
   for (let ordinal = 0; ordinal < MAX_MEMBERS; ordinal++) {
     const { host, port } = identity.endpointOf(ordinal);
     if (host === member.host && port === member.port) return podName(identity.clusterName, ordinal);

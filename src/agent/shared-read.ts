@@ -8,10 +8,10 @@ import type { Clock } from "../base/clock.ts";
 const MIN_DELAY_BETWEEN_READS_MS = 200;
 
 /**
- * Wraps `read` so that only one call runs at a time. Callers that arrive during a call share the
- * result of the next call, so no caller gets data that was read before it arrived.
+ * Wraps `read` so that only one call runs at a time. Callers that arrive during a call wait, and
+ * then share one new call. So a caller never gets a result that is older than its own request.
  */
-export function sharedRead<T>(clock: Clock, read: () => Promise<T>): () => Promise<T> {
+export function coalesceConcurrentCalls<T>(clock: Clock, read: () => Promise<T>): () => Promise<T> {
   let previous: Promise<unknown> = Promise.resolve();
   let next: Promise<T> | undefined;
   let endedAt = -Infinity;

@@ -7,10 +7,10 @@ import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
 import { BinaryLogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
 import { CacheAndBinlogSizer } from "../../src/agent/tasks/limits/server-sizes.ts";
 import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
-import { LocalObserver } from "../../src/agent/observe/local.ts";
+import { LocalServerObserver } from "../../src/agent/observe/local.ts";
 import { BinlogReaderTracker } from "../../src/agent/tasks/limits/log-readers.ts";
-import { Volume } from "../../src/agent/observe/volume.ts";
-import type { Identity } from "../../src/agent/settings.ts";
+import { DataVolumeFiles } from "../../src/agent/observe/volume.ts";
+import type { InstanceIdentity } from "../../src/agent/settings.ts";
 import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -67,10 +67,14 @@ type Agent = ReturnType<typeof agentOf>;
 
 function agentOf(server: Mysqld, ordinal: number) {
   const endpointOf = (n: number) => ({ host: "127.0.0.1", port: servers[n]?.port ?? 0 });
-  const identity = { clusterName: "main", podName: `main-${ordinal}`, endpointOf } as Identity;
+  const identity = {
+    clusterName: "main",
+    podName: `main-${ordinal}`,
+    endpointOf,
+  } as InstanceIdentity;
   const login = () => Promise.resolve({ user: AGENT_USER, password: new Secret(AGENT_PASSWORD) });
   const base = { clock, log, identity, login, open: openSession };
-  const local = new LocalObserver({
+  const local = new LocalServerObserver({
     ...base,
     server: endpointOf(ordinal),
     ping: () => Promise.reject(new Error(`${server.address} does not answer`)),
@@ -89,7 +93,7 @@ function agentOf(server: Mysqld, ordinal: number) {
     dataDirectory: `${server.directory}/data`,
     reached: () => {},
   });
-  const volume = new Volume(server.directory);
+  const volume = new DataVolumeFiles(server.directory);
   const resources = { poll: () => ({ memory: world.memory, volumeBytes: CLAIM_BYTES }) };
   const parts = { ...base, resources, archive, local, volume };
   const sizes = new CacheAndBinlogSizer(parts);

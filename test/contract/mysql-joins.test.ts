@@ -4,9 +4,9 @@
 // UPDATE leaves it ONLINE with errant GTIDs.
 
 import t, { type Test } from "tap";
-import { withJoinHeartbeat } from "../../src/agent/act/join-heartbeat.ts";
+import { withNoOpWritesDuringJoin } from "../../src/agent/act/join-heartbeat.ts";
 import { ErrantTransactionObserver } from "../../src/agent/tasks/drift/errant-transactions.ts";
-import { MisnumberingRecord } from "../../src/agent/observe/misnumbering.ts";
+import { GtidMisnumberingMarkerFile } from "../../src/agent/observe/misnumbering.ts";
 import { GtidNumberingCheck } from "../../src/agent/tasks/drift/gtid-numbering.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
@@ -34,7 +34,7 @@ async function joins(stage: Stage, pulsing: boolean, write = "INSERT INTO app.ro
   const start = () => joiner.query("START GROUP_REPLICATION");
   const server = { host: primary.host, port: primary.port };
   const options = { open: openSession, login: () => Promise.resolve(login), clock };
-  await (pulsing ? withJoinHeartbeat(options, server, start) : start());
+  await (pulsing ? withNoOpWritesDuringJoin(options, server, start) : start());
   for (let n = 0; n < 5; n++) await primary.query(write);
   const [{ executed } = {}] = await primary.query("SELECT @@global.gtid_executed executed");
   await stage.eventuallySome(
@@ -74,7 +74,7 @@ await t.test("a member that joins while somebody writes", async (t) => {
 
 /** Polls the numbering check on the joiner, which records its result in a temporary folder. */
 function numberingCheck(t: Test, stage: Stage) {
-  const record = new MisnumberingRecord(t.testdir());
+  const record = new GtidMisnumberingMarkerFile(t.testdir());
   const warnings: string[] = [];
   const task = new GtidNumberingCheck({
     clock,

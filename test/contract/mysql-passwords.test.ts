@@ -2,13 +2,13 @@
 // refused for a minute, and only MySQL Shell mends it. Its agent knows that beforehand, and does not try.
 
 import t from "tap";
-import type { ClusterReader } from "../../src/agent/observe/cluster.ts";
+import type { ClusterResourceClient } from "../../src/agent/observe/cluster.ts";
 import { decide } from "../../src/agent/decide/decide.ts";
-import { NO_HISTORY } from "../../src/agent/decide/facts.ts";
-import { LocalObserver } from "../../src/agent/observe/local.ts";
-import { Observer } from "../../src/agent/observe/observer.ts";
+import { NO_FAILURES } from "../../src/agent/decide/facts.ts";
+import { LocalServerObserver } from "../../src/agent/observe/local.ts";
+import { ObservationCollector } from "../../src/agent/observe/observer.ts";
 import { PeerObserver } from "../../src/agent/observe/peers.ts";
-import type { Identity } from "../../src/agent/settings.ts";
+import type { InstanceIdentity } from "../../src/agent/settings.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -25,9 +25,14 @@ async function decided(stage: Stage) {
   const { host, port } = stage.server(4102);
   const server = { host, port };
   const endpointOf = (ordinal: number) => ({ host, port: port - 1 + ordinal });
-  const identity: Identity = { ...a.identity(1), clusterName: "c1", local: server, endpointOf };
+  const identity: InstanceIdentity = {
+    ...a.identity(1),
+    clusterName: "c1",
+    local: server,
+    endpointOf,
+  };
   const base = { identity, multiPrimary: false, open, login, clock, log };
-  const local = new LocalObserver({
+  const local = new LocalServerObserver({
     ...{ ...base, server, checkExpulsion: (member) => member },
     ping: () => Promise.reject(new Error("not asked")),
     isRunning: () => Promise.resolve(true),
@@ -35,8 +40,8 @@ async function decided(stage: Stage) {
   const peers = new PeerObserver(base);
   const { bootstrap, ...rest } = a.cluster();
   const facts = { ...rest, bootstrap: { at: bootstrap.at } };
-  const cluster = { facts } as unknown as ClusterReader;
-  const observer = new Observer({
+  const cluster = { facts } as unknown as ClusterResourceClient;
+  const observer = new ObservationCollector({
     ...base,
     local,
     peers,
@@ -45,7 +50,7 @@ async function decided(stage: Stage) {
     readRestored: () => Promise.resolve(undefined),
   });
   const signal = new AbortController().signal;
-  const seen = await observer.allFacts(await local.observe(signal), NO_HISTORY, {
+  const seen = await observer.allFacts(await local.observe(signal), NO_FAILURES, {
     fresh: true,
     signal,
   });

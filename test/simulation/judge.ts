@@ -1,6 +1,6 @@
 // What must hold at every step of a run, and what must be true at its end.
 
-import { GROUP_START_GRACE_MS } from "../../src/agent/decide/guards.ts";
+import { OFFLINE_MODE_DELAY_MS } from "../../src/agent/decide/guards.ts";
 import { Entrance } from "./entrance.ts";
 import type { Incarnation } from "./instance.ts";
 import { Person } from "./person.ts";
@@ -27,7 +27,7 @@ const EXPELLED_MS = 2_500;
 /** From when the server itself knows that it is outside; it gives up by itself after 10 s. */
 const OUTSIDE_MS = 8_500;
 /** A look at the Cluster, which is read every 5 s, one at the server, however slow the others are, and the time to begin. */
-const OPEN_MS = 8_000 + GROUP_START_GRACE_MS;
+const OPEN_MS = 8_000 + OFFLINE_MODE_DELAY_MS;
 
 export class Judge {
   readonly #paused = new Set<Incarnation>();

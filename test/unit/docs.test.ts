@@ -4,7 +4,7 @@
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import t from "tap";
-import { identityOf } from "../../src/agent/settings.ts";
+import { instanceIdentityOf } from "../../src/agent/settings.ts";
 import { AgentMetrics } from "../../src/agent/publish/metrics.ts";
 import { agentFlags, operatorFlags } from "../../src/cli/config.ts";
 
@@ -114,7 +114,7 @@ t.test("flags.md lists every flag and no other", async (t) => {
 t.test("metrics.md lists every metric and no other", async (t) => {
   const page = read("deploy/docs/reference/metrics.md");
   const pod = { podName: "main-0", podNamespace: "db", podUid: "u", clusterName: "main" };
-  const identity = identityOf({ ...pod, clusterDomain: "cluster.local", port: 3306 });
+  const identity = instanceIdentityOf({ ...pod, clusterDomain: "cluster.local", port: 3306 });
   const agents = captures(new AgentMetrics(identity).registry.render(), /^# TYPE (\w+) /gm);
   t.strictSame(firstColumn(page, "Agent metrics").sort(), agents.sort());
   // Several files register the operator's metrics, each as a literal with one of these prefixes.

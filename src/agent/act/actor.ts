@@ -15,14 +15,14 @@ import { type Clock, formatTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import type { LeaseLock } from "../../runtime/lease.ts";
-import { type AgentAction, hasSideEffects, isMaintenance } from "../decide/actions.ts";
-import { type Facts, type History, NO_HISTORY } from "../decide/facts.ts";
-import { remedyOf } from "../decide/remedy.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
+import { type AgentAction, hasSideEffects, isMaintenanceAction } from "../decide/actions.ts";
+import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
+import { adviceForFailingAction } from "../decide/remedy.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { AgentMetrics } from "../publish/metrics.ts";
-import { ActionError, type ActionPermit, SwitchoverPostponed } from "./call.ts";
+import { ActionError, type ActionLeaseHandle, SwitchoverPostponed } from "./call.ts";
 
-export type ActorOptions = {
+export type ActionRunnerOptions = {
   readonly lease: LeaseLock;
   /**
    * Observes the local server and the peers again. "withApi" also reads the Cluster again, and
@@ -31,7 +31,7 @@ export type ActorOptions = {
    */
   readonly observeAgain: (how: "withApi" | "withoutApi", signal: AbortSignal) => Promise<Facts>;
   readonly decide: (facts: Facts) => AgentAction;
-  readonly perform: (action: AgentAction, facts: Facts, permit: ActionPermit) => Promise<void>;
+  readonly perform: (action: AgentAction, facts: Facts, permit: ActionLeaseHandle) => Promise<void>;
   /** Called after every action, to invalidate cached observations. */
   readonly ended: () => void;
   readonly metrics: AgentMetrics;
@@ -63,9 +63,9 @@ const PERSISTENT_FAILURE_KINDS: ReadonlySet<string> = new Set([
   "diverged",
 ]);
 
-export class Actor {
-  readonly #options: ActorOptions;
-  #history: History = NO_HISTORY;
+export class ActionRunner {
+  readonly #options: ActionRunnerOptions;
+  #history: ActionFailureHistory = NO_FAILURES;
   #running: RunningAction | undefined;
   #done: Promise<void> = Promise.resolve();
   #leaseHolder: string | undefined;
@@ -79,13 +79,15 @@ export class Actor {
    * The maintenance action (such as a switchover) that keeps failing, if any. The member is still
    * reported as healthy, so the failure is reported as a separate warning.
    */
-  #failingMaintenance: { readonly type: string; readonly failure: RepeatedFailure } | undefined;
+  #failingMaintenance:
+    | { readonly type: string; readonly failure: ConsecutiveFailureCounter }
+    | undefined;
 
-  constructor(options: ActorOptions) {
+  constructor(options: ActionRunnerOptions) {
     this.#options = options;
   }
 
-  get history(): History {
+  get history(): ActionFailureHistory {
     return this.#isSwitchoverBlocked
       ? { ...this.#history, isSwitchoverBlocked: true }
       : this.#history;
@@ -106,9 +108,9 @@ export class Actor {
   }
 
   /**
-   * Whether an action has been executing at any time since `at` (monotonic milliseconds). Time
-   * spent waiting for the API server before or after the action does not count, because it can be
-   * long.
+   * Whether an action may have changed super_read_only since `at` (monotonic milliseconds). The
+   * fencing loop (guard.ts) does not enforce that setting while this is true. Waiting for the Lease
+   * does not count, so that a slow API server cannot delay fencing.
    */
   ranSince(at: number): boolean {
     return this.#performing || this.#endedAt >= at;
@@ -131,10 +133,10 @@ export class Actor {
   startIfIdle(action: AgentAction, signal: AbortSignal): void {
     if (this.#running !== undefined || this.#stopped) return;
     const { failures } = this.#history;
-    const isNewMaintenance = isMaintenance(action) && failures[action.type] === undefined;
+    const isNewMaintenance = isMaintenanceAction(action) && failures[action.type] === undefined;
     // The member is healthy again, so earlier failures no longer matter.
     if (isNewMaintenance || (action.type === "steady" && action.postponed !== true)) {
-      this.#history = NO_HISTORY;
+      this.#history = NO_FAILURES;
       this.#failingMaintenance = undefined;
     }
     if (!hasSideEffects(action)) {
@@ -228,20 +230,20 @@ export class Actor {
   async #decideAgain(
     { type }: AgentAction,
     facts: Facts,
-    permit: ActionPermit,
+    permit: ActionLeaseHandle,
   ): Promise<"done" | "changed"> {
     const again = this.#options.decide(facts);
     return again.type === type ? await this.#perform(again, facts, permit) : "changed";
   }
 
-  async #perform(action: AgentAction, facts: Facts, permit: ActionPermit): Promise<"done"> {
+  async #perform(action: AgentAction, facts: Facts, permit: ActionLeaseHandle): Promise<"done"> {
     const { attempt } = this.#running ?? { attempt: 1 };
     this.#options.log.info("instance action begins", { ...action, action: action.type, attempt });
     this.#hasStarted = true;
     // While `#performing` is true, the fencing loop (guard.ts) does not enforce super_read_only.
     // START GROUP_REPLICATION and maintenance actions never need to turn super_read_only off, so
     // `#performing` stays false for them.
-    this.#performing = action.type !== "start-group-replication" && !isMaintenance(action);
+    this.#performing = action.type !== "start-group-replication" && !isMaintenanceAction(action);
     try {
       await this.#options.perform(action, facts, permit);
     } finally {
@@ -254,9 +256,9 @@ export class Actor {
   #recordFailure(action: AgentAction, error: unknown, durationMs: number): void {
     const { clock, log, metrics } = this.#options;
     const kind = error instanceof ActionError ? error.kind : "other";
-    // After several counted rejoin failures, the agent clones the member. So count only failures of
-    // the action itself. A clone would not help if the API server is unreachable or the primary has
-    // no free connections.
+    // Count a failure only if the action started and could reach the servers. The count matters
+    // because the agent clones the member after several failed rejoins. A clone would not help if
+    // the API server is unreachable or the primary has no free connections.
     const isCounted = this.#hasStarted && kind !== "unreachable";
     const failures = (this.#history.failures[action.type] ?? 0) + (isCounted ? 1 : 0);
     const retry = PERSISTENT_FAILURE_KINDS.has(kind)
@@ -274,7 +276,7 @@ export class Actor {
       lastFailure,
       streak: (this.#history.streak ?? 0) + 1,
     };
-    if (isMaintenance(action)) this.#noteFailedMaintenance(action, error);
+    if (isMaintenanceAction(action)) this.#noteFailedMaintenance(action, error);
     log.warn("instance action failed", {
       action: action.type,
       kind,
@@ -288,7 +290,10 @@ export class Actor {
 
   #noteFailedMaintenance({ type }: AgentAction, error: unknown): void {
     if (this.#failingMaintenance?.type !== type) {
-      this.#failingMaintenance = { type, failure: new RepeatedFailure(type, remedyOf(type)) };
+      this.#failingMaintenance = {
+        type,
+        failure: new ConsecutiveFailureCounter(type, adviceForFailingAction(type)),
+      };
     }
     this.#failingMaintenance.failure.failed(error);
   }

@@ -13,7 +13,7 @@ import {
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import { startApplier, stopApplier } from "../../mysql/statements.ts";
-import { ActionError, type ActionPermit, assertLeaseHeld } from "./call.ts";
+import { ActionError, type ActionLeaseHandle, assertLeaseHeld } from "./call.ts";
 
 /** The action fails if the applier commits nothing for this long. */
 const STALL_TIMEOUT_SECONDS = 60;
@@ -23,7 +23,7 @@ const STALL_TIMEOUT_SECONDS = 60;
  */
 export async function applyReceivedTransactions(
   session: Session,
-  permit: ActionPermit,
+  permit: ActionLeaseHandle,
 ): Promise<void> {
   assertLeaseHeld(permit);
   await startApplier(session);

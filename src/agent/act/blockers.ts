@@ -15,14 +15,16 @@ import {
 import type { ViewMember } from "../../mysql/queries.ts";
 import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import { address } from "../../mysql/shell/request.ts";
-import type { Uses } from "../context.ts";
-import { type Blocker, describeBlockers, findBlockers } from "../decide/blockers.ts";
+import type { ContextFields } from "../context.ts";
+import { describeBlockers, findBlockers, type SwitchoverBlocker } from "../decide/blockers.ts";
 import { addressOf } from "../decide/facts.ts";
-import { ownEndpoint, podOfMember } from "../settings.ts";
+import { ownEndpoint, podNameOfMember } from "../settings.ts";
 
-export type BlockerOptions = Uses<"identity" | "open" | "login" | "clock" | "log"> & {
-  readonly rootAccount: { readonly login: () => Promise<Login> };
-};
+export type SwitchoverBlockerKillerOptions =
+  & ContextFields<"identity" | "open" | "login" | "clock" | "log">
+  & {
+    readonly rootAccount: { readonly login: () => Promise<Login> };
+  };
 
 const SQL_TIMEOUT_MS = 3_000;
 const POLL_INTERVAL_MS = 100;
@@ -36,15 +38,15 @@ const MAX_LAG_SECONDS = 2;
  * Finds and kills the connections that block a switchover on one primary. The sessions that this
  * class opens stay open until close().
  */
-export class SwitchoverBlockers {
-  readonly #options: BlockerOptions;
+export class SwitchoverBlockerKiller {
+  readonly #options: SwitchoverBlockerKillerOptions;
   readonly #primary: ViewMember;
   readonly #sessions = new Map<string, Session>();
   readonly #killed = new Set<number>();
   #initialBlockers: ReadonlySet<number> | undefined;
   #isClosed = false;
 
-  constructor(options: BlockerOptions, primary: ViewMember) {
+  constructor(options: SwitchoverBlockerKillerOptions, primary: ViewMember) {
     this.#options = options;
     this.#primary = primary;
   }
@@ -69,13 +71,15 @@ export class SwitchoverBlockers {
   }
 
   /**
-   * Kills the connections that would block a switchover, and returns those that are still open.
-   * Call it repeatedly until it returns an empty list, because a killed statement keeps blocking
-   * until it is rolled back. Connections that appear after the first call are killed but not
-   * returned. Otherwise an application that keeps retrying would keep the list from becoming empty.
+   * Kills the connections that would block a switchover, and returns those that are still open. A
+   * killed statement keeps blocking until it is rolled back, so call this until the list is empty.
+   *
+   * The list contains only connections that the first call found. Newer ones are killed too, but
+   * not listed. Otherwise the list would never become empty while an application keeps
+   * reconnecting.
    * @throws SqlError
    */
-  async end(): Promise<readonly Blocker[]> {
+  async end(): Promise<readonly SwitchoverBlocker[]> {
     const blockers = await this.#find();
     const first = this.#initialBlockers ??= new Set(blockers.map(({ id }) => id));
     await this.#kill(blockers);
@@ -108,12 +112,12 @@ export class SwitchoverBlockers {
     for (const session of this.#sessions.values()) session.close();
   }
 
-  async #find(): Promise<Blocker[]> {
+  async #find(): Promise<SwitchoverBlocker[]> {
     const session = await this.#session(this.#primary);
     return findBlockers(await withRowsModified(session, await readClients(session, AGENT_USER)));
   }
 
-  async #kill(blockers: readonly Blocker[]): Promise<void> {
+  async #kill(blockers: readonly SwitchoverBlocker[]): Promise<void> {
     const { log, rootAccount } = this.#options;
     for (const blocker of blockers.filter(({ id }) => !this.#killed.has(id))) {
       try {
@@ -149,6 +153,6 @@ export class SwitchoverBlockers {
   }
 
   #nameOf(member: ViewMember): string {
-    return podOfMember(this.#options.identity, member) ?? member.host;
+    return podNameOfMember(this.#options.identity, member) ?? member.host;
   }
 }

@@ -4,23 +4,23 @@ import { suspendEventScheduler } from "../../mysql/event-scheduler.ts";
 import type { ShellCall } from "../../mysql/shell/request.ts";
 import type { ShellFailureKind } from "../../mysql/shell/failure.ts";
 import type { Session } from "../../mysql/session.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 import type { Facts, RunningServer } from "../decide/facts.ts";
-import type { ClusterReader } from "../observe/cluster.ts";
-import type { LocalObserver } from "../observe/local.ts";
-import { parseAddress, type PeerOptions } from "../observe/peers.ts";
-import { withJoinHeartbeat } from "./join-heartbeat.ts";
+import type { ClusterResourceClient } from "../observe/cluster.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
+import { parseAddress, type PeerConnectionOptions } from "../observe/peers.ts";
+import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
 import type { DataToDiscard } from "./save-errant.ts";
 
-export type PerformOptions = Uses<"identity" | "shell" | "log"> & {
-  readonly local: LocalObserver;
-  readonly cluster: ClusterReader;
+export type ActionDependencies = ContextFields<"identity" | "shell" | "log"> & {
+  readonly local: LocalServerObserver;
+  readonly cluster: ClusterResourceClient;
   /** Saves the transactions that a clone will discard, and returns the directory. */
   readonly saveErrant: (session: Session, discarded: DataToDiscard) => Promise<string>;
   /**
    * How to connect to the primary to write no-op transactions during a join (join-heartbeat.ts).
    */
-  readonly heartbeat: PeerOptions;
+  readonly heartbeat: PeerConnectionOptions;
   /** Makes the member at the address `request.to` the primary. @throws SwitchoverPostponed */
   readonly switchOver: (request: SwitchoverRequest, signal: AbortSignal) => Promise<void>;
 };
@@ -46,14 +46,14 @@ export class ActionError extends Error {
 }
 
 /** Tells a running action whether it may continue. */
-export type ActionPermit = {
+export type ActionLeaseHandle = {
   /** False once the Lease is lost or the agent is stopping. No further step may start then. */
   readonly isStillHeld: () => boolean;
   /** Aborted only when the process must exit. Losing the Lease never interrupts a step. */
   readonly signal: AbortSignal;
 };
 
-export type ActionContext = { options: PerformOptions; permit: ActionPermit };
+export type ActionContext = { options: ActionDependencies; permit: ActionLeaseHandle };
 
 /**
  * The MySQL Shell operations that add members to a group. For these, MySQL Shell always connects to
@@ -62,7 +62,7 @@ export type ActionContext = { options: PerformOptions; permit: ActionPermit };
 const JOINING_CALLS = new Set<string>(["add-instance", "rejoin-instance", "reboot-cluster"]);
 
 /** Runs a MySQL Shell operation on the server whose `host:port` is `via`. @throws ActionError */
-export async function callShell(
+export async function callMysqlShell(
   shellCall: ShellCall,
   via: string,
   { options, permit }: ActionContext,
@@ -72,7 +72,7 @@ export async function callShell(
   assertLeaseHeld(permit);
   const server = parseAddress(via);
   const run = () => options.shell.run(shellCall, server, permit.signal);
-  const outcome = await (joins ? withJoinHeartbeat(options.heartbeat, server, run) : run());
+  const outcome = await (joins ? withNoOpWritesDuringJoin(options.heartbeat, server, run) : run());
   if (outcome.ok || outcome.failure.kind === "alreadyMember") return;
   const { code, kind, message } = outcome.failure;
   const number = code === undefined ? "" : ` (${code})`;
@@ -80,9 +80,9 @@ export async function callShell(
 }
 
 /** @throws ActionError when the Lease is lost */
-export function assertLeaseHeld(permit: ActionPermit): void {
+export function assertLeaseHeld(permit: ActionLeaseHandle): void {
   if (!permit.isStillHeld()) {
-    throw new ActionError("lost", "the Lease was lost before the next step");
+    throw new ActionError("lost", "the Lease was lost, so the agent has abandoned the action");
   }
 }
 

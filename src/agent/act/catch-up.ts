@@ -11,7 +11,7 @@ import { isOnline, rejectsClients } from "../decide/facts.ts";
 type Attempt = { done: boolean; session?: Session | undefined };
 
 /** Checks whether a server that is ONLINE, but still refuses clients, has applied its backlog. */
-export class BacklogCheck {
+export class ApplierBacklogCheck {
   readonly #open: () => Promise<Session>;
   /** The current check, running or finished. A new check starts each time the server rejoins. */
   #attempt: Attempt | undefined;

@@ -16,17 +16,19 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { type Pod, pods } from "../../api/kinds.ts";
 import { startDeadline } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../init/stop-signal.ts";
-import { sharedRead } from "../shared-read.ts";
+import { coalesceConcurrentCalls } from "../shared-read.ts";
 
-export type DrainAuthorizerOptions = Uses<"identity" | "client" | "clock" | "log"> & {
-  readonly runDirectory: string;
-  /** Moves the primary role away and disconnects clients. Returns a summary, and never throws. */
-  readonly drain: () => Promise<string>;
-  readonly onRefused?: () => void;
-};
-export type DrainResponse = { readonly status: number; readonly body: string };
+export type PreStopRequestAuthorizerOptions =
+  & ContextFields<"identity" | "client" | "clock" | "log">
+  & {
+    readonly runDirectory: string;
+    /** Moves the primary role away and disconnects clients. Returns a summary, and never throws. */
+    readonly drain: () => Promise<string>;
+    readonly onRefused?: () => void;
+  };
+export type PreStopHookResponse = { readonly status: number; readonly body: string };
 
 /** Timeout for reading the Pod, including retries. This time counts against the grace period. */
 const READ_TIMEOUT_MS = 5_000;
@@ -38,13 +40,13 @@ const SIGTERM_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 100;
 
 /** True if the Pod with this uid is being deleted or no longer exists. "" matches any uid. */
-export function isTerminating(pod: Pod | undefined, uid: string): boolean {
+export function isPodTerminating(pod: Pod | undefined, uid: string): boolean {
   if (pod === undefined || uid !== "" && pod.metadata.uid !== uid) return true;
   return pod.metadata.deletionTimestamp !== undefined;
 }
 
-export class DrainAuthorizer {
-  readonly #options: DrainAuthorizerOptions;
+export class PreStopRequestAuthorizer {
+  readonly #options: PreStopRequestAuthorizerOptions;
   readonly #lifetime: AbortSignal;
   readonly #offerFile: string;
   readonly #requestFile: string;
@@ -53,19 +55,19 @@ export class DrainAuthorizer {
   /** When the agent will stop watching for SIGTERM. Undefined while it is not watching. */
   #watchDeadline: number | undefined;
 
-  constructor(options: DrainAuthorizerOptions, lifetime: AbortSignal) {
+  constructor(options: PreStopRequestAuthorizerOptions, lifetime: AbortSignal) {
     this.#options = options;
     this.#lifetime = lifetime;
     this.#offerFile = `${options.runDirectory}/${DRAIN_OFFERED_FILE}`;
     this.#requestFile = `${options.runDirectory}/${DRAIN_REQUESTED_FILE}`;
-    this.#readRefusal = sharedRead(options.clock, () => this.#findRefusalReason());
+    this.#readRefusal = coalesceConcurrentCalls(options.clock, () => this.#findRefusalReason());
     // Remove any signal files that a killed agent process left behind. Otherwise, on SIGTERM,
     // mysqld.sh would wait for a drain that no agent is going to run.
     this.#removeSignalFiles();
   }
 
   /** The answer to GET /drain: 200 after draining, or 403. */
-  async answer(): Promise<DrainResponse> {
+  async answer(): Promise<PreStopHookResponse> {
     const error = await this.#readRefusal();
     if (error === undefined) {
       return { status: 200, body: `${JSON.stringify({ result: await this.#drain() })}\n` };
@@ -81,7 +83,7 @@ export class DrainAuthorizer {
     const deadline = startDeadline(clock, READ_TIMEOUT_MS);
     try {
       const pod = await client.of(pods).get({ namespace, name }, deadline.signal);
-      return isTerminating(pod, podUid) ? undefined : "the Pod is not terminating";
+      return isPodTerminating(pod, podUid) ? undefined : "the Pod is not terminating";
     } catch (error) {
       // The details stay in the log: the caller is not authenticated.
       log.warn("cannot read the Pod for a drain request", { err: describeError(error) });

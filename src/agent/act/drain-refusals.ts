@@ -10,19 +10,20 @@ import type { Clock } from "../../base/clock.ts";
  */
 const WARNING_DELAY_MS = 5_000;
 /**
- * How long the "DrainRefused" warning stays after the last refused request. Each change of the
- * warning is a write to the API server, and any unauthenticated caller can trigger the warning. A
- * long duration limits these writes to two in this time.
+ * How long the "DrainRefused" warning stays after the last refused request. Setting or clearing the
+ * warning is a write to the API server, and any unauthenticated caller can trigger the warning. The
+ * duration is long so that such a caller cannot cause many writes.
  */
 const WARNING_DURATION_MS = 10 * 60_000;
 
 const DRAIN_REFUSED_WARNING: Finding = {
   reason: "DrainRefused",
   message: "the agent refused a request for /drain, because its Pod is not stopping. Only " +
-    "the kubelet should call it: find the client, or close the agent's port with a NetworkPolicy",
+    "the kubelet should call /drain. Find the client that sent the request, or close the agent's " +
+    "port with a NetworkPolicy",
 };
 
-export class DrainRefusals {
+export class RefusedPreStopRequestTracker {
   readonly #clock: Clock;
   #firstAt = -Infinity;
   #lastAt = -Infinity;

@@ -12,26 +12,26 @@ import { pods } from "../../api/kinds.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
 import { isConnectionLimitError, sqlErrno } from "../../mysql/session.ts";
 import { address } from "../../mysql/shell/request.ts";
-import type { Uses } from "../context.ts";
-import { TRANSACTION_TIMEOUT_SECONDS } from "../decide/blockers.ts";
+import type { ContextFields } from "../context.ts";
+import { SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS } from "../decide/blockers.ts";
 import {
   addressOf,
   isPrimary,
-  type LocalState,
+  type LocalServerState,
   ownMemberRow,
   primariesOf,
 } from "../decide/facts.ts";
 import type { RoleLabelWriter } from "../publish/roles.ts";
-import { ownEndpoint, podOfMember } from "../settings.ts";
-import type { SwitchoverBlockers } from "./blockers.ts";
+import { ownEndpoint, podNameOfMember } from "../settings.ts";
+import type { SwitchoverBlockerKiller } from "./blockers.ts";
 import { ActionError, SwitchoverPostponed, type SwitchoverRequest } from "./call.ts";
-import { DrainRefusals } from "./drain-refusals.ts";
+import { RefusedPreStopRequestTracker } from "./drain-refusals.ts";
 
 type Dependencies = "identity" | "multiPrimary" | "lease" | "shell" | "client" | "clock" | "log";
-export type DrainOptions = Uses<Dependencies> & {
+export type SwitchoverAndShutdownOptions = ContextFields<Dependencies> & {
   readonly roles: RoleLabelWriter;
-  readonly observe: (signal: AbortSignal) => Promise<LocalState>;
-  readonly blockersOf: (primary: ViewMember) => SwitchoverBlockers;
+  readonly observe: (signal: AbortSignal) => Promise<LocalServerState>;
+  readonly blockersOf: (primary: ViewMember) => SwitchoverBlockerKiller;
   /** Kills the application connections on the local server. */
   readonly endClients: () => Promise<unknown>;
   /** Kills the application connections and refuses new ones. */
@@ -68,15 +68,15 @@ const NEW_PRIMARY_TIMEOUT_MS = 5_000;
 /** How long clients are refused after a drain, if mysqld does not stop as expected. */
 const FENCE_DURATION_MS = 60_000;
 
-export class Drainer {
-  readonly refusals: DrainRefusals;
-  readonly #options: DrainOptions;
+export class SwitchoverAndShutdownHandler {
+  readonly refusals: RefusedPreStopRequestTracker;
+  readonly #options: SwitchoverAndShutdownOptions;
   #draining = 0;
   #fencedAt = -Infinity;
 
-  constructor(options: DrainOptions) {
+  constructor(options: SwitchoverAndShutdownOptions) {
     this.#options = options;
-    this.refusals = new DrainRefusals(options.clock);
+    this.refusals = new RefusedPreStopRequestTracker(options.clock);
   }
 
   /** Whether a drain is in progress. */
@@ -131,7 +131,7 @@ export class Drainer {
       const pod = first ? await this.#readDeletionState(signal) : undefined;
       // The Pod was force-deleted, so skip the switchover. MySQL Shell connects by DNS name and
       // could reach the Pod that has replaced this one.
-      if (pod === "gone") return "the Pod is gone, and its name may now resolve to a replacement";
+      if (pod === "gone") return "the Pod is gone, so the switchover is skipped";
       if (pod === "shortGrace") prepareMs = SHORT_PREPARE_TIMEOUT_MS;
       // During this wait the server stays ready and keeps accepting connections and writes.
       if (pod === "longGrace") {
@@ -177,7 +177,7 @@ export class Drainer {
   ): Promise<string> {
     const { blockersOf, clock, observe } = this.#options;
     const deadline = clock.monotonic() + prepareMs;
-    let blockers: SwitchoverBlockers | undefined;
+    let blockers: SwitchoverBlockerKiller | undefined;
     try {
       // Members may stop or be elected during the wait, so each iteration chooses a target again.
       for (;;) {
@@ -207,7 +207,7 @@ export class Drainer {
   // again: the target lags, or a server is at max_connections. Other errors give "ready", so that
   // the switchover is still attempted.
   async #prepare(
-    blockers: SwitchoverBlockers,
+    blockers: SwitchoverBlockerKiller,
     target: ViewMember,
   ): Promise<"ready" | "blocked" | "soon"> {
     try {
@@ -243,8 +243,8 @@ export class Drainer {
     }
   }
 
-  // A forced switchover waits only for the rollback of killed statements. @throws on timeout
-  async #killBlockers(blockers: SwitchoverBlockers, signal: AbortSignal): Promise<undefined> {
+  // Kills the blocking connections, and waits until they have rolled back. @throws on timeout
+  async #killBlockers(blockers: SwitchoverBlockerKiller, signal: AbortSignal): Promise<undefined> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + PREPARE_TIMEOUT_MS;
     while ((await blockers.end()).length > 0) {
@@ -255,7 +255,7 @@ export class Drainer {
 
   async #switchTo(
     target: ViewMember,
-    blockers: SwitchoverBlockers,
+    blockers: SwitchoverBlockerKiller,
     signal: AbortSignal,
   ): Promise<string> {
     const { identity, roles, shell } = this.#options;
@@ -268,7 +268,7 @@ export class Drainer {
       {
         type: "set-primary-instance",
         target: { host: target.host, port: target.port },
-        runningTransactionsTimeoutSeconds: TRANSACTION_TIMEOUT_SECONDS,
+        runningTransactionsTimeoutSeconds: SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS,
       },
       ownEndpoint(identity),
       signal,
@@ -286,7 +286,7 @@ export class Drainer {
         const { kind, message } = outcome.failure;
         throw new ActionError(kind === "unreachable" ? kind : "other", message);
       }
-      const pod = podOfMember(identity, target);
+      const pod = podNameOfMember(identity, target);
       if (pod !== undefined) await roles.pointPrimary(pod, viewId, signal);
       // Disconnect clients so that they reconnect to the new primary. If the local server is the
       // new primary, the old primary's agent disconnects them.
@@ -305,7 +305,7 @@ export class Drainer {
   ): Promise<ViewMember | undefined> {
     const { client, identity } = this.#options;
     for (const candidate of candidates) {
-      const name = podOfMember(identity, candidate);
+      const name = podNameOfMember(identity, candidate);
       if (name === undefined) return candidate;
       const ref = { namespace: identity.namespace, name };
       const pod = await client.of(pods).get(ref, signal);
@@ -339,7 +339,7 @@ export class Drainer {
 }
 
 /** ONLINE members other than this one, the most up to date first. */
-export function switchoverCandidates(local: LocalState): readonly ViewMember[] {
+export function switchoverCandidates(local: LocalServerState): readonly ViewMember[] {
   if (local.server !== "up") return [];
   const own = ownMemberRow(local.member);
   return local.member.members

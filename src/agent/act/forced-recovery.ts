@@ -9,14 +9,14 @@ import { address } from "../../mysql/shell/request.ts";
 import { discardRelayLog, fence } from "../../mysql/statements.ts";
 import type { AgentAction } from "../decide/actions.ts";
 import type { Facts } from "../decide/facts.ts";
-import { nameOf } from "../decide/recovery/outage.ts";
+import { podNameOf } from "../decide/recovery/outage.ts";
 import { ownEndpoint } from "../settings.ts";
 import {
   type ActionContext,
+  type ActionDependencies,
   ActionError,
   assertLeaseHeld,
-  callShell,
-  type PerformOptions,
+  callMysqlShell,
   requireServerUp,
 } from "./call.ts";
 import type { DataToDiscard } from "./save-errant.ts";
@@ -24,7 +24,7 @@ import type { DataToDiscard } from "./save-errant.ts";
 /** The maximum length of status.recovery.restarts. */
 const MAX_RECORDED_REBOOTS = 32;
 
-export async function rebootCluster(
+export async function rebootFromCompleteOutage(
   { force, plan }: Extract<AgentAction, { type: "reboot-cluster" }>,
   facts: Facts,
   context: ActionContext,
@@ -34,13 +34,15 @@ export async function rebootCluster(
   const seed = ownEndpoint(context.options.identity);
   const beyond = plan?.members.find(({ fate }) => fate === "Seed")?.beyond;
   if (beyond !== undefined) await discardReceived(beyond, context);
-  await callShell({ type: "reboot-cluster", name, seed, force }, address(seed), context);
+  await callMysqlShell({ type: "reboot-cluster", name, seed, force }, address(seed), context);
 }
 
 // Discards the transactions that the seed (the member that reboots the group) has received but
-// cannot apply. No client loses a commit unnoticed. A server confirms a commit to its client only
-// after executing it, so any confirmed transaction among these also exists on another member. The
-// recovery plan that the user approved lists that member as "Absent" or "Diverges".
+// cannot apply.
+//
+// A client may have seen one of them commit. In that case the member that served the client has
+// executed the transaction, and still has it. The user has been warned about that member: the
+// approved recovery plan lists it as "Absent" or "Diverges".
 async function discardReceived(planned: string, { options, permit }: ActionContext): Promise<void> {
   await options.local.withSession(async (session) => {
     const { conflict, executed, received } = await readData(session);
@@ -69,7 +71,7 @@ async function recordReboot(
   const leftOut = plan.members.filter(({ fate }) => fate === "Absent" || fate === "Diverges")
     .map(({ name }) => name);
   const without = (data?.metadata?.instances ?? [])
-    .filter(({ address }) => leftOut.includes(nameOf(facts, address)))
+    .filter(({ address }) => leftOut.includes(podNameOf(facts, address)))
     .map(({ uuid }) => uuid);
   const gtids = plan.members.find(({ fate }) => fate === "Seed")?.gtids ?? "";
   await context.options.cluster.writeStatus("recovery", ({ restarts }, at) => ({
@@ -91,13 +93,13 @@ export async function recloneInstance(
   const request = registered
     ? { type: "rejoin-instance", target, method } as const
     : { type: "add-instance", target, method, label: identity.podName } as const;
-  await callShell(request, via, context);
+  await callMysqlShell(request, via, context);
 }
 
 async function saveDiscarded(
   session: Session,
   discarded: DataToDiscard,
-  { log, saveErrant }: PerformOptions,
+  { log, saveErrant }: ActionDependencies,
 ): Promise<void> {
   const folder = await saveErrant(session, discarded);
   log.info("errant transactions saved", { folder, ...discarded });

@@ -19,14 +19,14 @@ import {
 } from "../../mysql/statements.ts";
 import {
   decideFencing,
-  GROUP_START_GRACE_MS,
-  type Guard,
+  type FencingStep,
   isUnfencedOutsideGroup,
+  OFFLINE_MODE_DELAY_MS,
 } from "../decide/guards.ts";
 import { type DiskProblem, isOnline, isPrimary, rejectsClients, stateOf } from "../decide/facts.ts";
-import { BacklogCheck } from "./catch-up.ts";
+import { ApplierBacklogCheck } from "./catch-up.ts";
 import type { ExpulsionObserver } from "../observe/expulsion.ts";
-import type { MemberReading } from "../observe/local.ts";
+import type { MemberStateObservation } from "../observe/local.ts";
 
 /** What the fencing decision needs to know about the agent, in addition to the server's state. */
 export type FencingContext = {
@@ -67,13 +67,13 @@ const SHARED_READ_WINDOW_MS = 10;
  */
 const REMOTE_SHELL_TIMEOUT_MS = 5_000;
 /**
- * Minimum time between two statements that turn super_read_only on. The delay exists because MySQL
- * Shell on another member may have turned super_read_only off on purpose. The delay is short
- * because a failed START GROUP_REPLICATION can also leave super_read_only off.
+ * Minimum time before the agent turns super_read_only on a second time. MySQL Shell on another
+ * member may have turned the setting off on purpose, and needs time to finish. The delay must stay
+ * short, because a failed START GROUP_REPLICATION can also leave the server writable.
  */
 const REFENCE_DELAY_MS = 2_500;
 
-const FENCING_STATEMENTS: Readonly<Record<Guard, (session: Session) => Promise<unknown>>> = {
+const FENCING_STATEMENTS: Readonly<Record<FencingStep, (session: Session) => Promise<unknown>>> = {
   enterOfflineMode,
   leaveOfflineMode,
   refuseClients,
@@ -84,7 +84,7 @@ const FENCING_STATEMENTS: Readonly<Record<Guard, (session: Session) => Promise<u
 
 export class FencingLoop {
   readonly #options: FencingLoopOptions;
-  readonly #catchUp: BacklogCheck;
+  readonly #catchUp: ApplierBacklogCheck;
   #session: Session | undefined;
   #isApplying = false;
   #reading: { at: number; member: Promise<MemberFacts> } | undefined;
@@ -99,7 +99,7 @@ export class FencingLoop {
 
   constructor(options: FencingLoopOptions) {
     this.#options = options;
-    this.#catchUp = new BacklogCheck(options.open);
+    this.#catchUp = new ApplierBacklogCheck(options.open);
   }
 
   /** Polls until aborted. */
@@ -113,16 +113,16 @@ export class FencingLoop {
   }
 
   /**
-   * Returns the result of the fencing loop's query of the member state, for the agent's main loop
-   * to reuse. Both loops wake at the same moment, so this saves a query. Returns undefined if no
-   * session is open, or while a fencing statement, which may be slow, is running.
+   * Lets the agent's main loop reuse this loop's query of the member state. Both loops wake at the
+   * same moment, so this saves a query. Returns undefined if this loop's session is closed, or is
+   * busy with a fencing statement, which may be slow.
    */
-  share(): Promise<MemberReading> | undefined {
+  share(): Promise<MemberStateObservation> | undefined {
     const session = this.#session;
     return session?.broken !== false || this.#isApplying ? undefined : this.#read(session);
   }
 
-  async #read(session: Session): Promise<MemberReading> {
+  async #read(session: Session): Promise<MemberStateObservation> {
     const now = this.#options.clock.monotonic();
     if (this.#reading === undefined || now - this.#reading.at > SHARED_READ_WINDOW_MS) {
       this.#reading = { at: now, member: readMember(session) };
@@ -181,7 +181,7 @@ export class FencingLoop {
     // Detect whether MySQL Shell in another member's Pod may be reconfiguring this server. In a
     // reboot from complete outage, one MySQL Shell process rejoins all other members. On each
     // member it creates an account, turns offline_mode off and starts Group Replication.
-    const mayBeStarting = member.offlineMode || unfencedMs < GROUP_START_GRACE_MS;
+    const mayBeStarting = member.offlineMode || unfencedMs < OFFLINE_MODE_DELAY_MS;
     const isNewlyWritable = at - this.#readOnlyAt < REMOTE_SHELL_TIMEOUT_MS ||
       at - this.#fencedAt < REFENCE_DELAY_MS;
     const isRemoteShellActive = mayBeStarting && isNewlyWritable;
@@ -205,8 +205,8 @@ export class FencingLoop {
     });
     for (const guard of guards) {
       if (guard === "fence" && this.#options.context(at).acting) return; // an action just began
-      // On a failed disk, setting super_read_only hangs behind the commits. Try only once, because
-      // every hanging attempt uses up a connection.
+      // On a failed disk, commits hang, and setting super_read_only waits for them. Try only once,
+      // because every hanging attempt uses up a connection.
       if (guard === "fence" && disk !== undefined) {
         if (this.#fencedForDiskSince === disk.since) continue;
         this.#fencedForDiskSince = disk.since;

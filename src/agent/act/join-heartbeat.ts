@@ -1,16 +1,16 @@
 // Works around a MySQL bug that makes a joining member apply a transaction twice.
 //
-// A joining member fetches missing transactions from a donor's binary log, and must stop exactly
-// where the group's live stream begins. Anything that it fetches beyond that point is applied a
-// second time, under a different GTID than on the other members. It stops too late if the last
-// missing transaction has a tagged GTID and is still being applied when the next one arrives. The
-// cause is that Until_after_gtids in MySQL's sql/rpl_replica_until_options.cc (8.3 to 9.7) handles
-// only untagged GTIDs.
+// A joining member first fetches its missing transactions from a donor's binary log. It must stop
+// exactly where the group's live stream of transactions begins. If it fetches more, it applies the
+// extra transactions twice, the second time under a wrong GTID. The member can miss the stopping
+// point if the last missing transaction has a tagged GTID. The cause is that Until_after_gtids in
+// MySQL's sql/rpl_replica_until_options.cc (8.3 to 9.7) handles only untagged GTIDs. The bug
+// strikes if the next transaction arrives while the tagged one is still being applied.
 //
-// MySQL Shell writes tagged transactions right before a join. So during a join the agent watches the
-// primary, and follows every tagged transaction with an untagged no-op transaction (a heartbeat).
-// The last missing transaction is then a heartbeat. The join can still win this race, which
-// tasks/drift/gtid-numbering.ts detects.
+// MySQL Shell writes tagged transactions right before a join. So during a join, the agent writes an
+// untagged no-op transaction (a heartbeat) on the primary after every tagged one. The last missing
+// transaction is then untagged. If a heartbeat comes too late and the bug strikes anyway,
+// tasks/drift/gtid-numbering.ts detects the damage.
 
 import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { readMember } from "../../mysql/queries.ts";
@@ -19,21 +19,22 @@ import type { Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { writeEmptyTransaction } from "../../mysql/statements.ts";
 import { isPrimary } from "../decide/facts.ts";
-import { parseAddress, type PeerOptions } from "../observe/peers.ts";
+import { parseAddress, type PeerConnectionOptions } from "../observe/peers.ts";
 
 /**
- * How often the primary is checked for new tagged transactions. The heartbeat must commit before the
- * joining server contacts the group, about 200 ms after MySQL Shell's last write: from then on the
- * group delays all commits until the server is a member.
+ * How often the primary is checked for new transactions with tagged GTIDs. The interval is short,
+ * because the agent has only about 200 ms after MySQL Shell's last write to commit its no-op
+ * transaction. Then the joining server contacts the group, which delays all commits until that
+ * server is a member.
  */
 const POLL_INTERVAL_MS = 20;
 /** The delay after an error, and while the server is not a writable primary. */
 const RETRY_DELAY_MS = 100;
 const SQL_TIMEOUT_MS = 2_000;
 /**
- * On a busy primary a write can time out, and the join still needs the later heartbeats. Without
- * quorum every write hangs on the server, so this limit on consecutive failures keeps them from
- * piling up there.
+ * The agent stops writing heartbeats after this many consecutive failures. One failure is not
+ * enough, because a write can time out on a busy primary. A limit is needed because, without
+ * quorum, every write hangs and would pile up on the server.
  */
 const MAX_FAILED_WRITES = 5;
 
@@ -41,8 +42,8 @@ const MAX_FAILED_WRITES = 5;
  * Runs `join`, and meanwhile writes heartbeats (no-op transactions) on the server `primary`.
  * Heartbeats are written only while that server is a primary. Rethrows errors from `join`.
  */
-export async function withJoinHeartbeat<T>(
-  options: PeerOptions,
+export async function withNoOpWritesDuringJoin<T>(
+  options: PeerConnectionOptions,
   primary: Endpoint,
   join: () => Promise<T>,
 ): Promise<T> {
@@ -57,12 +58,12 @@ export async function withJoinHeartbeat<T>(
 }
 
 /** Writes heartbeats (no-op transactions) during an auto-rejoin, which MySQL starts by itself. */
-export class AutoRejoinHeartbeat {
-  readonly #options: PeerOptions;
+export class AutoRejoinNoOpWriter {
+  readonly #options: PeerConnectionOptions;
   #primary: string | undefined;
   #done = new AbortController();
 
-  constructor(options: PeerOptions) {
+  constructor(options: PeerConnectionOptions) {
     this.#options = options;
   }
 
@@ -81,7 +82,7 @@ export class AutoRejoinHeartbeat {
 
 // Writes a heartbeat whenever the server has new tagged transactions, until aborted. Never throws.
 async function writeHeartbeats(
-  options: PeerOptions,
+  options: PeerConnectionOptions,
   server: Endpoint,
   signal: AbortSignal,
 ): Promise<void> {
@@ -89,7 +90,7 @@ async function writeHeartbeats(
   const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
   let session: Session | undefined;
   let failedWrites = 0;
-  /** The number of tagged transactions that a heartbeat has followed. */
+  /** How many transactions with tagged GTIDs the server had at the last heartbeat. */
   let covered = 0n;
   const poll = async (): Promise<number> => {
     session ??= await open({ server, login: await login(), ...timeouts, clock });

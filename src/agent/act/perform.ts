@@ -21,21 +21,25 @@ import {
 import type { AgentAction } from "../decide/actions.ts";
 import { mustStopBeforeRejoin } from "../decide/join.ts";
 import type { Facts } from "../decide/facts.ts";
-import { evaluateGroup } from "../decide/group.ts";
-import type { LocalObserver } from "../observe/local.ts";
+import { findRunningGroup } from "../decide/group.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
 import { parseAddress } from "../observe/peers.ts";
 import { applyReceivedTransactions } from "./apply-received.ts";
 import {
   type ActionContext,
+  type ActionDependencies,
   ActionError,
-  type ActionPermit,
+  type ActionLeaseHandle,
   assertLeaseHeld,
-  callShell,
-  type PerformOptions,
+  callMysqlShell,
   requireServerUp,
 } from "./call.ts";
-import { rebootCluster, recloneInstance, runAndRecordRecoveryPlan } from "./forced-recovery.ts";
-import { withJoinHeartbeat } from "./join-heartbeat.ts";
+import {
+  rebootFromCompleteOutage,
+  recloneInstance,
+  runAndRecordRecoveryPlan,
+} from "./forced-recovery.ts";
+import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
 import { ownEndpoint } from "../settings.ts";
 
 /** Performs the action. @throws ActionError, SqlError, ApiError */
@@ -61,10 +65,10 @@ export async function perform(
       const label = options.identity.podName;
       const { autoRejoinTries } = facts.cluster?.groupReplication ?? {};
       const add = { type: "add-instance", target, label, method, autoRejoinTries } as const;
-      return await callShell(add, action.via, context);
+      return await callMysqlShell(add, action.via, context);
     }
     case "rejoin-instance":
-      return await callShell(
+      return await callMysqlShell(
         { type: "rejoin-instance", target, method: action.method },
         action.via,
         context,
@@ -74,7 +78,7 @@ export async function perform(
     case "remove-member": {
       const removed = parseAddress(action.address);
       if (!action.online) return await removeMissingMember(removed, action.via, context);
-      return await callShell(
+      return await callMysqlShell(
         { type: "remove-instance", target: removed, force: false },
         action.via,
         context,
@@ -90,7 +94,7 @@ export async function perform(
       return await leaveGroup(options.local);
     case "set-label": {
       const label = options.identity.podName;
-      return await callShell({ type: "set-label", target, label }, address(target), context);
+      return await callMysqlShell({ type: "set-label", target, label }, address(target), context);
     }
     case "keep-account":
       return await options.local.withSession(disablePasswordExpiry);
@@ -102,7 +106,7 @@ export async function perform(
       return await runAndRecordRecoveryPlan(
         action.plan,
         context,
-        () => rebootCluster(action, facts, context),
+        () => rebootFromCompleteOutage(action, facts, context),
       );
     case "reclone-instance":
       return await runAndRecordRecoveryPlan(
@@ -124,7 +128,7 @@ async function createCluster(
   const server = requireServerUp(facts).member;
   await cluster.writeStatus("bootstrap", ({ bootstrap }, now) => {
     if (bootstrap.at !== undefined) {
-      throw new ActionError("lost", "the group was created meanwhile");
+      throw new ActionError("lost", "status.bootstrap shows that the group already exists");
     }
     if (bootstrap.serverUuid === server.uuid) return undefined;
     const instance = identity.podName;
@@ -136,14 +140,16 @@ async function createCluster(
   const name = identity.clusterName;
   const endpoint = ownEndpoint(identity);
   const { groupReplication } = facts.cluster ?? {};
-  if (groupReplication === undefined) throw new ActionError("other", "the spec cannot be read");
+  if (groupReplication === undefined) {
+    throw new ActionError("other", "the Cluster's spec is invalid or cannot be read");
+  }
   const options = { multiPrimary: facts.self.multiPrimary, ...groupReplication };
-  await callShell({ type: "create-cluster", name, options }, address(endpoint), context);
+  await callMysqlShell({ type: "create-cluster", name, options }, address(endpoint), context);
   await recordBootstrap(await verifyCreatedGroup(context.options), facts, context);
 }
 
 // Verifies that the metadata is complete, since MySQL Shell's success does not prove it.
-async function verifyCreatedGroup({ identity, local }: PerformOptions): Promise<string> {
+async function verifyCreatedGroup({ identity, local }: ActionDependencies): Promise<string> {
   const { creating, groupName, metadata } = await local.withSession(readData);
   const hasClusterName =
     metadata?.clusters.some(({ name }) => name === identity.clusterName) === true;
@@ -184,16 +190,16 @@ async function removeMissingMember(
         `(MISSING): ${seen}`,
     );
   }
-  await callShell({ type: "remove-instance", target, force: true }, via, context);
+  await callMysqlShell({ type: "remove-instance", target, force: true }, via, context);
 }
 
 async function startMember(
   facts: Facts,
-  options: PerformOptions,
-  permit: ActionPermit,
+  options: ActionDependencies,
+  permit: ActionLeaseHandle,
 ): Promise<void> {
   const server = requireServerUp(facts);
-  const group = evaluateGroup(facts);
+  const group = findRunningGroup(facts);
   const hasLeft = group.type === "group" &&
     !group.view.some(({ uuid }) => uuid === server.member.uuid);
   const join = hasLeft ? startGroupReplicationWithNewAddressCase : startGroupReplication;
@@ -214,16 +220,18 @@ async function startMember(
     });
   const primary = group.type === "group" ? group.primary : undefined;
   if (primary === undefined) return await start();
-  await withJoinHeartbeat(options.heartbeat, parseAddress(primary), start);
+  await withNoOpWritesDuringJoin(options.heartbeat, parseAddress(primary), start);
 }
 
 const LEAVE_TIMEOUT_MS = 10_000;
 
-// Makes the server leave the group, even if its disk has failed. With STOP GROUP_REPLICATION, the
-// server leaves within two seconds and blocks new writes, but the statement then waits for any
-// hanging commits. A timeout is ignored, because the statement keeps running after its session is
-// closed. Clients are disconnected first, because reads may be stale once the member has left.
-async function leaveGroup(local: LocalObserver): Promise<void> {
+// Makes the server leave the group, even if its disk has failed. Clients are disconnected first,
+// because their reads could be stale afterwards.
+//
+// STOP GROUP_REPLICATION leaves the group within two seconds and blocks new writes. On a failed
+// disk, the statement then waits for the hanging commits and may time out. That timeout is ignored,
+// because the statement keeps running after its session is closed.
+async function leaveGroup(local: LocalServerObserver): Promise<void> {
   await local.withSession(async (session) => {
     await enterOfflineMode(session);
     await stopGroupReplication(session, LEAVE_TIMEOUT_MS);

@@ -1,8 +1,8 @@
-// Saves the transactions that a clone will discard. They go into a directory on the volume, outside
-// the data directory, which the clone overwrites. It holds a readable list of the transactions and
-// full copies of the binary and relay logs that contain them. The list has no row data:
-// `mysqlbinlog --verbose` shows the rows, and `mysqlbinlog | mysql` replays them. If rows differ
-// and the responsible transaction is unknown, every log is saved.
+// Saves the transactions that a clone will discard. A clone overwrites the data directory, so they
+// are saved in a separate directory on the same volume. That directory gets a readable list of the
+// transactions, and full copies of the binary and relay logs that contain them. The list has no row
+// data: `mysqlbinlog --verbose` shows the rows, and `mysqlbinlog | mysql` replays them. If the
+// member's rows differ from the group's and no errant transaction explains it, every log is saved.
 //
 // The directory is written under a temporary name, synced and then renamed. So it is complete if it
 // exists, and saving the same transactions again does nothing.
@@ -34,7 +34,7 @@ export type DataToDiscard = {
   readonly conflict: string;
 };
 
-export type SaveOptions = DataToDiscard & {
+export type SaveErrantTransactionsOptions = DataToDiscard & {
   readonly session: Session;
   readonly volumeDirectory: string;
   readonly dataDirectory: string;
@@ -48,7 +48,9 @@ const RELAY_LOG_PATTERN = /-group_replication_applier\.\d+$/;
  * assign the same GTIDs to new errant transactions.
  * @throws if a transaction has been purged from the logs, or if writing fails
  */
-export async function saveErrant(options: SaveOptions): Promise<string> {
+export async function saveErrantTransactions(
+  options: SaveErrantTransactionsOptions,
+): Promise<string> {
   const { dataDirectory, volumeDirectory } = options;
   const logs = await findLogs(options);
   const lists = await Promise.all(
@@ -85,14 +87,14 @@ type Log = {
 };
 
 /** The logs that contain, or may contain, the transactions to save. */
-async function findLogs(options: SaveOptions): Promise<Log[]> {
+async function findLogs(options: SaveErrantTransactionsOptions): Promise<Log[]> {
   const { conflict, dataDirectory, errant, session } = options;
   const { executed, purged } = await readData(session);
   const lost = await intersectGtids(session, errant, purged);
   if (lost !== "") {
     throw new Error(
-      `${lost} was purged from the binary logs and cannot be saved; to discard it, delete this ` +
-        "member's volume claim and Pod",
+      `${lost} was purged from the binary logs and cannot be saved; to discard those ` +
+        "transactions, delete this member's volume claim and Pod",
     );
   }
   const all = await binaryLogs(session);
@@ -114,7 +116,10 @@ async function intersectGtids(session: Session, a: string, b: string): Promise<s
   return await subtractGtids(session, a, await subtractGtids(session, a, b));
 }
 
-async function listTransactions({ name, set }: Log, { session }: SaveOptions): Promise<string[]> {
+async function listTransactions(
+  { name, set }: Log,
+  { session }: SaveErrantTransactionsOptions,
+): Promise<string[]> {
   const wanted = parseGtidSet(set) ?? [];
   const lines = [`\n# ${name}`];
   let keep = false;
@@ -139,7 +144,7 @@ const MYSQLBINLOG_HINT = `\
 #   kubectl exec POD -c mysql -- cat FOLDER/LOG > LOG
 `;
 
-function header({ conflict, errant }: SaveOptions): string {
+function header({ conflict, errant }: SaveErrantTransactionsOptions): string {
   const read = "mysqlbinlog --verbose --base64-output=DECODE-ROWS";
   const errantNote = errant === "" ? "" : `\
 # Transactions that were on this member and not in its group, saved before it was cloned anew:

@@ -27,9 +27,9 @@ export type AgentAction =
   | { readonly type: "add-instance"; readonly via: string; readonly method: RecoveryMethod }
   | { readonly type: "start-group-replication" }
   /**
-   * Stop Group Replication. A primary with a failed disk stops it so that the group elects a new
-   * primary. A member in ERROR stops it to prepare for a reboot from complete outage. A member that
-   * numbers transactions differently from its group stops it until it has been cloned.
+   * Stop Group Replication. A primary with a failed disk does this so that the group elects a new
+   * primary. A member in ERROR does it before a reboot from complete outage. A member that assigns
+   * different GTIDs than its group also does it, and then needs a clone.
    */
   | { readonly type: "leave-group" }
   | {
@@ -95,7 +95,7 @@ const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
  * the member is still reported as healthy if one of them waits or fails. act/guard.ts keeps
  * enforcing super_read_only while they run.
  */
-export function isMaintenance(action: AgentAction): boolean {
+export function isMaintenanceAction(action: AgentAction): boolean {
   return MAINTENANCE_ACTIONS.has(action.type);
 }
 

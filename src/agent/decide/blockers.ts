@@ -16,17 +16,17 @@ const LONG_STATEMENT_SECONDS = 2;
  */
 const LARGE_TRANSACTION_ROWS = 100_000;
 /** How long running transactions may continue once the primary refuses new ones. */
-export const TRANSACTION_TIMEOUT_SECONDS = 2;
+export const SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS = 2;
 const MAX_LISTED_BLOCKERS = 3;
 
-export type Blocker = Pick<Client, "id" | "user"> & { readonly kind: string };
+export type SwitchoverBlocker = Pick<Client, "id" | "user"> & { readonly kind: string };
 
 /**
- * Returns the connections that block a switchover. If one is already in progress, `refusingMs` is
- * how long the primary has been refusing new transactions.
+ * Returns the connections that block a switchover. During a switchover, the primary refuses new
+ * transactions. `refusingMs` is how long it has been doing so, or 0 before the switchover starts.
  */
-export function findBlockers(clients: readonly Client[], refusingMs = 0): Blocker[] {
-  const isOverdue = refusingMs >= TRANSACTION_TIMEOUT_SECONDS * 1_000;
+export function findBlockers(clients: readonly Client[], refusingMs = 0): SwitchoverBlocker[] {
+  const isOverdue = refusingMs >= SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS * 1_000;
   return clients.flatMap((client) => {
     const kind = blockingKind(client, isOverdue);
     return kind === undefined ? [] : [{ id: client.id, user: client.user, kind }];
@@ -36,9 +36,8 @@ export function findBlockers(clients: readonly Client[], refusingMs = 0): Blocke
 function blockingKind(client: Client, isOverdue: boolean): string | undefined {
   const { lock, rowsModified = 0, seconds, statement, writes } = client;
   if (lock !== undefined) return lock;
-  // Normally a statement counts as a blocker only if it is a long-running write. Once MySQL's
-  // timeout for running transactions has expired, every write and every long-running statement
-  // counts.
+  // Normally only a long-running write blocks the switchover. Once the switchover has waited past
+  // its timeout (`isOverdue`), short writes and long-running reads count as blocking too.
   const isLong = seconds >= LONG_STATEMENT_SECONDS;
   if (statement !== undefined && (isOverdue ? writes || isLong : writes && isLong)) {
     return statement;
@@ -47,10 +46,10 @@ function blockingKind(client: Client, isOverdue: boolean): string | undefined {
 }
 
 /** Describes the connections that a switchover waits for, and the remedy. */
-export function describeBlockers(blockers: readonly Blocker[], primary: string): string {
+export function describeBlockers(blockers: readonly SwitchoverBlocker[], primary: string): string {
   const listed = blockers.slice(0, MAX_LISTED_BLOCKERS)
     .map(({ id, kind, user }) => `connection ${id} (user ${JSON.stringify(user)}, ${kind})`);
   const more = blockers.length > MAX_LISTED_BLOCKERS ? " and others" : "";
   return `the switchover waits for ${listed.join(", ")}${more} on ${primary}, because all writes ` +
-    `would stop until that ends. Let it finish, or run KILL ${blockers[0]?.id} there`;
+    `would be blocked meanwhile. Let that work finish, or run KILL ${blockers[0]?.id} there`;
 }

@@ -1,20 +1,21 @@
 // Pure: the next action when no group with quorum is reachable. If the group was never created, the
 // member with ordinal 0 creates it. Otherwise recovery/reboot.ts decides.
 //
-// Once `status.bootstrap.at` is set, the group exists and no agent creates another. Before ordinal
-// 0 creates the group, it records that intent in `status.bootstrap`. Until `at` is set, no client
-// is routed to the group and no member joins it, so the creation may be undone and retried. Undoing
-// the creation keeps the data of a restored backup.
+// Creating the group has three steps. The agent records its intent in `status.bootstrap`, creates
+// the group, and then sets `status.bootstrap.at`. Until the last step, no client is routed to the
+// group and no member joins it. So the agent can safely undo the creation and try again, which
+// keeps any data that was restored from a backup. After the last step, no agent creates another
+// group.
 
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { type AgentAction, wait } from "./actions.ts";
-import { decideOutage } from "./recovery/reboot.ts";
+import { decideOutageAction } from "./recovery/reboot.ts";
 import {
   type ClusterFacts,
   type Facts,
   hasData,
-  isRegistered,
+  isInMetadata,
   type RunningServer,
   stateOf,
 } from "./facts.ts";
@@ -22,7 +23,7 @@ import {
 type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The next action while no reachable member is ONLINE with quorum. */
-export function decideWithoutGroup(facts: Facts, local: ServerWithData): AgentAction {
+export function decideWhenNoGroupRuns(facts: Facts, local: ServerWithData): AgentAction {
   const { cluster } = facts;
   if (cluster === undefined) {
     return wait(
@@ -30,7 +31,7 @@ export function decideWithoutGroup(facts: Facts, local: ServerWithData): AgentAc
       "no member with a quorum answers, and the Cluster cannot be read from the API server",
     );
   }
-  if (cluster.bootstrap.at !== undefined) return decideOutage(facts, local, cluster);
+  if (cluster.bootstrap.at !== undefined) return decideOutageAction(facts, local, cluster);
   const retained = retainedGroups(facts, local, cluster);
   if (retained.length > 0) return adoptRetainedGroup(facts, retained);
   if (facts.self.ordinal !== 0) return waitForBootstrap(local);
@@ -45,7 +46,7 @@ function retainedGroups(facts: Facts, local: ServerWithData, cluster: ClusterFac
   const servers = [local, ...facts.peers.filter((peer) => peer.reachable)];
   const groups = servers.flatMap(({ data, member }) => {
     const { clusters = [] } = data.metadata ?? {};
-    return isRegistered(data.metadata, member.uuid)
+    return isInMetadata(data.metadata, member.uuid)
       ? clusters.filter(({ name }) => name === facts.self.clusterName)
       : [];
   });
@@ -62,14 +63,14 @@ function adoptRetainedGroup(
   if (others.length > 0) {
     return wait(
       "SplitBrain",
-      `the volumes hold data of several groups of this name: ${[groupName, ...others].join(", ")}` +
+      `the volumes hold data of several replication groups: ${[groupName, ...others].join(", ")}` +
         ". The agent leaves them unchanged. Delete the volumes of the unwanted groups",
     );
   }
   if (self.ordinal === 0) return { type: "record-bootstrap", groupName };
   return wait(
     "WaitingForPrimary",
-    "the volumes hold data of an earlier Cluster of this name; the first instance will adopt it",
+    "the volumes hold data of an earlier Cluster of this name; instance 0 will adopt that data",
   );
 }
 
@@ -114,8 +115,8 @@ function decideCreate(facts: Facts, local: ServerWithData, cluster: ClusterFacts
     const names = blocking.map(({ address }) => address).join(", ");
     return wait(
       "WaitingForPeers",
-      `the volumes of ${names} may hold data of an earlier Cluster; the group is created when ` +
-        "these instances answer and are empty",
+      `the volumes of ${names} may hold data of an earlier Cluster; the agent will create the ` +
+        "group only after it has connected to those servers and found them empty",
     );
   }
   const hasLeftovers = hasData(local.data) || local.data.creating ||

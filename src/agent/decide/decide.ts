@@ -3,30 +3,30 @@
 // outside a running group) or bootstrap.ts (no group is running).
 //
 // Three rules protect the data at every step. The agent waits if something that it needs to know is
-// unknown. It never acts on an observation older than MAX_AGE_MS. It discards no transaction
+// unknown. It never acts on an observation older than MAX_OBSERVATION_AGE_MS. It discards no transaction
 // without the user's consent.
 
-import { type AgentAction, hasSideEffects, isMaintenance, wait } from "./actions.ts";
-import { decideWithoutGroup } from "./bootstrap.ts";
-import { withDiskProblem } from "./disk.ts";
-import { decideJoin, decideUnregistered } from "./join.ts";
-import { describeFailure } from "./remedy.ts";
+import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
+import { decideWhenNoGroupRuns } from "./bootstrap.ts";
+import { overrideOnDiskProblem } from "./disk.ts";
+import { decideJoin, decideWhenNotInMetadata } from "./join.ts";
+import { describeActionFailure } from "./remedy.ts";
 import { decideWhenHealthy } from "./steady.ts";
 import {
   type Facts,
   hasQuorum,
-  isRegistered,
-  type LocalState,
-  MAX_AGE_MS,
+  isInMetadata,
+  type LocalServerState,
+  MAX_OBSERVATION_AGE_MS,
   ownMemberRow,
   type RunningServer,
   stateOf,
 } from "./facts.ts";
-import { evaluateGroup } from "./group.ts";
+import { findRunningGroup } from "./group.ts";
 
 /** The next action for this instance. */
 export function decide(facts: Facts): AgentAction {
-  return withDiskProblem(withBackoff(decideByState(facts), facts), facts);
+  return overrideOnDiskProblem(withBackoff(decideByState(facts), facts), facts);
 }
 
 /** Postpones the action until the backoff delay after the last failed action has passed. */
@@ -34,15 +34,15 @@ function withBackoff(action: AgentAction, facts: Facts): AgentAction {
   const { history, now } = facts;
   const tooEarly = hasSideEffects(action) && now < history.retryAt;
   if (!tooEarly) return action;
-  return isMaintenance(action)
+  return isMaintenanceAction(action)
     ? { type: "steady", postponed: true }
-    : wait("ActionFailed", describeFailure(action.type, facts));
+    : wait("ActionFailed", describeActionFailure(action.type, facts));
 }
 
 /** Runs the checks below in order, and returns the first action that a check produces. */
 function decideByState(facts: Facts): AgentAction {
   const { local } = facts;
-  if (facts.now - local.at > MAX_AGE_MS) return observationIsOld();
+  if (facts.now - local.at > MAX_OBSERVATION_AGE_MS) return observationIsOld();
   if (local.server !== "up") return serverDoesNotAnswer(local);
   return clusterIsPausedOrDeleted(facts) ??
     podWasReplaced(facts, local) ??
@@ -64,7 +64,7 @@ const SWITCHOVER_ERRNO = 4094;
 /** The MySQL errors for reaching max_connections and max_user_connections. */
 const CONNECTION_LIMIT_ERRNOS = [1040, 1203];
 
-function serverDoesNotAnswer(local: Exclude<LocalState, RunningServer>): AgentAction {
+function serverDoesNotAnswer(local: Exclude<LocalServerState, RunningServer>): AgentAction {
   const { detail, errno = 0, isSlow, server } = local;
   if (isSlow) {
     return wait(
@@ -84,7 +84,7 @@ function serverDoesNotAnswer(local: Exclude<LocalState, RunningServer>): AgentAc
     case "starting":
       return wait("ServerStarting", "mysqld is starting");
     case "down":
-      return wait("ServerDown", "mysqld is not running; its container will restart it");
+      return wait("ServerDown", "mysqld is not running; it will be restarted automatically");
     case "unusable":
       if (errno === SWITCHOVER_ERRNO) {
         return wait("WaitingForPrimary", "a switchover to another member is in progress");
@@ -128,7 +128,7 @@ function memberWasExpelled({ member }: RunningServer): AgentAction | undefined {
   return wait(
     "WaitingForView",
     `the group has expelled this member (view ${member.expelledIn}), but its server has not ` +
-      "noticed yet. It refuses clients and will rejoin once it notices",
+      "noticed yet. The server refuses clients, and will rejoin once it detects the expulsion",
   );
 }
 
@@ -156,7 +156,7 @@ function creationIsNotRecorded(facts: Facts, local: RunningServer): AgentAction 
   if (self.ordinal !== 0 || cluster === undefined || cluster.bootstrap.at !== undefined) {
     return undefined;
   }
-  const complete = isRegistered(data.metadata, member.uuid) && !data.creating &&
+  const complete = isInMetadata(data.metadata, member.uuid) && !data.creating &&
     data.groupName !== "" &&
     data.metadata?.clusters.some(({ name }) => name === self.clusterName) === true;
   if (complete) return { type: "record-bootstrap", groupName: data.groupName };
@@ -176,7 +176,7 @@ function metadataLacksMember(
   { data, member }: RunningServer,
 ): AgentAction | undefined {
   if (stateOf(member) !== "ONLINE" || data === undefined) return undefined;
-  return isRegistered(data.metadata, member.uuid) ? undefined : decideUnregistered(facts);
+  return isInMetadata(data.metadata, member.uuid) ? undefined : decideWhenNotInMetadata(facts);
 }
 
 function memberIsHealthy(facts: Facts, local: RunningServer): AgentAction | undefined {
@@ -190,14 +190,14 @@ function serverIsOutsideGroup(facts: Facts, local: RunningServer): AgentAction {
     return wait("ServerStarting", "the server's GTIDs have not been read yet");
   }
   if (data.starting === "atBoot") return wait("Recovering", "Group Replication is starting");
-  const group = evaluateGroup(facts);
+  const group = findRunningGroup(facts);
   switch (group.type) {
     case "split":
       return wait("SplitBrain", group.message);
     case "group":
       return decideJoin(facts, { ...local, data }, group);
     case "none":
-      return decideWithoutGroup(facts, { ...local, data });
+      return decideWhenNoGroupRuns(facts, { ...local, data });
   }
 }
 
@@ -205,11 +205,11 @@ function serverIsOutsideGroup(facts: Facts, local: RunningServer): AgentAction {
  * Whether the agent must query the peers and the Cluster before it decides. The agent of a healthy
  * member queries only the local server.
  */
-export function needsPeers(facts: Pick<Facts, "local">, recorded: boolean): boolean {
+export function mustQueryPeers(facts: Pick<Facts, "local">, recorded: boolean): boolean {
   const { local } = facts;
   if (local.server !== "up") return false;
   const row = ownMemberRow(local.member);
   if (row?.state === "RECOVERING") return false;
   if (row?.state !== "ONLINE" || !recorded) return true;
-  return local.data !== undefined && !isRegistered(local.data.metadata, local.member.uuid);
+  return local.data !== undefined && !isInMetadata(local.data.metadata, local.member.uuid);
 }

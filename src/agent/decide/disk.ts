@@ -3,16 +3,16 @@
 // that need the disk, and makes a primary leave the group so that another is elected. As after a
 // crash, unacknowledged transactions may or may not have reached the group.
 
-import { type AgentAction, hasSideEffects, isMaintenance, wait } from "./actions.ts";
+import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
 import { type DiskProblem, type Facts, isPrimary, stateOf } from "./facts.ts";
 
 /**
- * Wait reasons that a disk problem can cause. While the disk has a problem, the agent reports that
- * problem in place of these reasons. Any other wait reason is more serious and is still reported.
+ * Reasons for waiting that may be mere symptoms of a full or stalled disk. While the disk has such
+ * a problem, the agent reports the disk problem instead. All other reasons are more serious, and
+ * are still reported.
  *
- * "Diverged" is listed so that the agent does not offer to discard transactions that only look
- * errant. When every disk is full, the peers may have received this member's last transactions
- * without being able to write them to disk.
+ * "Diverged" can be a symptom too. When every disk is full, the peers cannot store this member's
+ * last transactions, which then look errant. The agent must not offer to discard them.
  */
 const DISK_SYMPTOM_REASONS: ReadonlySet<string> = new Set([
   "ServerDown",
@@ -25,26 +25,26 @@ const DISK_SYMPTOM_REASONS: ReadonlySet<string> = new Set([
 ]);
 /**
  * A primary leaves the group once its disk has been failing for this long. The value equals
- * WRITE_TIMEOUT_MS in observe/disk.ts, after which a test write counts as stalled.
+ * DISK_WRITE_TIMEOUT_MS in observe/disk.ts, after which a test write counts as stalled.
  */
-export const FAILOVER_DELAY_MS = 15_000;
+export const DISK_FAILOVER_DELAY_MS = 15_000;
 
 /** Returns the action, or its replacement if the disk cannot be written to. */
-export function withDiskProblem(action: AgentAction, facts: Facts): AgentAction {
+export function overrideOnDiskProblem(action: AgentAction, facts: Facts): AgentAction {
   const { disk } = facts;
-  const isHealthy = action.type === "steady" || isMaintenance(action);
+  const isHealthy = action.type === "steady" || isMaintenanceAction(action);
   const isAffected = isHealthy || hasSideEffects(action) ||
     action.type === "wait" && DISK_SYMPTOM_REASONS.has(action.reason);
   if (disk === undefined || !isAffected) return action;
   if (isHealthy && mustFailOver(facts, disk)) return { type: "leave-group" };
-  return waitForDisk(disk);
+  return diskProblemWaitAction(disk);
 }
 
 /**
  * Builds a "wait" action with the reason "DiskFull" or "DiskStalled". The agent reports this reason
  * for as long as the disk problem lasts, even while another action runs.
  */
-export function waitForDisk(disk: DiskProblem): Extract<AgentAction, { type: "wait" }> {
+export function diskProblemWaitAction(disk: DiskProblem): Extract<AgentAction, { type: "wait" }> {
   return disk.type === "full"
     ? wait(
       "DiskFull",
@@ -69,6 +69,6 @@ function mustFailOver({ cluster, history, local, now, self }: Facts, disk: DiskP
     row.uuid !== uuid && row.state === "ONLINE" && row.queued === 0 &&
     !cluster?.podsWithDiskProblem.includes(row.host.split(".")[0] ?? "")
   );
-  return replaceable && now - disk.since >= FAILOVER_DELAY_MS && now >= history.retryAt &&
+  return replaceable && now - disk.since >= DISK_FAILOVER_DELAY_MS && now >= history.retryAt &&
     stateOf(local.member) === "ONLINE";
 }

@@ -8,7 +8,7 @@ import { isOlderView } from "../../mysql/replication/view-id.ts";
 import type { DataFacts, MemberFacts, MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 
 /** An observation of the local server. */
-export type LocalState =
+export type LocalServerState =
   | {
     readonly server: "down" | "starting" | "unusable";
     readonly at: number;
@@ -30,7 +30,7 @@ export type LocalState =
   };
 
 /** An observation of the local server in which the server answered. */
-export type RunningServer = Extract<LocalState, { server: "up" }>;
+export type RunningServer = Extract<LocalServerState, { server: "up" }>;
 
 /** An observation of a peer (another member's server), made over SQL. */
 export type PeerState =
@@ -81,7 +81,7 @@ export type ClusterFacts = {
   readonly upgradeCandidate?: string | undefined;
   readonly switchover?: SwitchoverInputs;
   readonly paused: boolean;
-  /** True from when the operator deliberately stops all members until all are running again. */
+  /** Set when the operator deliberately stops all members. Cleared once all are running again. */
   readonly wasStopped: boolean;
   readonly deleting: boolean;
   readonly bootstrap: {
@@ -106,8 +106,9 @@ export type GtidDifference = {
   /** Transactions that the group has and the local server lacks. */
   readonly missing: string;
   /**
-   * Transactions that the local server lacks and that a donor has purged from its binary logs.
-   * Empty if at least one donor can still supply everything that the local server lacks.
+   * Transactions that the local server needs, but that the other members can no longer send because
+   * they have purged their binary logs. Empty if at least one member can still send all that is
+   * needed.
    */
   readonly purged: string;
   /**
@@ -130,9 +131,9 @@ export type OutageFacts = {
     readonly gtids: string;
   }[];
   /**
-   * The pairwise differences between the servers' GTID sets. `beyond[i][j]` is the executed and
-   * received transactions of server i, minus `holdings[j].gtids`. For i = j, that leaves the
-   * transactions that the server has received but cannot apply.
+   * `beyond[i][j]` is the set of transactions that server i has (executed or received) and server j
+   * lacks. The indexes refer to `holdings`. A server counts as lacking the transactions that it has
+   * received but cannot apply, so `beyond[i][i]` is exactly those.
    */
   readonly beyond: readonly (readonly string[])[];
   /** Transactions that the local server has received but not executed. */
@@ -142,7 +143,7 @@ export type OutageFacts = {
 };
 
 /** Recent failures of the agent's actions. Reset when the member is healthy again. */
-export type History = {
+export type ActionFailureHistory = {
   readonly failures: Readonly<Partial<Record<string, number>>>;
   readonly retryAt: number;
   readonly lastFailure: string;
@@ -185,11 +186,11 @@ export type Facts = {
     readonly namespace: string;
     readonly multiPrimary: boolean;
   };
-  readonly local: LocalState;
+  readonly local: LocalServerState;
   /**
    * The server_uuid of the server that answers at this Pod's DNS name. It differs from the local
-   * server's UUID if a new Pod of the same name has replaced this Pod. If no server answers, the
-   * value is the last UUID seen from such a new Pod, or undefined if none was seen.
+   * server's UUID if a new Pod of the same name has replaced this Pod. The new Pod's UUID stays set
+   * here even while that Pod does not answer.
    */
   readonly uuidAtOwnAddress?: string | undefined;
   /** Observations of the other members' servers. Empty unless the decision needs them. */
@@ -213,13 +214,13 @@ export type Facts = {
   readonly restored?: string | undefined;
   /** Undefined if no disk problem is known. */
   readonly disk?: DiskProblem | undefined;
-  readonly history: History;
+  readonly history: ActionFailureHistory;
 };
 
 /** The maximum age of an observation that is used for a decision or to pass a probe. */
-export const MAX_AGE_MS = 5_000;
+export const MAX_OBSERVATION_AGE_MS = 5_000;
 
-export const NO_HISTORY: History = { failures: {}, retryAt: 0, lastFailure: "" };
+export const NO_FAILURES: ActionFailureHistory = { failures: {}, retryAt: 0, lastFailure: "" };
 
 /**
  * The server's own row in performance_schema.replication_group_members. The row's state is OFFLINE
@@ -263,10 +264,9 @@ export function isPrimary(member: MemberFacts): boolean {
 }
 
 /**
- * Whether the state of the peer `other` proves that the group has expelled `member`. That is the
- * case if the peer has quorum in a newer Group Replication view of the same group, and `member` is
- * not in that view. After a rejoin, `member` has the newer view, so an outdated observation of the
- * peer is not taken as proof.
+ * Whether the state of the peer `other` proves that the group has expelled `member`. The peer must
+ * be ONLINE with quorum, and its Group Replication view must not list `member`. The peer's view
+ * must also be newer than `member`'s, because an older view may date from before a rejoin.
  */
 export function provesExpulsion(member: MemberFacts, other: MemberFacts): boolean {
   return isOnline(other) && isOlderView(member.viewId, other.viewId) &&
@@ -284,15 +284,16 @@ export function primariesOf(member: MemberFacts): readonly ViewMember[] {
 }
 
 /**
- * Whether this server is the primary whose agent runs the tasks that must run only once per group.
- * In multi-primary mode, that is the ONLINE primary whose host name sorts first.
+ * Whether this server is the coordinating primary. Some tasks must run only once per group, and
+ * this server's agent runs them. In multi-primary mode, the coordinating primary is the ONLINE
+ * primary whose host name sorts first.
  */
 export function isCoordinatingPrimary(member: MemberFacts): boolean {
   return isOnline(member) && primariesOf(member)[0]?.uuid === member.uuid;
 }
 
 /** Whether every member that is registered in the metadata is ONLINE. */
-export function allMembersOnline(local: LocalState): boolean {
+export function allMembersOnline(local: LocalServerState): boolean {
   if (local.server !== "up") return false;
   const { members } = local.member;
   const known = local.data?.metadata?.instances.length ?? Infinity;
@@ -300,7 +301,7 @@ export function allMembersOnline(local: LocalState): boolean {
 }
 
 /** Whether the server is registered in the InnoDB Cluster metadata. */
-export function isRegistered(metadata: MetadataFacts | undefined, uuid: string): boolean {
+export function isInMetadata(metadata: MetadataFacts | undefined, uuid: string): boolean {
   return metadata?.instances.some((row) => row.uuid === uuid) === true;
 }
 

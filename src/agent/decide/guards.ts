@@ -7,7 +7,7 @@ import type { MemberFacts } from "../../mysql/queries.ts";
 import { isOnline, isPrimary, ownMemberRow, rejectsClients, stateOf } from "./facts.ts";
 
 /** One step that fences or unfences the local server. */
-export type Guard =
+export type FencingStep =
   /** Set offline_mode = ON, which disconnects and refuses all clients except administrators. */
   | "enterOfflineMode"
   /** Admit all clients again. */
@@ -53,21 +53,22 @@ export type FencingInput = {
 };
 
 /**
- * How long to wait before turning offline_mode on for a server that may be starting Group
- * Replication. Turning it on kills every non-administrator session, including the start-up threads
- * of START GROUP_REPLICATION or an auto-rejoin, so the start would fail. Those threads run right
- * after offline_mode is turned off, and are at risk for about 50 ms, or longer on a busy node.
- * During the wait, the steps "refuseClients" and "endClients" keep clients off the server instead.
+ * How long to wait before turning offline_mode on, if the server may be starting Group Replication.
+ * Turning offline_mode on kills every non-administrator session. That includes the threads that
+ * start Group Replication, so the start would fail. These threads run for about 50 ms (longer on a
+ * busy node), right after offline_mode is turned off. During the wait, the agent keeps clients away
+ * by other means: it kills their connections and refuses new ones through init_connect.
  */
-export const GROUP_START_GRACE_MS = 3_000;
+export const OFFLINE_MODE_DELAY_MS = 3_000;
 
 /**
- * How long a new primary may stay read-only before the agent clears a super_read_only that the
- * agent itself set. Normally the election clears it once the new primary has applied its backlog.
+ * The agent may set super_read_only on a server just as that server is elected primary. Normally
+ * the election clears the setting once the server has applied its backlog. If the setting is still
+ * on after this long, the agent clears it.
  */
 const ELECTION_TIMEOUT_MS = 5_000;
 
-export function decideFencing(input: FencingInput): readonly Guard[] {
+export function decideFencing(input: FencingInput): readonly FencingStep[] {
   const {
     before,
     busy,
@@ -80,7 +81,7 @@ export function decideFencing(input: FencingInput): readonly Guard[] {
     paused,
     recorded,
   } = input;
-  const guards: Guard[] = [];
+  const guards: FencingStep[] = [];
   const mayServe = isOnline(member) && caughtUp && !awaitsConfirmation;
   // Admit clients to a member that is back in the group. No other code does this.
   if (mayServe && recorded && !leaving && rejectsClients(member)) guards.push("leaveOfflineMode");
@@ -91,7 +92,7 @@ export function decideFencing(input: FencingInput): readonly Guard[] {
   if (openedByUser) guards.push("leaveOfflineMode");
   if (paused) return guards;
   const isOpen = isUnfencedOutsideGroup(member);
-  const mayEnterOfflineMode = stateOf(member) === "ONLINE" || unfencedMs >= GROUP_START_GRACE_MS;
+  const mayEnterOfflineMode = stateOf(member) === "ONLINE" || unfencedMs >= OFFLINE_MODE_DELAY_MS;
   // Refuse clients before setting super_read_only, because setting it waits for running commits.
   const mustRefuse = !isOnline(member) && !member.refusing && !(isOpen && mayEnterOfflineMode);
   if (isOpen && mayEnterOfflineMode) guards.push("enterOfflineMode");

@@ -6,10 +6,10 @@ import { countTransactions, normaliseGtidSet } from "../../mysql/replication/gti
 import type { DataFacts } from "../../mysql/queries.ts";
 import { type AgentAction, wait } from "./actions.ts";
 import {
-  decideDiverged,
+  decideWhenDiverged,
   listsAddress,
   type ServerWithData,
-  waitUntilExpelled,
+  waitIfStillInGroupView,
 } from "./recovery/diverged.ts";
 import {
   addressOf,
@@ -17,13 +17,13 @@ import {
   type GtidDifference,
   hasData,
   hasDataWithoutGtids,
-  isRegistered,
+  isInMetadata,
   ownMemberRow,
   primariesOf,
   type RunningServer,
   stateOf,
 } from "./facts.ts";
-import type { ExistingGroup } from "./group.ts";
+import type { RunningGroup } from "./group.ts";
 
 /**
  * A joining server that lacks more transactions than this is cloned. Incremental recovery applies
@@ -47,16 +47,16 @@ const REJOIN_TRIES = 3;
 export function decideJoin(
   facts: Facts,
   local: ServerWithData,
-  group: ExistingGroup,
+  group: RunningGroup,
 ): AgentAction {
-  return checkPreconditions(facts, local, group) ?? decideDiverged(facts, local, group) ??
+  return checkPreconditions(facts, local, group) ?? decideWhenDiverged(facts, local, group) ??
     joinOrRejoin(facts, local, group);
 }
 
 function checkPreconditions(
   facts: Facts,
   local: ServerWithData,
-  group: ExistingGroup,
+  group: RunningGroup,
 ): AgentAction | undefined {
   const { cluster, relation, self } = facts;
   // The metadata is incomplete while the group is being created.
@@ -91,16 +91,16 @@ function checkPreconditions(
   return undefined;
 }
 
-function joinOrRejoin(facts: Facts, local: ServerWithData, group: ExistingGroup): AgentAction {
-  const waitForExpel = waitUntilExpelled(local, group, facts.self.address);
+function joinOrRejoin(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
+  const waitForExpel = waitIfStillInGroupView(local, group, facts.self.address);
   if (waitForExpel !== undefined) return waitForExpel;
-  return isRegistered(group.metadata, local.member.uuid)
+  return isInMetadata(group.metadata, local.member.uuid)
     ? rejoin(facts, local, group)
     : join(facts, local, group);
 }
 
 /** The next action for a server that is registered in the metadata. */
-function rejoin(facts: Facts, local: ServerWithData, group: ExistingGroup): AgentAction {
+function rejoin(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
   const { cluster, history, now, relation } = facts;
   // The start time is not recorded yet if the auto-rejoin has only just begun.
   const { autoRejoinSince = now } = history;
@@ -113,13 +113,14 @@ function rejoin(facts: Facts, local: ServerWithData, group: ExistingGroup): Agen
   if (cluster === undefined && missedReboot(facts, local, group)) {
     return wait(
       "ApiUnavailable",
-      "the group was rebooted while this member was down. The divergence check needs " +
-        "status.recovery, and the Cluster cannot be read from the API server",
+      "the group was rebooted while this member was down. Before rejoining, the agent must check " +
+        "status.recovery for discarded transactions, but the Cluster cannot be read from the API server",
     );
   }
   const canStart = sameGroup && relation?.purged === "" && relation.accountsCurrent;
-  // The fallback, "rejoin-instance", needs the API server. While the API server is unavailable,
-  // START GROUP_REPLICATION is retried indefinitely.
+  // If START GROUP_REPLICATION fails, the agent normally falls back to MySQL Shell's
+  // "rejoin-instance". That action needs the API server. So while the API server is unavailable,
+  // the agent keeps retrying START GROUP_REPLICATION.
   const triedStart = failed("start-group-replication") >= START_TRIES && cluster !== undefined;
   if (canStart && !triedStart) {
     return { type: "start-group-replication" };
@@ -146,7 +147,7 @@ function rejoin(facts: Facts, local: ServerWithData, group: ExistingGroup): Agen
  * Whether this member should stay outside the group because a scale-down is removing it. False
  * while any of the remaining members is not ONLINE, because the group then still needs this member.
  */
-function isBeingRemoved({ cluster, self }: Facts, { online }: ExistingGroup): boolean {
+function isBeingRemoved({ cluster, self }: Facts, { online }: RunningGroup): boolean {
   const { members = 0 } = cluster ?? {};
   const isOnlineAt = (address: string) => online.some((peer) => peer.address === address);
   return members > 0 && self.ordinal >= members &&
@@ -161,12 +162,12 @@ function waitForRemoval(members: number): AgentAction {
 }
 
 /**
- * Whether the group was rebooted from complete outage while this server was away. The group's GTIDs
- * normally have the group name or the view change UUID as their source. Just before a reboot,
- * however, the rebooting member writes transactions under its own server_uuid. So if this server
- * lacks a GTID from any other source, it has missed a reboot.
+ * Whether the group was rebooted from complete outage while this server was away. A reboot leaves a
+ * trace: the rebooting member writes transactions under its own server_uuid. All other GTIDs of the
+ * group use the group name or the view change UUID. So this server has missed a reboot if it lacks
+ * a GTID that uses neither of those two.
  */
-function missedReboot({ relation }: Facts, local: ServerWithData, group: ExistingGroup): boolean {
+function missedReboot({ relation }: Facts, local: ServerWithData, group: RunningGroup): boolean {
   const missing = normaliseGtidSet(relation?.missing ?? "");
   const isOfGroup = (part: string) =>
     part.startsWith(`${group.groupName}:`) || part.startsWith(`${local.data.viewUuid}:`);
@@ -174,7 +175,7 @@ function missedReboot({ relation }: Facts, local: ServerWithData, group: Existin
 }
 
 /** The next action for a server whose UUID is not in the metadata, although its address may be. */
-function join(facts: Facts, local: ServerWithData, group: ExistingGroup): AgentAction {
+function join(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
   const { cluster, relation, self } = facts;
   if (cluster === undefined || relation === undefined) return waitForApiServer();
   if (cluster.bootstrap.at === undefined) {
@@ -202,7 +203,7 @@ function chooseRecoveryMethod(relation: GtidDifference, data: DataFacts): "clone
  * The next action for a server that is ONLINE but not in the metadata, which happens when
  * "add-instance" is interrupted.
  */
-export function decideUnregistered(facts: Facts): AgentAction {
+export function decideWhenNotInMetadata(facts: Facts): AgentAction {
   const { cluster, local, self } = facts;
   if (local.server !== "up") return { type: "idle" };
   if (cluster === undefined) return waitForApiServer();
@@ -221,7 +222,7 @@ export function decideUnregistered(facts: Facts): AgentAction {
   );
   if (primary === undefined || contact?.reachable !== true) return waitForPrimary();
   // The local copy of the metadata may lag behind the primary's.
-  if (isRegistered(contact.data.metadata, local.member.uuid)) {
+  if (isInMetadata(contact.data.metadata, local.member.uuid)) {
     return { type: "steady" };
   }
   if (contact.data.metadata?.clusters.some(({ name }) => name === self.clusterName) !== true) {

@@ -9,7 +9,7 @@ const FAILURES_BEFORE_REMEDY = 3;
 
 const JOIN_REMEDY =
   "If this member cannot be repaired, delete its volume claim and its Pod while the " +
-  "other members are ONLINE: it is then provisioned from the group";
+  "other members are ONLINE. The new Pod then copies its data from the group";
 
 const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
   "apply-received": "If the relay log is damaged, copy the volume, then run STOP REPLICA " +
@@ -22,8 +22,8 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
   "add-instance": JOIN_REMEDY,
   "leave-group": "Deleting the Pod restarts mysqld outside the group",
   "set-primary": "To cancel a switchover that you requested, remove the set-primary annotation",
-  "remove-member": "Restoring spec.members cancels the scale-down",
-  "set-label": "Only the member's name in the output of MySQL Shell is affected",
+  "remove-member": "To cancel the scale-down, set spec.members back to its previous value",
+  "set-label": "This failure affects only the name that MySQL Shell shows for the member",
   "keep-account": "Run ALTER USER mysqlagent PASSWORD EXPIRE NEVER on the primary, before the " +
     "agents' password expires",
 };
@@ -32,7 +32,7 @@ const REMEDIES: Readonly<Partial<Record<ActionType, string>>> = {
  * Describes the last failure, and adds a remedy after repeated failures. `next` is the action that
  * will be retried.
  */
-export function describeFailure(next: ActionType, { history, self }: Facts): string {
+export function describeActionFailure(next: ActionType, { history, self }: Facts): string {
   if ((history.streak ?? 0) < FAILURES_BEFORE_REMEDY) return history.lastFailure;
   const retry = "This keeps failing; the agent retries about once a minute until the cause is " +
     `fixed. For details: kubectl logs -n ${self.namespace} ${self.pod} --all-containers`;
@@ -41,7 +41,7 @@ export function describeFailure(next: ActionType, { history, self }: Facts): str
 }
 
 /** The advice in the "ActionFailing" warning, which a member reports while it stays ONLINE. */
-export function remedyOf(action: ActionType): string {
+export function adviceForFailingAction(action: ActionType): string {
   const retry = "The agent retries until the cause is fixed; its log has the details";
   return [retry, REMEDIES[action] ?? []].flat().join(". ");
 }

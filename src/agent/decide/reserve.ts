@@ -20,9 +20,9 @@ export type ConnectionUsage = {
 const RESERVE_DURATION_MS = 10_000;
 
 /**
- * Whether max_connections should be above its normal value now. While it is raised, each account's
- * new connections are limited too, which can slow down applications. So the normal value is
- * restored as soon as the number of connections is RESERVE_PER_ACCOUNT below that value.
+ * Whether max_connections should be above its normal value now. Raising it has a cost: the agent
+ * then also limits each account's new connections, which can slow down applications. So the agent
+ * restores the normal value as soon as RESERVE_PER_ACCOUNT connections would be free under it.
  */
 export function shouldRaiseMaxConnections(
   { connected, isOpen, limit, sinceFullMs }: ConnectionUsage,

@@ -9,16 +9,16 @@ import type { AgentAction } from "./actions.ts";
 import {
   type Facts,
   isCoordinatingPrimary,
+  isInMetadata,
   isOnline,
   isPrimary,
-  isRegistered,
-  type LocalState,
-  MAX_AGE_MS,
+  type LocalServerState,
+  MAX_OBSERVATION_AGE_MS,
   primariesOf,
 } from "./facts.ts";
-import { type Identity, podOfMember } from "../settings.ts";
+import { type InstanceIdentity, podNameOfMember } from "../settings.ts";
 
-export type RolePlan = {
+export type RoleLabelPlan = {
   /** Role label by Pod name; null removes the label. Pods that are not listed stay unchanged. */
   readonly labels: ReadonlyMap<string, Role | null>;
   /** For each Pod name, the server_uuid of the group member whose role the label shows. */
@@ -32,22 +32,22 @@ export type RolePlan = {
   readonly mayBeElected?: boolean;
 };
 
-export type RoleInput = {
+export type RoleLabelInput = {
   readonly now: number;
-  readonly local: LocalState;
-  readonly identity: Identity;
+  readonly local: LocalServerState;
+  readonly identity: InstanceIdentity;
   /** Whether status.bootstrap records the group. No Pod gets a role before that. */
   readonly recorded: boolean;
   /** The last known value of spec.members. */
   readonly members: number;
 };
 
-export function decideRoles(input: RoleInput): RolePlan {
+export function decideRoleLabels(input: RoleLabelInput): RoleLabelPlan {
   const { identity, local, now, recorded } = input;
-  const labelOwnPod = (role: Role | null): RolePlan => ({
+  const labelOwnPod = (role: Role | null): RoleLabelPlan => ({
     labels: new Map([[identity.podName, role]]),
   });
-  if (local.server !== "up" || now - local.at > MAX_AGE_MS) return labelOwnPod(null);
+  if (local.server !== "up" || now - local.at > MAX_OBSERVATION_AGE_MS) return labelOwnPod(null);
   const { member } = local;
   if (!isOnline(member) || !recorded) return labelOwnPod(null);
   if (!isPrimary(member)) {
@@ -63,8 +63,8 @@ export function decideRoles(input: RoleInput): RolePlan {
 
 function rolesOfMembers(
   member: MemberFacts,
-  input: RoleInput,
-): Pick<RolePlan, "labels" | "servers"> {
+  input: RoleLabelInput,
+): Pick<RoleLabelPlan, "labels" | "servers"> {
   const { identity, members } = input;
   const labels = new Map<string, Role | null>();
   const servers = new Map<string, string>();
@@ -72,7 +72,7 @@ function rolesOfMembers(
     labels.set(podName(identity.clusterName, ordinal), null);
   }
   for (const row of member.members) {
-    const pod = podOfMember(identity, row);
+    const pod = podNameOfMember(identity, row);
     if (pod === undefined) continue;
     const role = row.role === "PRIMARY" ? "primary" : "secondary";
     labels.set(pod, row.state === "ONLINE" ? role : null);
@@ -82,9 +82,8 @@ function rolesOfMembers(
 }
 
 /**
- * The reasons that the agent reports while its server is a primary but is not registered in the
- * metadata. The reason is "ForeignData" if an ONLINE peer is reachable, and otherwise
- * "WaitingForPrimary".
+ * A primary that is missing from the InnoDB Cluster metadata waits with one of these reasons. The
+ * reason is "ForeignData" if an ONLINE peer is reachable, and otherwise "WaitingForPrimary".
  */
 const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
 
@@ -92,7 +91,7 @@ const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
  * The member's role for binary log archiving. A primary still accepts writes while its metadata is
  * damaged or the Cluster is paused, so it keeps the role "primary" in those cases.
  */
-export function decideArchiveRole(
+export function roleForBinlogArchiving(
   { cluster, local }: Pick<Facts, "cluster" | "local">,
   decision: AgentAction,
 ): "primary" | "secondary" | undefined {
@@ -101,7 +100,7 @@ export function decideArchiveRole(
   const recorded = cluster?.bootstrap.groupName;
   const lacksOnlyMetadata = decision.type === "wait" &&
     UNREGISTERED_REASONS.includes(decision.reason) &&
-    !isRegistered(local.data?.metadata, local.member.uuid);
+    !isInMetadata(local.data?.metadata, local.member.uuid);
   const isOnlyPaused = decision.type === "idle" && cluster?.paused === true &&
     local.member.expelledIn === undefined;
   const isOwnGroup = recorded !== undefined && local.data?.groupName === recorded;

@@ -15,11 +15,12 @@ import {
   rejectsClients,
   type RunningServer,
 } from "./facts.ts";
-import { nameOf } from "./recovery/outage.ts";
+import { podNameOf } from "./recovery/outage.ts";
 
 /** The next action for a healthy member. */
 export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentAction {
-  // A misnumbered member must be cloned (see tasks/drift/gtid-numbering.ts).
+  // A member that assigns different GTIDs than its group does ("misnumbered") must leave the group
+  // and be cloned. See tasks/drift/gtid-numbering.ts.
   if (local.data?.isMisnumbered && !isCoordinatingPrimary(local.member)) {
     return { type: "leave-group" };
   }
@@ -44,7 +45,7 @@ export function switchoverTarget(facts: Facts, local: RunningServer): string | u
 /** Whether the user has forced a switchover to this address. */
 export function isSwitchoverForced(facts: Facts, to: string): boolean {
   const { switchover, wantedPrimary } = facts.cluster ?? {};
-  return wantedPrimary === nameOf(facts, to) && switchover?.forcedTo === wantedPrimary;
+  return wantedPrimary === podNameOf(facts, to) && switchover?.forcedTo === wantedPrimary;
 }
 
 // Returns the action, unless it is a switchover that is blocked and not forced.
@@ -98,7 +99,7 @@ function requestedSwitchover(facts: Facts, local: RunningServer): AgentAction | 
     return upgradeCandidate === self.pod ? { type: "set-primary", to: self.address } : undefined;
   }
   if (wantedPrimary === undefined) return undefined;
-  const to = self.addresses.find((address) => nameOf(facts, address) === wantedPrimary);
+  const to = self.addresses.find((address) => podNameOf(facts, address) === wantedPrimary);
   if (to === undefined || to === self.address || !isOnlineAt(local, to)) return undefined;
   return { type: "set-primary", to };
 }
@@ -107,9 +108,10 @@ function isOnlineAt({ member }: RunningServer, address: string): boolean {
   return member.members.some((row) => row.state === "ONLINE" && addressOf(row) === address);
 }
 
-// Sets the first member's label in the InnoDB Cluster metadata to its Pod name, to match the other
-// members. "create-cluster" labels the first member with its address. The change waits until all
-// members have joined. Any other label is kept, because the user may have set it.
+// MySQL Shell's "create-cluster" labels the first member with its address in the InnoDB Cluster
+// metadata. The other members are labelled with their Pod names. Once all members have joined, this
+// function gives the first member its Pod name too. A label other than the address is kept, because
+// the user may have set it.
 function relabelMember(
   { cluster }: Facts,
   { data, member }: RunningServer,

@@ -23,15 +23,15 @@ import {
   renderOperatorSettings,
 } from "../../mysql/config/my-cnf.ts";
 import {
-  dataDirectory,
+  dataDirectoryPath,
   renderInitializeScript,
   renderMysqldWrapperScript,
   STARTUP_SQL_FILE,
 } from "./scripts.ts";
-import { type AgentSettings, type Identity, ownEndpoint } from "../settings.ts";
+import { type AgentSettings, type InstanceIdentity, ownEndpoint } from "../settings.ts";
 
 export type InitOptions = {
-  readonly identity: Identity;
+  readonly identity: InstanceIdentity;
   readonly settings: AgentSettings;
   readonly runDirectory: string;
   readonly agentDirectory?: string;
@@ -53,7 +53,7 @@ export type InitOptions = {
 };
 
 /**
- * The file that stores the operator's built-in mysqld settings as they were when my.cnf was
+ * The file with a copy of the operator's built-in mysqld settings. The copy is made when my.cnf is
  * written.
  */
 export const BUILT_IN_SETTINGS_FILE = "own.cnf";
@@ -61,11 +61,15 @@ export const BUILT_IN_SETTINGS_FILE = "own.cnf";
 const INIT_SQL_FILE = "init.sql";
 const TAKE_OVER_SQL_FILE = "take-over.sql";
 
-/** Writes all files. @throws when a mounted file is missing or a password cannot be used */
-export async function initialise(options: InitOptions): Promise<void> {
+/**
+ * Writes my.cnf, the startup scripts and the SQL files that mysqld needs.
+ * @throws if a mounted file is missing or a password cannot be used
+ */
+export async function writeMysqldStartupFiles(options: InitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
-  // Create MySQL Shell's directory in two places. This agent uses the one in the agent's directory.
-  // After a rollback of the operator, an older agent uses the one in `runDirectory`.
+  // Create MySQL Shell's working directory in two places. This agent version uses the one under
+  // `agentDirectory`. Older versions, which can run after an operator rollback, use the one under
+  // `runDirectory`.
   for (const directory of [runDirectory, agentDirectoryOf(options)]) {
     await mkdir(`${directory}/shell`, { recursive: true });
   }
@@ -114,9 +118,9 @@ export async function initialise(options: InitOptions): Promise<void> {
 }
 
 /**
- * Writes the SQL file that mysqld runs at every later start to repair the agent's account. Call
- * this only after the agent has logged in with `agentPassword`. Also removes the init container's
- * SQL files, because in Pods created by earlier operator versions they still contain passwords.
+ * Writes the SQL file that repairs the agent's account each time mysqld restarts. Call this only
+ * after the agent has logged in with `agentPassword`. Also deletes the SQL files that the init
+ * container used. In Pods from earlier operator versions, those files still contain passwords.
  */
 export async function writeStartupSql(
   { runDirectory, settings: { clusterUid } }: ClientFileOptions,
@@ -185,7 +189,7 @@ function instanceConfigOf(options: ServerFileOptions): InstanceConfig {
     serverId: settings.baseServerId + identity.ordinal,
     reportHost: ownEndpoint(identity).host,
     port: ownEndpoint(identity).port,
-    dataDirectory: dataDirectory(options),
+    dataDirectory: dataDirectoryPath(options),
     runDirectory: options.runDirectory,
     temporaryDirectory: options.temporaryDirectory,
     tlsDirectory: settings.tls ? options.tlsDirectory : undefined,

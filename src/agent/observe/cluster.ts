@@ -1,7 +1,9 @@
-// The agent's access to its Cluster object. Reads the Cluster and, before the group is created, the
-// other members' Pods and volume claims. Writes `status.bootstrap` and `status.recovery`. The
-// cached Cluster is refreshed in the background, so the agent's main loop never waits for it. If
-// the refreshes keep failing, the cached Cluster expires.
+// The agent's access to its Cluster object. This file reads the Cluster, and writes
+// `status.bootstrap` and `status.recovery`. Before the group is created, it also reads the other
+// members' Pods and volume claims.
+//
+// The Cluster is cached and refreshed in the background, so the agent's main loop never waits for
+// the API server. If the refreshes keep failing, the cached copy expires.
 
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
@@ -20,10 +22,10 @@ import { readSwitchoverInputs } from "../../api/agent/switchover.ts";
 import { isConflict } from "../../kube/api-error.ts";
 import { persistentVolumeClaims, pods } from "../../api/kinds.ts";
 import type { ClusterFacts, PeerVolume } from "../decide/facts.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 import { addressOfOrdinal } from "../settings.ts";
 
-type ClusterOptions = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
+type ClusterOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
 /**
  * How long the cached Cluster is valid. Before an action, the agent always reads the Cluster again.
@@ -33,7 +35,7 @@ const MIN_REFRESH_INTERVAL_MS = 1_000;
 const MAX_WRITE_ATTEMPTS = 5;
 
 /** Reads and caches the Cluster, and writes the agent's parts of its status. */
-export class ClusterReader {
+export class ClusterResourceClient {
   readonly #options: ClusterOptions;
   #facts: ClusterFacts | undefined;
   #reading = false;
@@ -89,7 +91,7 @@ export class ClusterReader {
       this.#failing = false;
       return this.#facts = isSameVersion(this.#facts, cluster)
         ? { ...this.#facts, at }
-        : clusterFacts(cluster, at);
+        : extractClusterFacts(cluster, at);
     } finally {
       this.#reading = false;
     }
@@ -150,7 +152,7 @@ export class ClusterReader {
       try {
         const request = { subresource: "status", body };
         const written = await client.of(clusters).patch(ref, request, signal);
-        this.#facts = clusterFacts(written, clock.monotonic());
+        this.#facts = extractClusterFacts(written, clock.monotonic());
         return;
       } catch (error) {
         // The operator often writes the same object. After a conflict, read it again and retry.
@@ -172,7 +174,7 @@ function isSameVersion(
 /**
  * Extracts the fields of the Cluster that decisions need. `at` is the monotonic time of the read.
  */
-export function clusterFacts(cluster: Cluster, at: number): ClusterFacts {
+export function extractClusterFacts(cluster: Cluster, at: number): ClusterFacts {
   const parsed = parseClusterSpec(cluster.spec);
   const { metadata, status } = cluster;
   return {

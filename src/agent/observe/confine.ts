@@ -8,35 +8,41 @@ import { type Session, SqlError } from "../../mysql/session.ts";
 import { Shell, type ShellOptions, type ShellOutcome } from "../../mysql/shell/shell.ts";
 import { parseShellOutput } from "../../mysql/shell/output.ts";
 import { address, type Endpoint, type ShellCall } from "../../mysql/shell/request.ts";
-import type { OpenSession, Uses } from "../context.ts";
+import type { ContextFields, OpenSession } from "../context.ts";
 import { addressOf, primariesOf, stateOf } from "../decide/facts.ts";
-import { type Identity, ownEndpoint, podOfMember } from "../settings.ts";
-import type { LocalObserver } from "./local.ts";
+import { type InstanceIdentity, ownEndpoint, podNameOfMember } from "../settings.ts";
+import type { LocalServerObserver } from "./local.ts";
 import { describeForeignMetadata, isMemberAddress } from "./metadata.ts";
-import { openPeer, type PeerOptions } from "./peers.ts";
+import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
 
 /** Wraps `open` so that it connects only to the local server and the Cluster's members. */
-export function restrictSessionsToMembers(open: OpenSession, identity: Identity): OpenSession {
+export function restrictSessionsToMembers(
+  open: OpenSession,
+  identity: InstanceIdentity,
+): OpenSession {
   return async (options) => {
     const { host, port } = options.server;
     const isLocal = [identity.local, identity.admin].some((own) =>
       own?.host === host && own.port === port
     );
-    if (isLocal || podOfMember(identity, options.server) !== undefined) return await open(options);
-    // `alive: true` keeps callers from treating this server as down, since its state is unknown.
+    if (isLocal || podNameOfMember(identity, options.server) !== undefined) {
+      return await open(options);
+    }
+    // The agent has not contacted this server, so it may be running. `alive: true` stops callers
+    // from treating the server as down.
     throw new SqlError(`${host}:${port} is not a member of this Cluster`, { alive: true });
   };
 }
 
-type ConfinedShellOptions = ShellOptions & PeerOptions & Uses<"identity"> & {
-  readonly local: Pick<LocalObserver, "session">;
+type ConfinedShellOptions = ShellOptions & PeerConnectionOptions & ContextFields<"identity"> & {
+  readonly local: Pick<LocalServerObserver, "session">;
 };
 
 /**
  * Runs MySQL Shell only if every address in the metadata and in the member table belongs to this
  * Cluster. MySQL Shell connects to all of those addresses.
  */
-export class MembersOnlyShell extends Shell {
+export class MemberRestrictedMysqlShell extends Shell {
   readonly #options: ConfinedShellOptions;
 
   constructor(options: ConfinedShellOptions) {
@@ -60,7 +66,9 @@ export class MembersOnlyShell extends Shell {
 
   async #findRefusalReason(call: ShellCall, session: Endpoint): Promise<string | undefined> {
     const endpoints = "target" in call ? [session, call.target] : [session];
-    const outside = endpoints.find((one) => podOfMember(this.#options.identity, one) === undefined);
+    const outside = endpoints.find((one) =>
+      podNameOfMember(this.#options.identity, one) === undefined
+    );
     if (outside !== undefined) {
       return `${outside.host}:${outside.port} is not a member of this Cluster`;
     }
@@ -75,7 +83,7 @@ export class MembersOnlyShell extends Shell {
   async #inspect(at: string): Promise<{ primary?: string | undefined; refusal?: string }> {
     const { identity, local } = this.#options;
     const localSession = at === address(ownEndpoint(identity)) ? local.session : undefined;
-    const session: Session = localSession ?? await openPeer(at, this.#options);
+    const session: Session = localSession ?? await openPeerSession(at, this.#options);
     try {
       const member = await readMember(session);
       const { groupName, metadata } = await readData(session);

@@ -6,14 +6,14 @@ import { open } from "node:fs/promises";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { DiskProblem } from "../decide/facts.ts";
-import { describeContents, Volume } from "./volume.ts";
+import { DataVolumeFiles, describeVolumeUsage } from "./volume.ts";
 
 export type DiskIo = {
   readonly freeBytes: () => Promise<number>;
   /** Resolves when a write is on the disk. */
   readonly write: () => Promise<void>;
   /** Lists the volume's files. Undefined in the test simulation, whose disk has no files. */
-  readonly volume?: Volume;
+  readonly volume?: DataVolumeFiles;
 };
 
 const CHECK_INTERVAL_MS = 5_000;
@@ -26,7 +26,7 @@ export const MIN_FREE_BYTES = 1 << 20;
  * The disk counts as stalled if a test write takes this long. The timeout is generous, so that a
  * disk that is only slow does not cause a failover.
  */
-export const WRITE_TIMEOUT_MS = 15_000;
+export const DISK_WRITE_TIMEOUT_MS = 15_000;
 
 /** Detects a full or stalled data volume. */
 export class DiskObserver {
@@ -48,8 +48,8 @@ export class DiskObserver {
     const now = this.#clock.monotonic();
     const since = this.#pendingSince;
     if (since !== undefined) {
-      const detail = "a test write does not return";
-      return now - since < WRITE_TIMEOUT_MS
+      const detail = "the agent's test write to the volume does not return";
+      return now - since < DISK_WRITE_TIMEOUT_MS
         ? this.#lastProblem()
         : { type: "stalled", since, detail };
     }
@@ -73,7 +73,7 @@ export class DiskObserver {
     return {
       type: "full",
       since,
-      detail: contents === undefined ? "" : describeContents(contents),
+      detail: contents === undefined ? "" : describeVolumeUsage(contents),
     };
   }
 
@@ -92,7 +92,7 @@ export class DiskObserver {
 
 /** Creates the disk checks for the mounted volume. Test writes go to the file "agent-probe". */
 export function createDiskIo(directory: string): DiskIo {
-  const volume = new Volume(directory);
+  const volume = new DataVolumeFiles(directory);
   return {
     volume,
     freeBytes: async () => (await volume.space()).free,

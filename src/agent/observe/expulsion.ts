@@ -6,14 +6,15 @@
 import { type MemberFacts, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import { addressOf, isInView, isOnline, provesExpulsion, stateOf } from "../decide/facts.ts";
-import { openPeer, type PeerOptions } from "./peers.ts";
+import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
 
 /** Interval between queries to each peer while an expulsion is suspected. */
 const FAST_POLL_INTERVAL_MS = 100;
 /**
  * Interval between queries to the peers while no expulsion is suspected. Each query goes to the
- * next peer in turn. About one expelled server in twenty never sees a peer as UNREACHABLE. Without
- * these queries, such a server would keep serving stale reads.
+ * next peer in turn. These queries are needed because about one expulsion in twenty comes without
+ * warning: the expelled server never sees a peer as UNREACHABLE, and would keep serving stale
+ * reads.
  */
 const NORMAL_POLL_INTERVAL_MS = 500;
 /**
@@ -23,8 +24,8 @@ const NORMAL_POLL_INTERVAL_MS = 500;
  */
 const MAX_OBSERVATION_GAP_MS = 3_000;
 /**
- * The minimum time for which the agent keeps suspecting an expulsion. It must be longer than it
- * takes to connect to a peer.
+ * Once the agent suspects that the local server was expelled, it polls the peers rapidly for at
+ * least this long. The value must exceed the time needed to connect to a peer.
  */
 const MIN_SUSPICION_MS = 3_000;
 /** How long the agent trusts a peer's confirmation that the local server is still in the group. */
@@ -40,7 +41,7 @@ type Peer = { session?: Session | undefined; isQuerying: boolean; answeredAt: nu
 
 /** Asks the peers whether the local server is still a member of the group. */
 export class ExpulsionObserver {
-  readonly #options: PeerOptions;
+  readonly #options: PeerConnectionOptions;
   readonly #peers = new Map<string, Peer>();
   #observedAt = -Infinity;
   #suspectedAt = -Infinity;
@@ -49,7 +50,7 @@ export class ExpulsionObserver {
   #proof: MemberFacts | undefined;
   #isSuspected = false;
 
-  constructor(options: PeerOptions) {
+  constructor(options: PeerConnectionOptions) {
     this.#options = options;
   }
 
@@ -124,7 +125,9 @@ export class ExpulsionObserver {
     const { clock } = this.#options;
     peer.isQuerying = true;
     try {
-      if (peer.session?.broken !== false) peer.session = await openPeer(address, this.#options);
+      if (peer.session?.broken !== false) {
+        peer.session = await openPeerSession(address, this.#options);
+      }
       const peerView = await readMember(peer.session);
       if (provesExpulsion(member, peerView)) this.#proof = peerView;
       else if (isOnline(peerView) && isInView(peerView, member.uuid)) {

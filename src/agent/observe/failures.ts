@@ -7,7 +7,7 @@ import { describeError } from "../../base/errors.ts";
 /** Consecutive failures before a warning. One or two are normal during a restart or an election. */
 const FAILURE_THRESHOLD = 3;
 
-export class RepeatedFailure {
+export class ConsecutiveFailureCounter {
   readonly #activity: string;
   readonly #remedy: string;
   #count = 0;

@@ -1,17 +1,17 @@
-// Observes the local server over a persistent session. An observation normally takes one statement,
-// and more while the server is not ONLINE or after a view change. If the server does not answer,
-// the observation says why.
+// Reads the local server's state over a persistent session. This normally takes one SQL statement.
+// It takes more while the server is not ONLINE, and after the group's membership has changed. If
+// the server does not answer, the result says why.
 
 import { describeError } from "../../base/errors.ts";
 import type { Ping } from "../../mysql/admin.ts";
 import { type DataFacts, type MemberFacts, readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
-import { type LocalState, ownMemberRow, type RunningServer } from "../decide/facts.ts";
-import type { Uses } from "../context.ts";
-import type { MisnumberingRecord } from "./misnumbering.ts";
+import { type LocalServerState, ownMemberRow, type RunningServer } from "../decide/facts.ts";
+import type { ContextFields } from "../context.ts";
+import type { GtidMisnumberingMarkerFile } from "./misnumbering.ts";
 
-type LocalOptions = Uses<"login" | "open" | "clock"> & {
+type LocalOptions = ContextFields<"login" | "open" | "clock"> & {
   readonly server: Endpoint;
   /** Runs mysqladmin ping. Used only when a session fails without a MySQL error number. */
   readonly ping: (signal: AbortSignal) => Promise<Ping>;
@@ -20,16 +20,16 @@ type LocalOptions = Uses<"login" | "open" | "clock"> & {
   /** Sets `expelledIn` if a peer has shown that this member was expelled (see expulsion.ts). */
   readonly checkExpulsion: (member: MemberFacts) => MemberFacts;
   /** Undefined in simulation tests, whose fake servers have no files. */
-  readonly misnumbering?: Pick<MisnumberingRecord, "read"> | undefined;
+  readonly misnumbering?: Pick<GtidMisnumberingMarkerFile, "read"> | undefined;
 };
 
 /** The local server's membership state, and when it was read. */
-export type MemberReading = { readonly at: number; readonly member: MemberFacts };
+export type MemberStateObservation = { readonly at: number; readonly member: MemberFacts };
 
 const CONNECT_TIMEOUT_MS = 2_000;
 /**
- * A longer connect timeout for an overloaded server. It applies after a login has timed out
- * although mysqld is running, until a login is fast again.
+ * The connect timeout for an overloaded server. The agent switches to it when a login times out
+ * although mysqld is running. It switches back after the next fast login.
  */
 const SLOW_CONNECT_TIMEOUT_MS = 6_000;
 const QUERY_TIMEOUT_MS = 3_000;
@@ -39,7 +39,7 @@ const PING_INTERVAL_MS = 5_000;
 const SHUTDOWN_ERRNOS = [1053, 1077, 1079];
 
 /** Observes the local server and opens sessions to it. */
-export class LocalObserver {
+export class LocalServerObserver {
   readonly #options: LocalOptions;
   #session: Session | undefined;
   #data: { key: string; at: number; facts: DataFacts } | undefined;
@@ -62,8 +62,8 @@ export class LocalObserver {
   }
 
   /**
-   * Any open session of the agent, for use when no new one can be opened. A server at
-   * max_connections admits only one extra administrator connection.
+   * Any session that the agent already has open, for use when no new one can be opened. That can
+   * happen at max_connections, where MySQL admits only one extra administrator connection.
    */
   get anySession(): Session | undefined {
     return this.session ?? this.#opened.find(({ broken }) => !broken);
@@ -81,8 +81,8 @@ export class LocalObserver {
    */
   observe(
     signal: AbortSignal,
-    share?: () => Promise<MemberReading> | undefined,
-  ): Promise<LocalState> {
+    share?: () => Promise<MemberStateObservation> | undefined,
+  ): Promise<LocalServerState> {
     const view = this.#queue.then(() => this.#observe(signal, share));
     this.#queue = view;
     return view;
@@ -124,15 +124,15 @@ export class LocalObserver {
 
   async #observe(
     signal: AbortSignal,
-    share?: () => Promise<MemberReading> | undefined,
-  ): Promise<LocalState> {
+    share?: () => Promise<MemberStateObservation> | undefined,
+  ): Promise<LocalServerState> {
     const now = this.#options.clock.monotonic();
     try {
       if (this.#session === undefined || this.#session.broken) this.#session = await this.open();
       const shared = await share?.()?.catch((error: unknown) => {
-        // The query shared with the fencing loop has failed. If it took long to fail, the server is
-        // hanging and a retry would hang too. A quick failure only means that the fencing loop's
-        // session was closed, so repeat the query on this session.
+        // The main loop reuses the query of the fencing loop (act/guard.ts), and that query has
+        // failed. After a slow failure, give up: the server is hanging, so a retry would hang too.
+        // A quick failure means that the other loop's session was closed, so retry on this session.
         if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
       const { at, member: seen } = shared ?? { at: now, member: await readMember(this.#session) };
@@ -166,7 +166,7 @@ export class LocalObserver {
   async #diagnose(
     error: unknown,
     signal: AbortSignal,
-  ): Promise<Omit<Exclude<LocalState, RunningServer>, "at">> {
+  ): Promise<Omit<Exclude<LocalServerState, RunningServer>, "at">> {
     const detail = describeError(error);
     if (!(error instanceof SqlError)) return { server: "unusable", detail };
     if (error.refused) {

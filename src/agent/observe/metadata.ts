@@ -8,26 +8,26 @@ import { describeError } from "../../base/errors.ts";
 import type { PeriodicRunner } from "../../base/rounds.ts";
 import { readJoinProgress } from "../../mysql/replication/applier.ts";
 import { type DataFacts, type MetadataFacts, readData } from "../../mysql/queries.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 import { type Facts, stateOf } from "../decide/facts.ts";
-import { addressOfOrdinal, type Identity } from "../settings.ts";
-import type { LocalObserver } from "./local.ts";
+import { addressOfOrdinal, type InstanceIdentity } from "../settings.ts";
+import type { LocalServerObserver } from "./local.ts";
 
-export type MetadataOptions = Uses<"identity" | "clock" | "log"> & {
-  readonly local: Pick<LocalObserver, "session" | "invalidateData">;
+export type MetadataDamageObserverOptions = ContextFields<"identity" | "clock" | "log"> & {
+  readonly local: Pick<LocalServerObserver, "session" | "invalidateData">;
 };
 
 type MetadataCheckInput = Pick<Facts, "cluster" | "local">;
 
 const RECHECK_INTERVAL_MS = 2_000;
 
-export class MetadataObserver {
+export class MetadataDamageObserver {
   readonly name = "metadata-check";
   findings: readonly Finding[] = [];
-  readonly #options: MetadataOptions;
+  readonly #options: MetadataDamageObserverOptions;
   #suspected = false;
 
-  constructor(options: MetadataOptions) {
+  constructor(options: MetadataDamageObserverOptions) {
     this.#options = options;
   }
 
@@ -61,7 +61,7 @@ export class MetadataObserver {
       this.#suspected = message !== undefined;
       if (message === undefined) local.invalidateData();
     } catch (error) {
-      log.debug("cannot read the metadata", { err: describeError(error) });
+      log.debug("cannot read the InnoDB Cluster metadata", { err: describeError(error) });
     }
     return RECHECK_INTERVAL_MS;
   }
@@ -71,7 +71,7 @@ export class MetadataObserver {
 export function describeMetadataDamage(
   { cluster, local }: MetadataCheckInput,
   { groupName, metadata, userSchemas }: DataFacts,
-  identity: Identity,
+  identity: InstanceIdentity,
 ): string | undefined {
   if (local.server !== "up" || cluster?.bootstrap.at === undefined) return undefined;
   // Do not report damaged metadata in two cases. A server that belongs to another group is reported
@@ -85,13 +85,13 @@ export function describeMetadataDamage(
     : describeForeignMetadata(metadata, groupName, identity);
   if (damage === undefined) return undefined;
   return `mysql_innodb_cluster_metadata ${damage}. Switchovers fail and a restarted member cannot ` +
-    "rejoin, so do not restart any. Set spec.paused, drop that database on the primary and " +
+    "rejoin, so do not restart any member. Set spec.paused, drop that database on the primary and " +
     `rebuild it with MySQL Shell (dba create-cluster ${identity.clusterName} --adoptFromGR=true ` +
     "--manualStartOnBoot=true); deploy/docs/troubleshooting.md has the commands";
 }
 
 /** Whether `host:port` is the address of one of the Cluster's possible members. */
-export function isMemberAddress(identity: Identity, address: string): boolean {
+export function isMemberAddress(identity: InstanceIdentity, address: string): boolean {
   return Array.from({ length: MAX_MEMBERS }, (_, n) => addressOfOrdinal(identity, n)).includes(
     address,
   );
@@ -104,7 +104,7 @@ export function isMemberAddress(identity: Identity, address: string): boolean {
 export function describeForeignMetadata(
   { clusters, instances }: MetadataFacts,
   groupName: string,
-  identity: Identity,
+  identity: InstanceIdentity,
 ): string | undefined {
   const outside = instances.find(({ address }) => !isMemberAddress(identity, address));
   const isOtherGroup = groupName !== "" && clusters.length > 0 &&

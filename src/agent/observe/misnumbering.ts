@@ -1,7 +1,8 @@
-// The record that this member numbers transactions differently from its group (see
-// tasks/drift/gtid-numbering.ts). GTID sets do not show that: after a restart the member would
-// rejoin and skip the transactions whose numbers it has already used. So the record is a file in the
-// data directory, and it applies until a clone or a restore replaces the data.
+// A marker file that says that this member is "misnumbered": it gives transactions different GTIDs
+// than the rest of its group does (see tasks/drift/gtid-numbering.ts). Comparing GTID sets does not
+// reveal this fault. Without the marker, the member would rejoin after a restart, and skip every
+// transaction whose GTID it has already used. The marker is in the data directory, and is valid
+// until a clone or a restore replaces the data.
 
 import { existsSync } from "node:fs";
 import { readFile, rm, stat, writeFile } from "node:fs/promises";
@@ -11,7 +12,7 @@ const LAST_CLONE_SQL = `
   SELECT MAX(UNIX_TIMESTAMP(END_TIME)) seconds FROM performance_schema.clone_status
    WHERE STATE = 'Completed'`;
 
-export class MisnumberingRecord {
+export class GtidMisnumberingMarkerFile {
   readonly #file: string;
 
   constructor(dataDirectory: string) {
@@ -22,7 +23,11 @@ export class MisnumberingRecord {
     await writeFile(this.#file, evidence, { flush: true });
   }
 
-  /** Returns the evidence, or "". Deletes a record that predates the last clone. @throws SqlError */
+  /**
+   * Returns the marker file's text, which describes the GTID mismatch, or "" if there is no marker.
+   * A marker that is older than the last clone is deleted and ignored.
+   * @throws SqlError
+   */
   async read(session: Session): Promise<string> {
     if (!existsSync(this.#file)) return "";
     const [clone] = await session.query(LAST_CLONE_SQL);

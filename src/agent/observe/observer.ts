@@ -15,29 +15,29 @@ import {
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import {
+  type ActionFailureHistory,
   addressOf,
   type ClusterFacts,
   type Facts,
   type GtidDifference,
   hasData,
-  type History,
-  type LocalState,
+  type LocalServerState,
   type OutageFacts,
   type PeerState,
 } from "../decide/facts.ts";
-import { evaluateGroup, type ExistingGroup } from "../decide/group.ts";
+import { findRunningGroup, type RunningGroup } from "../decide/group.ts";
 import { findDiscardedGtids } from "./restarts.ts";
-import type { Uses } from "../context.ts";
-import type { ClusterReader } from "./cluster.ts";
+import type { ContextFields } from "../context.ts";
+import type { ClusterResourceClient } from "./cluster.ts";
 import type { DiskObserver } from "./disk.ts";
-import type { LocalObserver } from "./local.ts";
+import type { LocalServerObserver } from "./local.ts";
 import { parseAddress, type PeerObserver } from "./peers.ts";
 import { addressOfOrdinal } from "../settings.ts";
 
-type ObserverOptions = Uses<"identity" | "multiPrimary" | "open" | "clock" | "log"> & {
-  readonly local: LocalObserver;
+type ObserverOptions = ContextFields<"identity" | "multiPrimary" | "open" | "clock" | "log"> & {
+  readonly local: LocalServerObserver;
   readonly peers: PeerObserver;
-  readonly cluster: ClusterReader;
+  readonly cluster: ClusterResourceClient;
   readonly disk: Pick<DiskObserver, "poll">;
   /** GTID set of the backup restored to the volume, if any. @throws if that cannot be read */
   readonly readRestored: () => Promise<string | undefined>;
@@ -51,12 +51,14 @@ const ACCOUNT_CHECK_TTL_MS = 2_000;
 const LOGIN_TIMEOUT_MS = 2_000;
 
 /** Collects the observed state that decide() takes as its input. */
-export class Observer {
+export class ObservationCollector {
   readonly #options: ObserverOptions;
   readonly #self: Facts["self"];
   #cachedAccountCheck: { at: number; current: boolean } | undefined;
   #cachedBootstrapFacts: { at: number; facts: BootstrapFacts } | undefined;
-  /** The server_uuid in the new Pod of the same name that has replaced this Pod, if any. */
+  /**
+   * If a new Pod of the same name has replaced this Pod: the server_uuid of the new Pod's server.
+   */
   #replacementUuid: string | undefined;
 
   constructor(options: ObserverOptions) {
@@ -77,7 +79,7 @@ export class Observer {
    * The part of the observed state that needs no network request: the local server's last
    * observation and the cached Cluster.
    */
-  localFacts(local: LocalState, history: History): Facts {
+  localFacts(local: LocalServerState, history: ActionFailureHistory): Facts {
     const { clock, cluster, disk } = this.#options;
     return {
       disk: disk.poll(),
@@ -96,8 +98,8 @@ export class Observer {
    * @throws only if `fresh` or `readCluster` is set
    */
   async allFacts(
-    local: LocalState,
-    history: History,
+    local: LocalServerState,
+    history: ActionFailureHistory,
     request: { fresh: boolean; readCluster?: boolean; signal: AbortSignal },
   ): Promise<Facts> {
     const { cluster: reader, peers: observer } = this.#options;
@@ -122,9 +124,10 @@ export class Observer {
     };
   }
 
-  // Returns the server_uuid of the server at this Pod's DNS name. If that server belongs to a Pod
-  // that has replaced this one, its UUID is remembered and returned even while it is unreachable.
-  #resolveOwnAddress(local: LocalState, own: PeerState | undefined): string | undefined {
+  // Returns the server_uuid of the server that answers at this Pod's DNS name. A UUID other than
+  // the local server's means that a new Pod has replaced this one. Such a UUID is remembered, and
+  // is still returned while the new Pod is unreachable.
+  #resolveOwnAddress(local: LocalServerState, own: PeerState | undefined): string | undefined {
     if (own?.reachable !== true) return this.#replacementUuid;
     const { uuid } = own.member;
     this.#replacementUuid = local.server === "up" && uuid !== local.member.uuid ? uuid : undefined;
@@ -133,7 +136,7 @@ export class Observer {
 
   // The addresses of all other members in the spec, the group's view or the metadata. Addresses
   // outside this Cluster are dropped, so that the agent never contacts them.
-  #peerAddresses(local: LocalState, cluster: ClusterFacts | undefined): string[] {
+  #peerAddresses(local: LocalServerState, cluster: ClusterFacts | undefined): string[] {
     const addresses = new Set(this.#self.addresses.slice(0, cluster?.members ?? 0));
     if (local.server === "up") {
       for (const row of local.member.members) if (row.host !== "") addresses.add(addressOf(row));
@@ -144,12 +147,12 @@ export class Observer {
   }
 
   async #compareWithGroup(
-    local: LocalState,
+    local: LocalServerState,
     peers: readonly PeerState[],
     restarts: readonly GroupRebootRecord[],
   ): Promise<GtidDifference | undefined> {
     const session = this.#options.local.session;
-    const group = evaluateGroup({ peers });
+    const group = findRunningGroup({ peers });
     if (local.server !== "up" || local.data === undefined || session === undefined) {
       return undefined;
     }
@@ -168,8 +171,8 @@ export class Observer {
         errant: await findDiscardedGtids(session, { uuid, mine, theirs }, restarts) ||
           await subtractGtids(session, mine, theirs),
         missing: await subtractGtids(session, theirs, mine),
-        // Report no purged transactions if any one member still has the binary logs that the local
-        // server needs. Distributed recovery tries each donor in turn.
+        // Purged binary logs matter only if no member has the logs that the local server needs. One
+        // member with those logs is enough, because distributed recovery tries each donor in turn.
         purged: gaps.includes("") ? "" : gaps[0] ?? "",
         accountsCurrent: await this.#accountsCurrent(group),
       };
@@ -182,7 +185,7 @@ export class Observer {
   }
 
   async #compareMembers(
-    local: LocalState,
+    local: LocalServerState,
     peers: readonly PeerState[],
     restarts: readonly GroupRebootRecord[],
   ): Promise<OutageFacts | undefined> {
@@ -190,13 +193,13 @@ export class Observer {
     if (local.server !== "up" || local.data === undefined || session === undefined) {
       return undefined;
     }
-    if (evaluateGroup({ peers }).type !== "none") return undefined;
+    if (findRunningGroup({ peers }).type !== "none") return undefined;
     const holding = (address: string, uuid: string, data: DataFacts) => {
       if (!hasData(data)) return [];
       const all = unionGtidSets(data.executed, data.received);
-      // Count received transactions only if the server can still apply them. It cannot if its
-      // applier has failed. It also cannot if its GTID set was reset for a clone: the server then
-      // still lists the transactions that it once received, but no longer has them.
+      // Count a server's received transactions only if it can still apply them. It cannot in two
+      // cases: its applier has failed, or its GTID set was reset for a clone. After such a reset,
+      // the server still lists the transactions as received, but no longer has them.
       const canApply = data.conflict === "" && data.executed !== "";
       const gtids = canApply ? all : unionGtidSets(data.executed);
       return [{ address, uuid, all, gtids }];
@@ -228,7 +231,7 @@ export class Observer {
   // Whether the stored passwords of the distributed recovery accounts still work. The check logs in
   // to the primary with the local server's recovery account. It also logs in to the local server
   // with each peer's recovery account.
-  async #accountsCurrent(group: ExistingGroup): Promise<boolean> {
+  async #accountsCurrent(group: RunningGroup): Promise<boolean> {
     const { clock, identity, local, peers } = this.#options;
     const cached = this.#cachedAccountCheck;
     if (cached !== undefined && clock.monotonic() - cached.at < ACCOUNT_CHECK_TTL_MS) {

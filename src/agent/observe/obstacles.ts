@@ -1,6 +1,6 @@
-// Finds what would block a reboot from complete outage, or an upgrade to the next MySQL series. The
-// primary checks periodically in the background, on a separate session, because the queries are
-// slow with many tables.
+// Finds problems that would block a reboot from complete outage, or an upgrade to the next MySQL
+// series. The primary's agent runs the check periodically. It does so in the background, on a
+// separate session, because the queries are slow on a server with many tables.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -8,21 +8,21 @@ import type { Logger } from "../../base/log.ts";
 import { PeriodicRunner } from "../../base/rounds.ts";
 import { readGroupRebootBlockers } from "../../mysql/shell/reboot-check.ts";
 import { readUpgradeObstacles } from "../../mysql/upgrade-check.ts";
-import type { LocalObserver } from "./local.ts";
+import type { LocalServerObserver } from "./local.ts";
 
 type ObstacleOptions = {
-  readonly local: Pick<LocalObserver, "withSession">;
+  readonly local: Pick<LocalServerObserver, "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
 };
 
 /** What would block a reboot from complete outage (`restart`) or a MySQL upgrade (`upgrade`). */
-export type Obstacles = {
+export type RebootAndUpgradeObstacles = {
   readonly restart: readonly string[];
   readonly upgrade: readonly string[];
 };
 
-const NO_OBSTACLES: Obstacles = { restart: [], upgrade: [] };
+const NO_OBSTACLES: RebootAndUpgradeObstacles = { restart: [], upgrade: [] };
 const MIN_CHECK_INTERVAL_MS = 60_000;
 /**
  * The delay between checks is at least this many times the duration of the last check, so checks
@@ -33,7 +33,7 @@ const CHECK_DELAY_FACTOR = 100;
 export class RebootAndUpgradeChecker {
   readonly #options: ObstacleOptions;
   readonly #rounds: PeriodicRunner;
-  #lastResult: Obstacles = NO_OBSTACLES;
+  #lastResult: RebootAndUpgradeObstacles = NO_OBSTACLES;
 
   constructor(options: ObstacleOptions) {
     this.#options = options;
@@ -44,7 +44,7 @@ export class RebootAndUpgradeChecker {
    * Returns the obstacles that the last check found, and starts a new check if one is due. Only the
    * primary checks; other members return empty lists.
    */
-  poll(isPrimary: boolean): Obstacles {
+  poll(isPrimary: boolean): RebootAndUpgradeObstacles {
     if (isPrimary) this.#rounds.startIfDue(() => this.#read());
     else {
       this.#lastResult = NO_OBSTACLES;
@@ -62,7 +62,7 @@ export class RebootAndUpgradeChecker {
         upgrade: await readUpgradeObstacles(session),
       }));
     } catch (error) {
-      log.debug("cannot check the tables for reboot and upgrade obstacles", {
+      log.debug("cannot check whether any table would block a group reboot or a MySQL upgrade", {
         err: describeError(error),
       });
     }

@@ -6,10 +6,10 @@ import { describeError } from "../../base/errors.ts";
 import { readData, readMember } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 import type { PeerState } from "../decide/facts.ts";
 
-export type PeerOptions = Uses<"login" | "open" | "clock">;
+export type PeerConnectionOptions = ContextFields<"login" | "open" | "clock">;
 
 const CONNECT_TIMEOUT_MS = 1_500;
 const QUERY_TIMEOUT_MS = 2_000;
@@ -25,10 +25,10 @@ type Peer = { session?: Session | undefined; view?: PeerState; notBefore: number
 
 /** Keeps a session to each peer and caches its last observation. */
 export class PeerObserver {
-  readonly #options: PeerOptions;
+  readonly #options: PeerConnectionOptions;
   readonly #peers = new Map<string, Peer>();
 
-  constructor(options: PeerOptions) {
+  constructor(options: PeerConnectionOptions) {
     this.#options = options;
   }
 
@@ -64,7 +64,7 @@ export class PeerObserver {
     if (fresh) peer.session?.close();
     try {
       if (peer.session === undefined || peer.session.broken) {
-        peer.session = await openPeer(address, this.#options);
+        peer.session = await openPeerSession(address, this.#options);
       }
       const member = await readMember(peer.session);
       const data = await readData(peer.session);
@@ -83,9 +83,9 @@ export class PeerObserver {
 }
 
 /** Opens a session to a peer. @throws SqlError */
-export async function openPeer(
+export async function openPeerSession(
   address: string,
-  { clock, login, open }: PeerOptions,
+  { clock, login, open }: PeerConnectionOptions,
 ): Promise<Session> {
   return await open({
     server: parseAddress(address),

@@ -20,7 +20,7 @@ export type MyCnfFile = {
   readonly own?: string | undefined;
 };
 /** Reads my.cnf as written at Pod start (`written`) and as it would be rendered now (`wanted`). */
-export type ServerFiles = () => Promise<{
+export type MyCnfFilesReader = () => Promise<{
   readonly written: MyCnfFile;
   readonly wanted: MyCnfFile;
   /** Hash of the inputs from which `wanted` was rendered. */
@@ -32,14 +32,14 @@ export type ServerFiles = () => Promise<{
 const CHECK_INTERVAL_MS = 15_000;
 
 export class PendingRestartChecker {
-  readonly #files: ServerFiles;
+  readonly #files: MyCnfFilesReader;
   readonly #log: Logger;
   readonly #rounds: PeriodicRunner;
   #names: readonly string[] = [];
   #inputHash = "";
 
   constructor(
-    { serverFiles, clock, log }: { serverFiles: ServerFiles; clock: Clock; log: Logger },
+    { serverFiles, clock, log }: { serverFiles: MyCnfFilesReader; clock: Clock; log: Logger },
   ) {
     this.#files = serverFiles;
     this.#log = log;
@@ -63,22 +63,24 @@ export class PendingRestartChecker {
   async #read(): Promise<number> {
     try {
       const { by, written, wanted } = await this.#files();
-      this.#names = changedSettings(written, wanted);
+      this.#names = changedSettingNames(written, wanted);
       this.#inputHash = by;
     } catch (error) {
       // A mounted file may be in the middle of an update. Keep the last result.
-      this.#log.debug("cannot compare the mysqld settings", { err: describeError(error) });
+      this.#log.debug("cannot check whether changed mysqld settings need a restart", {
+        err: describeError(error),
+      });
     }
     return CHECK_INTERVAL_MS;
   }
 }
 
 /**
- * The sorted names of the settings that the user has changed between two option files. Changes in
- * the operator's built-in settings are ignored, or every operator upgrade would restart all
- * servers.
+ * Compares two option files, and returns the sorted names of the settings that the user has
+ * changed. Changes in the operator's built-in settings are ignored. Otherwise every operator
+ * upgrade would restart all servers.
  */
-export function changedSettings(written: MyCnfFile, wanted: MyCnfFile): string[] {
+export function changedSettingNames(written: MyCnfFile, wanted: MyCnfFile): string[] {
   if (written.text === wanted.text) return [];
   const before = settingsOf(written.text);
   const after = settingsOf(wanted.text);

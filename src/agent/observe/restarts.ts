@@ -1,10 +1,11 @@
-// Finds transactions on a server that an approved reboot of the group discarded. The group has
-// since reused their GTIDs for other transactions, so a plain GTID comparison would miss them, and
-// the member would rejoin with rows that no other member has.
+// Finds transactions that a server still has, although a reboot of the group has discarded them.
+// The rebooted group reuses their GTIDs for new transactions, so comparing GTID sets does not
+// reveal them. The server would then rejoin with rows that no other member has.
 //
-// Before a reboot, MySQL Shell creates an account on the seed with binary logging on. That leaves
-// marker transactions under the seed's own server_uuid. A member that was left out of the reboot
-// and has none of these markers still has the old history.
+// The check relies on marker transactions. Before a reboot, MySQL Shell creates an account on the
+// member that reboots the group. This writes transactions (the markers) under that member's own
+// server_uuid. A server that was left out of the reboot and has none of the markers still has the
+// data from before the reboot.
 
 import type { GroupRebootRecord } from "../../api/cluster/cluster.ts";
 import {
@@ -16,7 +17,7 @@ import { subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
 /** `mine` is the GTID set of the server with this UUID. `theirs` is the other members' GTID set. */
-export type GtidComparison = {
+export type GtidSetsToCompare = {
   readonly uuid: string;
   readonly mine: string;
   readonly theirs: string;
@@ -27,14 +28,14 @@ export type GtidComparison = {
  */
 export async function findDiscardedGtids(
   session: Session,
-  { mine, theirs, uuid }: GtidComparison,
+  { mine, theirs, uuid }: GtidSetsToCompare,
   restarts: readonly GroupRebootRecord[],
 ): Promise<string> {
   const parts: string[] = [];
   for (const { gtids, serverUuid, without } of restarts) {
-    // Check only members that were left out of this reboot. A server that joins after the reboot
-    // can briefly have new transactions but no marker transactions, so the check would wrongly
-    // report its transactions as discarded.
+    // Check only members that were left out of this reboot. Other servers could give a false alarm:
+    // while a server joins, it can briefly have the group's new transactions without the marker
+    // transactions (see the top of this file).
     if (!without.includes(uuid)) continue;
     const markers = filterGtidsBySource(await subtractGtids(session, theirs, gtids), serverUuid);
     const missingMarkers = await subtractGtids(session, markers, mine);

@@ -24,7 +24,7 @@ export type VolumeUsage = {
 
 const RELAY_LOG_INDEX_FILE = "relay-bin-group_replication_applier.index";
 
-export class Volume {
+export class DataVolumeFiles {
   readonly #directory: string;
   #listed: { readonly index: string; readonly closed: readonly LogFile[] } | undefined;
 
@@ -117,16 +117,20 @@ const FILE_KINDS: Readonly<
   kept: {
     name: "kept copies",
     remedy:
-      `Or delete the folders errant and data.before-* in ${POD_PATHS.volume}, if you do not need them`,
+      `Or delete the folders errant and data.before-* in ${POD_PATHS.volume}, if you do not need ` +
+      "the errant transactions and the pre-restore data that are saved there",
   },
-  other: { name: "other files", remedy: "Or delete the files that are not mysqld's" },
+  other: {
+    name: "other files",
+    remedy: "Or free space by deleting files that do not belong to MySQL",
+  },
 };
 
 /**
- * Pure: describes what fills the volume, largest kind of file first, and how to free space from the
- * largest kind.
+ * Pure: returns a message about a full volume. It says how to free space from the kind of file that
+ * uses the most, and lists the space that each kind uses.
  */
-export function describeContents(contents: VolumeUsage): string {
+export function describeVolumeUsage(contents: VolumeUsage): string {
   const parts = (Object.keys(FILE_KINDS) as (keyof VolumeUsage)[])
     .map((kind) => ({ ...FILE_KINDS[kind], mebibytes: Math.round(contents[kind] / 2 ** 20) }))
     .filter(({ mebibytes }) => mebibytes > 0)

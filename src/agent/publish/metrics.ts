@@ -6,9 +6,9 @@ import { DEFAULT_BUCKETS_SECONDS, MetricRegistry } from "../../base/metrics.ts";
 import type { Counter, Gauge, Histogram } from "../../base/metrics.ts";
 import { countTransactions } from "../../mysql/replication/gtid.ts";
 import type { ActionType } from "../decide/actions.ts";
-import { hasQuorum, type LocalState, ownMemberRow } from "../decide/facts.ts";
+import { hasQuorum, type LocalServerState, ownMemberRow } from "../decide/facts.ts";
 import { instanceState } from "./report.ts";
-import type { Identity } from "../settings.ts";
+import type { InstanceIdentity } from "../settings.ts";
 
 /**
  * For each action type, the names of its success and failure counters. The names are the same as in
@@ -27,12 +27,12 @@ const ACTION_COUNTERS: Readonly<
 };
 
 const COUNTER_HELP_TEXTS: Readonly<Record<string, string>> = {
-  mysql_innodb_cluster_created: "Times a group was created.",
-  mysql_innodb_cluster_create_error: "Times the creation of a group failed.",
-  mysql_innodb_instance_added: "Times this instance was added to its group.",
-  mysql_innodb_instance_add_error: "Times adding this instance failed.",
-  mysql_innodb_instance_rejoined: "Times this instance rejoined its group.",
-  mysql_innodb_instance_rejoin_error: "Times rejoining the group failed.",
+  mysql_innodb_cluster_created: "Number of times this agent created the replication group.",
+  mysql_innodb_cluster_create_error: "Number of failed attempts to create the replication group.",
+  mysql_innodb_instance_added: "Number of times this instance was added to its group.",
+  mysql_innodb_instance_add_error: "Number of failed attempts to add this instance to its group.",
+  mysql_innodb_instance_rejoined: "Number of times this instance rejoined its group.",
+  mysql_innodb_instance_rejoin_error: "Number of failed attempts to rejoin the group.",
 };
 
 export class AgentMetrics {
@@ -55,7 +55,7 @@ export class AgentMetrics {
   /** When mysqld last answered the agent. Until its first answer, the time of the first poll. */
   #answeredAt: number | undefined;
 
-  constructor(identity: Identity) {
+  constructor(identity: InstanceIdentity) {
     const names = ["podName", "clusterName"];
     this.#labels = { podName: identity.podName, clusterName: identity.clusterName };
     const { registry } = this;
@@ -64,12 +64,12 @@ export class AgentMetrics {
     }
     this.#states = registry.counter(
       "mysql_innodb_instance_status",
-      "Times this instance entered each state.",
+      "Number of times this instance entered each state.",
       [...names, "instanceStatus"],
     );
     this.#noQuorum = registry.counter(
       "mysql_innodb_cluster_no_quorum",
-      "Times this instance lost quorum.",
+      "Number of times this instance lost quorum.",
       names,
     );
     this.shellSeconds = registry.histogram(
@@ -89,8 +89,11 @@ export class AgentMetrics {
     this.#online = gauge("online", "1 while the member is ONLINE in a partition with quorum.");
     this.#role = gauge("primary", "1 while the member is a primary.");
     this.#gauges = {
-      queued: gauge("applier_queue", "Transactions received and not yet applied."),
-      executed: gauge("gtid_executed", "Transactions in gtid_executed when it was last read."),
+      queued: gauge("applier_queue", "Number of transactions received but not yet applied."),
+      executed: gauge(
+        "gtid_executed",
+        "Number of transactions in gtid_executed, as last read by the agent.",
+      ),
       members: gauge("group_members", "Members in this instance's view of the group."),
       restarts: gauge("mysqld_restarts", "Restarts of mysqld inside its container."),
       age: gauge("observation_age_seconds", "Seconds since mysqld last answered the agent."),
@@ -98,7 +101,10 @@ export class AgentMetrics {
         "archived_until_seconds",
         "Unix time up to which the binary logs are archived.",
       ),
-      lag: gauge("applier_lag_seconds", "How far the applier is behind the original commit."),
+      lag: gauge(
+        "applier_lag_seconds",
+        "Replication lag in seconds, measured from the original commit.",
+      ),
     };
   }
 
@@ -110,7 +116,7 @@ export class AgentMetrics {
     }
   }
 
-  observed(local: LocalState, restarts: number): void {
+  observed(local: LocalServerState, restarts: number): void {
     const state = instanceState(local);
     if (state !== this.#lastState) {
       this.#states.inc({ ...this.#labels, instanceStatus: state.toUpperCase() });
@@ -144,8 +150,7 @@ export class AgentMetrics {
     this.#gauges.lag.set(this.#labels, lagSeconds);
   }
 
-  // Sets a gauge only if its value has changed. This saves CPU, because most values rarely
-  // change.
+  // Sets a gauge only if its value has changed. Most values rarely change, so this saves CPU.
   #set(gauge: Gauge, value: number): void {
     if (this.#lastValues.get(gauge) === value) return;
     this.#lastValues.set(gauge, value);

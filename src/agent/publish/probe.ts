@@ -10,7 +10,12 @@
 // the problem, as in oracle/mysql-operator.
 
 import { instanceState } from "./report.ts";
-import { isOnline, type LocalState, MAX_AGE_MS, rejectsClients } from "../decide/facts.ts";
+import {
+  isOnline,
+  type LocalServerState,
+  MAX_OBSERVATION_AGE_MS,
+  rejectsClients,
+} from "../decide/facts.ts";
 
 /**
  * The /live probe fails if the agent's main loop completes no iteration for this long. The limit is
@@ -23,7 +28,7 @@ export type ProbeState = {
   /** When the agent's main loop last completed an iteration. */
   readonly tickAt: number;
   /** The latest observation of the local server; undefined before the first one. */
-  readonly local: LocalState | undefined;
+  readonly local: LocalServerState | undefined;
   /** True if mysqld has answered the agent at least once. */
   readonly answered: boolean;
 };
@@ -33,7 +38,11 @@ export type ProbeResponse = { readonly status: number; readonly body: string };
 const OK = "OK";
 
 /** Returns the response to a probe; undefined if `path` is not a probe. */
-export function probe(path: string, state: ProbeState, full = false): ProbeResponse | undefined {
+export function buildProbeResponse(
+  path: string,
+  state: ProbeState,
+  full = false,
+): ProbeResponse | undefined {
   const checks = runChecks(path, state);
   if (checks === undefined) return undefined;
   const status = Object.values(checks).every((text) => text === OK) ? 200 : 503;
@@ -63,7 +72,9 @@ function checkServerAnswered({ answered }: ProbeState): string {
 
 function checkMemberReady({ local, now }: ProbeState): string {
   if (local === undefined) return "mysqld has not been observed yet";
-  if (now - local.at > MAX_AGE_MS) return "the last observation of mysqld is too old";
+  if (now - local.at > MAX_OBSERVATION_AGE_MS) {
+    return "the agent's last observation of mysqld is too old to be trusted";
+  }
   if (local.server === "up" && isOnline(local.member)) {
     return rejectsClients(local.member)
       ? "the member is fenced and does not accept clients yet"

@@ -10,9 +10,9 @@ import {
 } from "../../api/agent/instance-report.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 
-export type ReportPublisherOptions = Uses<"client" | "identity" | "clock" | "log">;
+export type ReportPublisherOptions = ContextFields<"client" | "identity" | "clock" | "log">;
 
 const WRITE_RETRY_DELAY_MS = 2_000;
 

@@ -1,21 +1,21 @@
-// Builds the instance report, the status that the agent publishes on its Pod, from one observation.
-// It does no I/O. Messages in the report contain no counters or durations, because every change of
-// the report causes a write to the API server.
+// Builds the instance report, which is the member status that the agent publishes on its Pod. This
+// file does no I/O. Messages in the report contain no counters or durations, because every change
+// of the report causes a write to the API server.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { InstanceReport, InstanceState } from "../../api/agent/instance-report.ts";
 import { parseTime } from "../../base/clock.ts";
-import { type AgentAction, hasSideEffects, isMaintenance } from "../decide/actions.ts";
-import type { Obstacles } from "../observe/obstacles.ts";
-import { waitForDisk } from "../decide/disk.ts";
-import { nameOf } from "../decide/recovery/outage.ts";
+import { type AgentAction, hasSideEffects, isMaintenanceAction } from "../decide/actions.ts";
+import type { RebootAndUpgradeObstacles } from "../observe/obstacles.ts";
+import { diskProblemWaitAction } from "../decide/disk.ts";
+import { podNameOf } from "../decide/recovery/outage.ts";
 import {
   type Facts,
   hasData,
   hasQuorum,
   isCoordinatingPrimary,
   isPrimary,
-  type LocalState,
+  type LocalServerState,
   ownMemberRow,
   stateOf,
 } from "../decide/facts.ts";
@@ -26,10 +26,10 @@ const NEW_PRIMARY_GRACE_PERIOD_MS = 2_000;
 export type TaskReport = {
   /** The names of changed settings that take effect only after a restart. */
   readonly pending?: readonly string[];
-  /** A hash that identifies the version of the option files on which `pending` is based. */
+  /** A hash of the option files that were used to compute `pending`. */
   readonly pendingBy?: string;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
-  readonly obstacles?: Obstacles;
+  readonly obstacles?: RebootAndUpgradeObstacles;
   readonly schemasEqual?: boolean;
   readonly switchover?: InstanceReport["switchover"];
   /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
@@ -47,7 +47,7 @@ export type ReportInput = TaskReport & {
   /** The progress of this server's clone or distributed recovery. */
   readonly progress?: string | undefined;
   readonly findings?: readonly Finding[];
-  /** The holder of the Lease, if that is another agent. */
+  /** The agent that holds the Cluster's Lease. Undefined if no other agent holds it. */
   readonly leaseHolder?: string | undefined;
   readonly mysqldRestarts: number;
   /** Whether the server has ever been seen with data. Stays true while the server is down. */
@@ -88,7 +88,7 @@ export function renderReport(input: ReportInput): InstanceReport {
 }
 
 /** Returns the value of the report's `state` field. */
-export function instanceState(local: LocalState): InstanceState {
+export function instanceState(local: LocalServerState): InstanceState {
   switch (local.server) {
     case "down":
       return "Down";
@@ -116,7 +116,7 @@ export function instanceState(local: LocalState): InstanceState {
 }
 
 function serverIdentityFields(
-  local: LocalState,
+  local: LocalServerState,
   before: InstanceReport | undefined,
 ): Partial<InstanceReport> {
   if (local.server === "up") {
@@ -134,10 +134,9 @@ type GroupFields = Pick<
 >;
 
 /**
- * Whether the instance report may show the primary as read-only. A new primary is normally
- * read-only for a moment, which should not be reported. Returns true if the member has been the
- * primary for NEW_PRIMARY_GRACE_PERIOD_MS, or if the previous report already showed it as
- * read-only.
+ * Whether the instance report may show the primary as read-only. Every new primary is read-only for
+ * a moment, and that should not be reported. So this returns true only after
+ * NEW_PRIMARY_GRACE_PERIOD_MS as the primary, or if the previous report already showed read-only.
  */
 function mayReportReadOnly({ before, time }: ReportInput): boolean {
   const age = (parseTime(time) ?? 0) - (parseTime(before?.observedAt) ?? 0);
@@ -145,7 +144,7 @@ function mayReportReadOnly({ before, time }: ReportInput): boolean {
     before?.role === "primary" && age >= NEW_PRIMARY_GRACE_PERIOD_MS;
 }
 
-function groupFields(local: LocalState, reportsReadOnly: boolean): GroupFields {
+function groupFields(local: LocalServerState, reportsReadOnly: boolean): GroupFields {
   if (local.server !== "up" || stateOf(local.member) === "OFFLINE") {
     return { quorum: false, members: [] };
   }
@@ -184,7 +183,7 @@ function registeredMembersField(facts: Facts): Pick<InstanceReport, "registered"
     ? local.data?.metadata?.instances
     : undefined;
   if (entries === undefined) return {};
-  return { registered: entries.map(({ address }) => nameOf(facts, address)).sort() };
+  return { registered: entries.map(({ address }) => podNameOf(facts, address)).sort() };
 }
 
 type WaitingStatus = NonNullable<InstanceReport["waiting"]>;
@@ -193,13 +192,13 @@ function describeWait(input: ReportInput): Omit<WaitingStatus, "since"> | undefi
   const { decision, facts: { disk }, leaseHolder, running } = input;
   const leaving = (running ?? decision).type === "leave-group";
   if (leaving && disk !== undefined) {
-    const { reason, message } = waitForDisk(disk);
+    const { reason, message } = diskProblemWaitAction(disk);
     return { reason, message };
   }
   if (running !== undefined) return undefined;
   if (decision.type === "wait") return { reason: decision.reason, message: decision.message };
-  if (hasSideEffects(decision) && !isMaintenance(decision) && leaseHolder !== undefined) {
-    const message = `${decision.type} needs the Lease, which ${leaseHolder} holds`;
+  if (hasSideEffects(decision) && !isMaintenanceAction(decision) && leaseHolder !== undefined) {
+    const message = `the action ${decision.type} needs the Lease, which ${leaseHolder} holds`;
     return { reason: "WaitingForLease", message };
   }
   return undefined;

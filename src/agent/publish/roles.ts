@@ -23,9 +23,9 @@ import {
 import { createAbortError, describeError, isAbortError } from "../../base/errors.ts";
 import { isConflict, isForbidden } from "../../kube/api-error.ts";
 import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
-import type { RolePlan } from "../decide/role.ts";
+import type { RoleLabelPlan } from "../decide/role.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 
 export const POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name";
 const WRITE_RETRY_DELAY_MS = 1_000;
@@ -39,7 +39,7 @@ const RESYNC_INTERVAL_MS = 30_000;
 const OWN_LABEL_CHECK_INTERVAL_MS = 5_000;
 
 export type RoleLabelWriterOptions =
-  & Uses<"client" | "identity" | "primaryService" | "clock" | "log">
+  & ContextFields<"client" | "identity" | "primaryService" | "clock" | "log">
   & {
     /** Queries the local server. True if it is the primary of a group that has quorum. */
     readonly confirmPrimary: (signal: AbortSignal) => Promise<boolean>;
@@ -47,13 +47,13 @@ export type RoleLabelWriterOptions =
 
 export class RoleLabelWriter {
   readonly #options: RoleLabelWriterOptions;
-  #appliedPlan: RolePlan | undefined;
+  #appliedPlan: RoleLabelPlan | undefined;
   #appliedAt = -Infinity;
   #changedAt = -Infinity;
   #ownLabelCheckedAt = -Infinity;
   #notBefore = -Infinity;
   #working = false;
-  #wanted: RolePlan | undefined;
+  #wanted: RoleLabelPlan | undefined;
   #failing = false;
   #heldUntil = -Infinity;
   /** The primary Service, read ahead of time during an election so that the failover is faster. */
@@ -67,7 +67,7 @@ export class RoleLabelWriter {
    * Starts writing the planned labels and selector, if a write is due and none is in progress. The
    * agent's main loop calls this in every iteration.
    */
-  want(plan: RolePlan, signal: AbortSignal): void {
+  want(plan: RoleLabelPlan, signal: AbortSignal): void {
     this.#wanted = plan;
     if (plan.mayBeElected) {
       this.#prefetchedService ??= this.#readService(signal).catch(() => undefined);
@@ -124,13 +124,13 @@ export class RoleLabelWriter {
     await move().catch((error: unknown) => isConflict(error) ? move() : Promise.reject(error));
   }
 
-  async #labelOwnPod({ labels }: RolePlan, signal: AbortSignal): Promise<void> {
+  async #labelOwnPod({ labels }: RoleLabelPlan, signal: AbortSignal): Promise<void> {
     const { podName } = this.#options.identity;
     const role = labels.get(podName);
     if (role !== undefined) await this.#label(podName, role, signal);
   }
 
-  async #apply(plan: RolePlan, signal: AbortSignal): Promise<void> {
+  async #apply(plan: RoleLabelPlan, signal: AbortSignal): Promise<void> {
     // Update the Service before the labels, because clients are waiting to reach the new primary.
     if (plan.primary !== undefined) {
       await this.#moveService(plan.primary, this.#options.confirmPrimary, signal);
@@ -211,7 +211,7 @@ function selectedPod(service: Service): string | undefined {
   return service.spec.selector?.[POD_NAME_LABEL];
 }
 
-function isSamePlan(a: RolePlan, b: RolePlan | undefined): boolean {
+function isSamePlan(a: RoleLabelPlan, b: RoleLabelPlan | undefined): boolean {
   return b !== undefined && a.primary?.pod === b.primary?.pod &&
     a.primary?.viewId === b.primary?.viewId && a.labels.size === b.labels.size &&
     [...a.labels].every(([pod, role]) => b.labels.get(pod) === role);

@@ -11,8 +11,8 @@ import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { reloadTls } from "../../mysql/statements.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
-import type { LocalObserver } from "../observe/local.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
 import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
 export type CertificateReloaderOptions = {
@@ -23,7 +23,7 @@ export type CertificateReloaderOptions = {
   readonly directory: string | undefined;
   /** The bundle of trusted CA certificates, which the agent and MySQL Shell use. */
   readonly caFile: string;
-  readonly local: Pick<LocalObserver, "withSession">;
+  readonly local: Pick<LocalServerObserver, "withSession">;
   readonly clock: Clock;
   readonly log: Logger;
 };
@@ -42,7 +42,7 @@ export class CertificateReloader implements Task<EarlyTaskInput> {
   readonly #options: CertificateReloaderOptions;
   /** The contents of ca.crt, tls.crt and tls.key at the last successful reload. */
   #loaded: string | undefined;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "reloading the TLS certificates",
     "The server still uses the previous certificates. Check ca.crt, tls.crt and tls.key in the Secret named by spec.sslSecret",
   );
@@ -82,7 +82,7 @@ export class CertificateReloader implements Task<EarlyTaskInput> {
   async #updateCaFile(current: string): Promise<void> {
     const { caFile: file, clock } = this.#options;
     const now = clock.monotonic();
-    const known = await readFile(file, "utf8").catch(() => ""); // created below if it is missing
+    const known = await readFile(file, "utf8").catch(() => ""); // a missing file is created below
     for (const pem of certificatesOf(known)) {
       if (!this.#trusted.has(pem)) this.#trusted.set(pem, now);
     }

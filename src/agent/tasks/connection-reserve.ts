@@ -12,16 +12,18 @@ import {
   withConnectionReserve,
 } from "../../mysql/config/connection-limits.ts";
 import { isConnectionLimitError, type Session } from "../../mysql/session.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 import { shouldRaiseMaxConnections } from "../decide/reserve.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
-import type { LocalObserver } from "../observe/local.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
-export type ConnectionLimitRaiserOptions = Uses<"identity" | "open" | "login" | "clock" | "log"> & {
-  readonly runDirectory: string;
-  readonly local: Pick<LocalObserver, "anySession">;
-};
+export type ConnectionLimitRaiserOptions =
+  & ContextFields<"identity" | "open" | "login" | "clock" | "log">
+  & {
+    readonly runDirectory: string;
+    readonly local: Pick<LocalServerObserver, "anySession">;
+  };
 
 const CHECK_INTERVAL_MS = 2_000;
 const ADMIN_SESSION_TIMEOUT_MS = 3_000;
@@ -35,7 +37,7 @@ export class ConnectionLimitRaiser implements Task {
   readonly name = "connection-reserve";
   readonly #options: ConnectionLimitRaiserOptions;
   readonly #file: string;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "reserving connections for the agents",
     "Close client connections, or raise max_connections in spec.mysqld",
   );
@@ -57,8 +59,8 @@ export class ConnectionLimitRaiser implements Task {
     const { findings } = this.#failure;
     if (this.#options.clock.monotonic() - this.#fullAt >= WARNING_DURATION_MS) return findings;
     const message = `all ${this.#limit} connections are in use, and new clients are refused. ` +
-      "performance_schema.users shows which accounts hold them. Shrink their pools, or raise " +
-      "max_connections in spec.mysqld";
+      "performance_schema.users shows the number of connections per account. Shrink the " +
+      "applications' connection pools, or raise max_connections in spec.mysqld";
     return [{ reason: "ConnectionsExhausted", message }, ...findings];
   }
 
@@ -83,8 +85,9 @@ export class ConnectionLimitRaiser implements Task {
   }
 
   /**
-   * Connects to mysqld's administrative port (admin_port). Returns undefined on failure. No warning
-   * is needed, because the agent's main loop already reports "TooManyConnections".
+   * Connects to mysqld's administrative port (admin_port). Returns undefined on failure. This task
+   * does not warn about the failure, because the agent's main loop already reports
+   * "TooManyConnections".
    */
   async #openAdmin(): Promise<Session | undefined> {
     const { clock, identity: { admin: server }, log, login, open } = this.#options;
@@ -94,7 +97,7 @@ export class ConnectionLimitRaiser implements Task {
       queryTimeoutMs: ADMIN_SESSION_TIMEOUT_MS,
     };
     return await open({ server, login: await login(), clock, ...timeouts }).catch((err: unknown) =>
-      void log.debug("cannot use the admin interface", { err })
+      void log.debug("cannot connect to mysqld's admin_port", { err })
     );
   }
 

@@ -6,12 +6,12 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Clock } from "../../base/clock.ts";
 import { lowerElectionWeight, restoreElectionWeight } from "../../mysql/statements.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
-import type { LocalObserver } from "../observe/local.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
 import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
 type ElectionWeightAdjusterOptions = {
-  readonly local: Pick<LocalObserver, "withSession">;
+  readonly local: Pick<LocalServerObserver, "withSession">;
   readonly clock: Clock;
 };
 
@@ -23,9 +23,9 @@ export class ElectionWeightAdjuster implements Task<EarlyTaskInput> {
   readonly name = "election-weight";
   readonly retryMs = UPDATE_INTERVAL_MS;
   readonly #options: ElectionWeightAdjusterOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "setting the member's election weight",
-    "Until this succeeds, this member can be elected primary despite its disk problem. See its agent's log",
+    "This member has a disk problem, but can still be elected primary until its weight is lowered. See the agent's log on this member",
   );
   #diskProblemAt = -Infinity;
   /**
@@ -59,8 +59,8 @@ export class ElectionWeightAdjuster implements Task<EarlyTaskInput> {
       this.#isRestored = !hasDiskProblem;
       this.#failure.succeeded();
     } catch (error) {
-      // Report only a failure to lower the weight. Restoring it fails routinely, because MySQL
-      // rejects the change while Group Replication starts, which can take a minute.
+      // Warn only if the weight could not be lowered. A failure to restore the weight is normal:
+      // MySQL rejects the change while Group Replication starts, which can take a minute.
       if (hasDiskProblem) this.#failure.failed(error);
       throw error;
     }

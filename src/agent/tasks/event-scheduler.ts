@@ -1,17 +1,17 @@
-// Keeps MySQL's event scheduler off while the server is outside the group. While the server joins,
-// MySQL Shell can make it writable, and a scheduled event could then write errant transactions.
+// Keeps MySQL's event scheduler off while the server is outside the group. MySQL Shell can make a
+// joining server writable, and a scheduled event could then write errant transactions.
 //
-// MySQL records which account last set event_scheduler. A restarted agent uses this to recognise
-// that it turned the scheduler off itself, and may turn it on again.
+// MySQL records which account last set event_scheduler. After an agent restart, that record shows
+// whether the agent turned the scheduler off. If so, the agent may turn the scheduler on again.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { resumeEventScheduler, suspendEventScheduler } from "../../mysql/event-scheduler.ts";
 import { stateOf } from "../decide/facts.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
-import type { LocalObserver } from "../observe/local.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
-type SchedulerOptions = { readonly local: Pick<LocalObserver, "withSession"> };
+type SchedulerOptions = { readonly local: Pick<LocalServerObserver, "withSession"> };
 
 const RETRY_DELAY_MS = 2_000;
 /**
@@ -23,7 +23,7 @@ const RECHECK_INTERVAL_MS = 60_000;
 export class EventSchedulerSwitch implements Task {
   readonly name = "event-scheduler";
   readonly #options: SchedulerOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "resuming the event scheduler",
     "Run SET GLOBAL event_scheduler = ON on this member",
   );

@@ -10,12 +10,12 @@ import {
   setGroupSettings,
 } from "../../mysql/config/group-settings.ts";
 import { isOnline } from "../decide/facts.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
-import type { LocalObserver } from "../observe/local.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
 import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
 
 type GroupSettingsOptions = {
-  readonly local: Pick<LocalObserver, "session" | "withSession">;
+  readonly local: Pick<LocalServerObserver, "session" | "withSession">;
   readonly log: Logger;
 };
 
@@ -25,7 +25,7 @@ export class GroupSettingsSync implements Task<EarlyTaskInput> {
   readonly name = "group-settings";
   readonly retryMs = SYNC_INTERVAL_MS;
   readonly #options: GroupSettingsOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "applying spec.groupReplication",
     "Correct the rejected value in spec.groupReplication, or see the agent's log on this member",
   );
@@ -50,8 +50,8 @@ export class GroupSettingsSync implements Task<EarlyTaskInput> {
       this.#wanted = "";
       return this.#failure.succeeded();
     }
-    // Apply the settings at once when they change, and when the member is ONLINE again. MySQL Shell
-    // overwrites the transaction size limit during a rejoin or a reboot from complete outage.
+    // Apply the settings at once when they change. Do the same when the member is ONLINE again,
+    // because MySQL Shell overwrites the transaction size limit during a rejoin or a group reboot.
     const text = JSON.stringify(wanted);
     if (text !== this.#wanted) rounds.hurry();
     this.#wanted = text;

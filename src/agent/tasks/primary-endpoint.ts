@@ -20,14 +20,14 @@ import {
 import type { Finding } from "../../api/agent/findings.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
 import { ApiError, isConflict, isForbidden, isTooManyRequests } from "../../kube/api-error.ts";
-import type { Uses } from "../context.ts";
-import { isPrimary, MAX_AGE_MS, rejectsClients } from "../decide/facts.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
+import type { ContextFields } from "../context.ts";
+import { isPrimary, MAX_OBSERVATION_AGE_MS, rejectsClients } from "../decide/facts.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import { POD_NAME_LABEL } from "../publish/roles.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
 /**
- * The shortest poll interval. It applies on a primary whose Pod has sidecars, and on every member
+ * The poll interval on a primary whose Pod has sidecars. Every other member also uses this interval
  * while the primary Service has publishNotReadyAddresses set.
  */
 const FAST_POLL_INTERVAL_MS = 1_000;
@@ -36,15 +36,15 @@ const POLL_INTERVAL_WITHOUT_SIDECARS_MS = 30_000;
 const HEARTBEAT_INTERVAL_MS = 5_000;
 const CHECK_TIMEOUT_MS = 10_000;
 
-export type ServiceReadinessOverrideOptions = Uses<
+export type ServiceReadinessOverrideOptions = ContextFields<
   "client" | "identity" | "multiPrimary" | "clock" | "log"
 >;
 
 export class ServiceReadinessOverride implements Task {
   readonly name = "primary-endpoint";
   readonly #options: ServiceReadinessOverrideOptions;
-  readonly #failure = new RepeatedFailure(
-    "keeping the primary in its Service despite an unready sidecar",
+  readonly #failure = new ConsecutiveFailureCounter(
+    "keeping the primary reachable through its Service while a sidecar is unready",
     "Apply the manifests of this operator version, which include the agents' admission policies",
   );
   #isWritablePrimary = false;
@@ -68,7 +68,8 @@ export class ServiceReadinessOverride implements Task {
 
   poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
     const { clock } = this.#options;
-    this.#isWritablePrimary = local.server === "up" && clock.monotonic() - local.at <= MAX_AGE_MS &&
+    this.#isWritablePrimary = local.server === "up" &&
+      clock.monotonic() - local.at <= MAX_OBSERVATION_AGE_MS &&
       isPrimary(local.member) && !rejectsClients(local.member);
     this.#members = cluster?.members ?? this.#members;
     if (this.#members === 0) return;

@@ -9,7 +9,7 @@ import type { Finding } from "../../api/agent/findings.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Session } from "../../mysql/session.ts";
 import { syncScheduledEvents } from "../../mysql/scheduled-events.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import { isAccessError } from "./accounts/account-keeper.ts";
 import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
@@ -26,9 +26,9 @@ export class ScheduledEventSync implements Task {
   readonly retryMs = SYNC_INTERVAL_MS;
   readonly #options: ScheduledEventOptions;
   #wasPrimary = false;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "enabling scheduled events on the primary",
-    "Until that is fixed, enable the events on the primary with ALTER EVENT",
+    "As a workaround, run ALTER EVENT ... ENABLE on the primary for each scheduled event",
   );
 
   constructor(options: ScheduledEventOptions) {
@@ -40,8 +40,8 @@ export class ScheduledEventSync implements Task {
   }
 
   poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
-    // Wait until the root password rotation task has started on this primary. Before that, the
-    // server may not accept the password in root's Secret.
+    // Wait until the task that rotates root's password has started on this primary. Before that
+    // rotation, the server may not accept the password in root's Secret.
     if (actsForGroup && !this.#options.root.hasStartedRotation) return;
     if (actsForGroup && !this.#wasPrimary) rounds.hurry();
     this.#wasPrimary = actsForGroup;
@@ -58,7 +58,9 @@ export class ScheduledEventSync implements Task {
     try {
       session = await root.openSession();
       const enabled = await syncScheduledEvents(session);
-      if (enabled.length > 0) log.info("enabled events on the new primary", { events: enabled });
+      if (enabled.length > 0) {
+        log.info("enabled the scheduled events on the new primary", { events: enabled });
+      }
       this.#failure.succeeded();
     } catch (error) {
       // Do not warn about a refused root login here, because account-keeper.ts already does.

@@ -14,38 +14,38 @@ import {
   type RunningServer,
 } from "../decide/facts.ts";
 import { isSwitchoverForced, switchoverTarget } from "../decide/steady.ts";
-import { RepeatedFailure } from "../observe/failures.ts";
-import type { Observer } from "../observe/observer.ts";
+import { ConsecutiveFailureCounter } from "../observe/failures.ts";
+import type { ObservationCollector } from "../observe/observer.ts";
 import type { TaskReport } from "../publish/report.ts";
-import type { Actor } from "../act/actor.ts";
-import { type BlockerOptions, SwitchoverBlockers } from "../act/blockers.ts";
-import { type Drainer, switchoverCandidates } from "../act/drain.ts";
+import type { ActionRunner } from "../act/actor.ts";
+import { SwitchoverBlockerKiller, type SwitchoverBlockerKillerOptions } from "../act/blockers.ts";
+import { type SwitchoverAndShutdownHandler, switchoverCandidates } from "../act/drain.ts";
 import type { Task, TaskInput, TaskRounds } from "./task.ts";
 
-export type SwitchoverCheckOptions = BlockerOptions & {
-  readonly observer: Pick<Observer, "localFacts">;
-  readonly actor: Pick<Actor, "history" | "running" | "setSwitchoverBlocked">;
-  readonly drainer: Pick<Drainer, "draining">;
+export type SwitchoverCheckOptions = SwitchoverBlockerKillerOptions & {
+  readonly observer: Pick<ObservationCollector, "localFacts">;
+  readonly actor: Pick<ActionRunner, "history" | "running" | "setSwitchoverBlocked">;
+  readonly drainer: Pick<SwitchoverAndShutdownHandler, "draining">;
 };
 
 const CHECK_INTERVAL_MS = 500;
 const SCHEMAS_DIFFER_MESSAGE =
-  "the switchover waits because the members' schemas differ, so another " +
-  "primary might lack tables. Repair them, or choose the member that has the data with the " +
-  `annotations ${SET_PRIMARY_ANNOTATION} and ${FORCE_SWITCHOVER_ANNOTATION}`;
+  "the switchover waits because the members' schemas differ, so the new primary might lack " +
+  "tables. Repair the schemas, or force a switchover to a member that has all the data. To force " +
+  `it, set the annotations ${SET_PRIMARY_ANNOTATION} and ${FORCE_SWITCHOVER_ANNOTATION}`;
 
 export class SwitchoverCheck implements Task {
   readonly name = "switchover-check";
   readonly #options: SwitchoverCheckOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "checking what would block the switchover",
     "Check that the agents can log in to every member",
   );
   /**
-   * Tracks what blocks the pending switchover. `key` is the current primary's server UUID. If this
-   * field changes while a check is running, that check's result is discarded.
+   * Tracks the causes that block the pending switchover. `key` is the current primary's server
+   * UUID. A running check discards its result if `#wanted` has been replaced meanwhile.
    */
-  #wanted: { readonly key: string; readonly blockers: SwitchoverBlockers } | undefined;
+  #wanted: { readonly key: string; readonly blockers: SwitchoverBlockerKiller } | undefined;
   #blockingReason: string | undefined;
   #isClear = false;
   #isRestartNext = false;
@@ -75,7 +75,8 @@ export class SwitchoverCheck implements Task {
 
   poll({ findings, local }: TaskInput, rounds: TaskRounds): void {
     const { actor, drainer, observer } = this.#options;
-    // A switchover that has already started runs its own checks.
+    // Skip the check once the switchover has started, because the switchover then checks for
+    // blockers itself.
     if (drainer.draining || actor.running?.type === "set-primary") return;
     const facts = observer.localFacts(local, actor.history);
     const { paused, switchover } = facts.cluster ?? {};
@@ -114,7 +115,7 @@ export class SwitchoverCheck implements Task {
       this.#reset(undefined);
       this.#wanted = {
         key: primary.uuid,
-        blockers: new SwitchoverBlockers(this.#options, primary),
+        blockers: new SwitchoverBlockerKiller(this.#options, primary),
       };
     }
     const wanted = this.#wanted;

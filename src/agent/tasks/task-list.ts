@@ -3,22 +3,22 @@
 import type { Secret } from "../../base/secret.ts";
 import type { readAccounts } from "../../mysql/accounts/stored-accounts.ts";
 import type { Login, Session } from "../../mysql/session.ts";
-import type { Actor } from "../act/actor.ts";
-import type { Drainer } from "../act/drain.ts";
-import type { BaseContext } from "../context.ts";
-import type { LocalObserver } from "../observe/local.ts";
-import { MetadataObserver } from "../observe/metadata.ts";
-import type { MisnumberingRecord } from "../observe/misnumbering.ts";
-import type { Observer } from "../observe/observer.ts";
+import type { ActionRunner } from "../act/actor.ts";
+import type { SwitchoverAndShutdownHandler } from "../act/drain.ts";
+import type { ContextWithoutLeaseOrShell } from "../context.ts";
+import type { LocalServerObserver } from "../observe/local.ts";
+import { MetadataDamageObserver } from "../observe/metadata.ts";
+import type { GtidMisnumberingMarkerFile } from "../observe/misnumbering.ts";
+import type { ObservationCollector } from "../observe/observer.ts";
 import { RebootAndUpgradeChecker } from "../observe/obstacles.ts";
-import { PendingRestartChecker, type ServerFiles } from "../observe/pending.ts";
-import type { Volume } from "../observe/volume.ts";
+import { type MyCnfFilesReader, PendingRestartChecker } from "../observe/pending.ts";
+import type { DataVolumeFiles } from "../observe/volume.ts";
 import type { TaskReport } from "../publish/report.ts";
 import { AccountRepairTask } from "./accounts/account-keeper.ts";
 import { AgentPasswordRotation } from "./accounts/agent-password.ts";
 import { ExporterAccountSync } from "./accounts/exporter-account.ts";
 import { RootPasswordRotation } from "./accounts/password-rotation.ts";
-import { type Account, SecretLogin } from "./accounts/secret-login.ts";
+import { type SecretBackedAccount, SecretLogin } from "./accounts/secret-login.ts";
 import type { LogArchive } from "./archive/archive.ts";
 import { CertificateReloader } from "./certificates.ts";
 import { ConnectionLimitRaiser } from "./connection-reserve.ts";
@@ -41,36 +41,36 @@ import type { TaskList } from "./task-runner.ts";
 import type { Task, TaskInput } from "./task.ts";
 
 export type TaskDependencies = {
-  readonly local: LocalObserver;
-  readonly observer: Observer;
-  readonly actor: Actor;
-  readonly drainer: Drainer;
+  readonly local: LocalServerObserver;
+  readonly observer: ObservationCollector;
+  readonly actor: ActionRunner;
+  readonly drainer: SwitchoverAndShutdownHandler;
   readonly archive: LogArchive;
   readonly runDirectory: string;
   /** The mounted TLS Secret; undefined if the server generates its own certificates. */
   readonly tlsDirectory: string | undefined;
   /** The bundle of trusted CA certificates. */
   readonly caFile: string;
-  readonly serverFiles: ServerFiles;
-  readonly rootAccount: Account;
-  readonly agentAccount: Account;
+  readonly serverFiles: MyCnfFilesReader;
+  readonly rootAccount: SecretBackedAccount;
+  readonly agentAccount: SecretBackedAccount;
   /** Writes the agents' password to the files that MySQL Shell and mysqld read when they start. */
   readonly adoptPassword: (password: Secret) => Promise<void>;
   readonly readExporterPassword: () => Promise<Secret | undefined>;
   /** The data volume. Undefined in simulation tests, whose fake servers have no files. */
-  readonly volume: Volume | undefined;
-  /** Undefined in simulation tests, like `volume`. */
-  readonly misnumbering: MisnumberingRecord | undefined;
+  readonly volume: DataVolumeFiles | undefined;
+  /** The file that marks this member's GTID numbering as wrong. Undefined in simulation tests. */
+  readonly misnumbering: GtidMisnumberingMarkerFile | undefined;
   /** Reads the MySQL grant tables. Undefined in simulation tests, whose fake servers have none. */
   readonly readAccounts: typeof readAccounts | undefined;
 };
 
-export function createTasks(context: BaseContext, deps: TaskDependencies): TaskList {
+export function createTasks(context: ContextWithoutLeaseOrShell, deps: TaskDependencies): TaskList {
   const { actor, adoptPassword, archive, drainer, local, observer, readAccounts } = deps;
   const { misnumbering, readExporterPassword, rootAccount, runDirectory, serverFiles } = deps;
   const openAs = (login: Login): Promise<Session> => local.open(() => Promise.resolve(login));
   const root = new SecretLogin({ ...context, ...rootAccount, open: openAs });
-  // The agents' account is never locked after failed logins, so a refusal is not remembered.
+  // Retry a refused password without delay, because failed logins never lock the agents' account.
   const agent = new SecretLogin({ ...context, ...deps.agentAccount, open: openAs, retryMs: 0 });
   const rootRotation = new RootPasswordRotation({ ...context, root, openAs });
   const exporter = new ExporterAccountSync({ ...context, local, readExporterPassword });
@@ -113,7 +113,7 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
       new SwitchoverCheck({ ...context, rootAccount, observer, actor, drainer }),
       new ConnectionLimitRaiser({ ...context, local, runDirectory }),
       actionFindingsTask(actor, drainer),
-      new MetadataObserver({ ...context, local }),
+      new MetadataDamageObserver({ ...context, local }),
       new VariableOverrideObserver({ ...context, local, serverFiles }),
       new SchemaObserver({ ...context, local }),
       new ErrantTransactionObserver({ ...context, local }),
@@ -126,7 +126,10 @@ export function createTasks(context: BaseContext, deps: TaskDependencies): TaskL
 }
 
 /** Creates the tasks that limit mysqld's memory use and the disk space of its binary logs. */
-function createResourceLimitTasks(context: BaseContext, deps: TaskDependencies): Task[] {
+function createResourceLimitTasks(
+  context: ContextWithoutLeaseOrShell,
+  deps: TaskDependencies,
+): Task[] {
   const { local, rootAccount, runDirectory, volume } = deps;
   if (volume === undefined) return [];
   const resources = new GrantedResourcesObserver(context);
@@ -146,8 +149,8 @@ function createResourceLimitTasks(context: BaseContext, deps: TaskDependencies):
 }
 
 /**
- * Creates a Task that copies an observer's latest result into the instance report. The observer
- * schedules its own reads.
+ * Creates a Task that calls `read` on every poll and adds the result to the instance report. `read`
+ * must schedule any I/O itself.
  */
 function reportingTask(name: string, read: (view: TaskInput) => TaskReport): Task {
   let report: TaskReport = {};
@@ -166,7 +169,7 @@ function reportingTask(name: string, read: (view: TaskInput) => TaskReport): Tas
  * Creates a Task that only adds warnings to the instance report. The warnings are about failing
  * agent actions and about refused requests to the agent's drain endpoint.
  */
-function actionFindingsTask(actor: Actor, drainer: Drainer): Task {
+function actionFindingsTask(actor: ActionRunner, drainer: SwitchoverAndShutdownHandler): Task {
   return {
     name: "action-findings",
     get findings() {

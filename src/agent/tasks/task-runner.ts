@@ -5,7 +5,7 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import { describeError } from "../../base/errors.ts";
 import { PeriodicRunner } from "../../base/rounds.ts";
-import type { Uses } from "../context.ts";
+import type { ContextFields } from "../context.ts";
 import type { TaskReport } from "../publish/report.ts";
 import type { EarlyTaskInput, Task, TaskInput, TaskRounds } from "./task.ts";
 
@@ -28,7 +28,7 @@ export class TaskRunner {
   readonly #regular: readonly ScheduledTask<TaskInput>[];
   readonly #all: readonly Pick<Task, "findings" | "report">[];
 
-  constructor({ early, regular }: TaskList, context: Uses<"clock" | "log">) {
+  constructor({ early, regular }: TaskList, context: ContextFields<"clock" | "log">) {
     this.#early = early.map((task) => ({ task, rounds: createTaskRounds(task, context) }));
     this.#regular = regular.map((task) => ({ task, rounds: createTaskRounds(task, context) }));
     this.#all = [...regular, ...early];
@@ -55,10 +55,13 @@ export class TaskRunner {
   }
 }
 
-/** Creates a task's schedule. An error is logged unless the previous run had the same error. */
+/**
+ * Creates the scheduler for one task. The scheduler logs the error of a failed run, unless the
+ * previous run failed with the same error.
+ */
 export function createTaskRounds(
   { name, retryMs = DEFAULT_RETRY_DELAY_MS }: Pick<Task, "name" | "retryMs">,
-  { clock, log }: Uses<"clock" | "log">,
+  { clock, log }: ContextFields<"clock" | "log">,
 ): TaskRounds {
   const rounds = new PeriodicRunner(clock);
   let lastError: string | undefined;

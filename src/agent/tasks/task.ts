@@ -4,15 +4,15 @@
 
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Role } from "../../api/labels.ts";
-import type { ClusterFacts, DiskProblem, LocalState } from "../decide/facts.ts";
+import type { ClusterFacts, DiskProblem, LocalServerState } from "../decide/facts.ts";
 import type { TaskReport } from "../publish/report.ts";
 
 /**
- * The input of the tasks that run early in each iteration of the agent's main loop, before the
- * agent contacts other members.
+ * The part of a task's input that is known without contacting other members. Tasks that need only
+ * this part run first in each iteration of the agent's main loop.
  */
 export type EarlyTaskInput = {
-  readonly local: LocalState;
+  readonly local: LocalServerState;
   /** Undefined until the Cluster has been read. */
   readonly cluster: ClusterFacts | undefined;
   /** Why the data volume does not accept writes; undefined while it is healthy. */
@@ -29,20 +29,20 @@ export type TaskInput = Omit<EarlyTaskInput, "disk"> & {
    * name sorts first qualifies.
    */
   readonly actsForGroup: boolean;
-  /** "primary" if this member must archive its binary logs; see decideArchiveRole. */
+  /** The member's role for binary log archiving. Only a member with the role "primary" archives. */
   readonly archiveRole: Role | undefined;
   /** The warnings that all tasks had at the start of this iteration of the agent's main loop. */
   readonly findings: readonly Finding[];
 };
 
-/** The schedule of one task. A round is one run of the task's work. */
+/** Decides when one task runs. */
 export type TaskRounds = {
   /**
-   * Calls `round` if the task is due and is not already running. `round` resolves to the delay
-   * before the next run, in milliseconds. If `round` rejects, the error is logged and the task runs
-   * again after its `retryMs`.
+   * Calls `run` if the task is due and is not already running. `run` resolves to the delay before
+   * the next run, in milliseconds. If `run` rejects, the error is logged and the task runs again
+   * after its `retryMs`.
    */
-  startIfDue(round: () => Promise<number>): void;
+  startIfDue(run: () => Promise<number>): void;
   /** Makes the task's next run due now or, if a run is in progress, as soon as that run ends. */
   hurry(): void;
 };
@@ -57,8 +57,8 @@ export type Task<Input = TaskInput> = {
   /** The instance report fields that this task provides, apart from warnings. */
   readonly report?: TaskReport;
   /**
-   * Called in every iteration of the agent's main loop. Starts the task's work through `rounds` if
-   * there is work to do. Must not block or throw.
+   * Called in every iteration of the agent's main loop. If the task has work to do, this method
+   * passes the work to `scheduler.startIfDue`. It must not block or throw.
    */
-  poll(input: Input, rounds: TaskRounds): void;
+  poll(input: Input, scheduler: TaskRounds): void;
 };

@@ -2,11 +2,11 @@
 
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
-import { Actor, type ActorOptions } from "../../../src/agent/act/actor.ts";
+import { ActionRunner, type ActionRunnerOptions } from "../../../src/agent/act/actor.ts";
 import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
 import {
   ActionError,
-  type ActionPermit,
+  type ActionLeaseHandle,
   SwitchoverPostponed,
 } from "../../../src/agent/act/call.ts";
 import { systemClock } from "../../../src/base/clock.ts";
@@ -21,12 +21,12 @@ const START: AgentAction = { type: "start-group-replication" };
 const NEVER = new AbortController().signal;
 
 type World = {
-  actor: Actor;
+  actor: ActionRunner;
   done: string[];
   lease: { free: boolean; lost: boolean; held: number };
 };
 
-function world(changes: Partial<ActorOptions> = {}): World {
+function world(changes: Partial<ActionRunnerOptions> = {}): World {
   const done: string[] = [];
   const lease = { free: true, lost: false, held: 0 };
   const actionLease = {
@@ -41,7 +41,7 @@ function world(changes: Partial<ActorOptions> = {}): World {
       });
     },
   } as unknown as LeaseLock;
-  const actor = new Actor({
+  const actor = new ActionRunner({
     lease: actionLease,
     observeAgain: () => Promise.resolve(a.facts(2)),
     decide: () => ADD,
@@ -153,7 +153,7 @@ t.test("the own member is started without the API server", async (t) => {
 });
 
 t.test("a step learns that the Lease is lost", async (t) => {
-  let permit: ActionPermit | undefined;
+  let permit: ActionLeaseHandle | undefined;
   const w = world({
     perform: (_action, _facts, given) => {
       permit = given;

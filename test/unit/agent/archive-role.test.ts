@@ -1,7 +1,7 @@
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
-import type { LocalState } from "../../../src/agent/decide/facts.ts";
-import { decideArchiveRole } from "../../../src/agent/decide/role.ts";
+import type { LocalServerState } from "../../../src/agent/decide/facts.ts";
+import { roleForBinlogArchiving } from "../../../src/agent/decide/role.ts";
 import { cluster, data, member, outside, up } from "./builders.ts";
 
 const steady: AgentAction = { type: "steady" };
@@ -10,8 +10,8 @@ const alone: AgentAction = { type: "wait", reason: "WaitingForPrimary", message:
 const replaced: AgentAction = { type: "wait", reason: "Replaced", message: "" };
 
 t.test("the primary of a paused Cluster archives", async (t) => {
-  const roleOf = (local: LocalState) =>
-    decideArchiveRole({ cluster: cluster({ paused: true }), local }, { type: "idle" });
+  const roleOf = (local: LocalServerState) =>
+    roleForBinlogArchiving({ cluster: cluster({ paused: true }), local }, { type: "idle" });
   t.equal(roleOf(up(member(0))), "primary");
   t.equal(roleOf(up(member(0), data({ groupName: "other" }))), undefined);
   t.equal(roleOf(up({ ...member(0), expelledIn: "1:9" })), undefined);
@@ -43,6 +43,6 @@ t.test("who archives", async (t) => {
     ["a server outside the group", up(outside(0)), foreign, undefined],
   ] as const;
   for (const [name, local, decision, role] of rows) {
-    t.equal(decideArchiveRole({ cluster: cluster(), local }, decision), role, name);
+    t.equal(roleForBinlogArchiving({ cluster: cluster(), local }, decision), role, name);
   }
 });

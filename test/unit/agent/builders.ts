@@ -4,11 +4,11 @@
 import type {
   ClusterFacts,
   Facts,
-  LocalState,
+  LocalServerState,
   PeerState,
 } from "../../../src/agent/decide/facts.ts";
-import { NO_HISTORY } from "../../../src/agent/decide/facts.ts";
-import type { Identity } from "../../../src/agent/settings.ts";
+import { NO_FAILURES } from "../../../src/agent/decide/facts.ts";
+import type { InstanceIdentity } from "../../../src/agent/settings.ts";
 import type { DataFacts, MemberFacts, ViewMember } from "../../../src/mysql/queries.ts";
 
 export const NOW = 1_000_000;
@@ -20,7 +20,7 @@ export const uuidOf = (ordinal: number): string => `00000000-0000-0000-0000-0000
 export const hostOf = (ordinal: number): string => `main-${ordinal}.main.db.svc.cluster.local`;
 export const addressOfOrdinal = (ordinal: number): string => `${hostOf(ordinal)}:3306`;
 
-export const identity = (ordinal: number): Identity => ({
+export const identity = (ordinal: number): InstanceIdentity => ({
   clusterName: "main",
   namespace: "db",
   podName: `main-${ordinal}`,
@@ -101,7 +101,7 @@ export function metadata(...ordinals: number[]): NonNullable<DataFacts["metadata
   };
 }
 
-export function up(member: MemberFacts, facts: DataFacts | undefined = data()): LocalState {
+export function up(member: MemberFacts, facts: DataFacts | undefined = data()): LocalServerState {
   return { server: "up", at: NOW, member, data: facts };
 }
 
@@ -170,7 +170,7 @@ export function facts(ordinal: number, changes: Partial<Facts> = {}): Facts {
     cluster: cluster(),
     relation: SAME,
     claims: [],
-    history: NO_HISTORY,
+    history: NO_FAILURES,
     ...changes,
   };
 }

@@ -2,8 +2,8 @@ import t from "tap";
 import {
   decideFencing,
   type FencingInput,
-  GROUP_START_GRACE_MS,
-  type Guard,
+  type FencingStep,
+  OFFLINE_MODE_DELAY_MS,
 } from "../../../src/agent/decide/guards.ts";
 import * as a from "./builders.ts";
 
@@ -15,7 +15,10 @@ const writable = { superReadOnly: false };
 const closed = { offlineMode: true };
 const secondary = a.member(1, writable);
 
-type Row = Partial<FencingInput> & Pick<FencingInput, "member"> & { name: string; expect: Guard[] };
+type Row = Partial<FencingInput> & Pick<FencingInput, "member"> & {
+  name: string;
+  expect: FencingStep[];
+};
 
 const GUARDS: readonly Row[] = [
   { name: "a healthy primary", before: a.member(0), member: a.member(0), expect: [] },
@@ -110,7 +113,7 @@ const GUARDS: readonly Row[] = [
   {
     name: "outside the group and open: Group Replication may be starting at this very moment",
     member: { ...a.outside(1, "ERROR"), superReadOnly: true },
-    unfencedMs: GROUP_START_GRACE_MS - 1,
+    unfencedMs: OFFLINE_MODE_DELAY_MS - 1,
     expect: [],
   },
   {
@@ -243,7 +246,7 @@ const GUARDS: readonly Row[] = [
 
 for (const { name, expect, ...input } of GUARDS) {
   t.test(`decideFencing() ${name}`, (t) => {
-    const settled = { before: undefined, unfencedMs: GROUP_START_GRACE_MS, readOnlyMs: 0 };
+    const settled = { before: undefined, unfencedMs: OFFLINE_MODE_DELAY_MS, readOnlyMs: 0 };
     const calm = {
       busy: false,
       caughtUp: true,

@@ -1,6 +1,6 @@
 import t from "tap";
-import { decideRoles } from "../../../src/agent/decide/role.ts";
-import { type LocalState, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
+import { decideRoleLabels } from "../../../src/agent/decide/role.ts";
+import { type LocalServerState, MAX_OBSERVATION_AGE_MS } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
 
 const both = (primaries: number[]) =>
@@ -18,7 +18,7 @@ const S = "secondary";
 type Row = {
   name: string;
   ordinal: number;
-  local: LocalState;
+  local: LocalServerState;
   recorded?: boolean;
   age?: number;
   labels: Record<string, string | null>;
@@ -77,7 +77,7 @@ const ROLES: readonly Row[] = [
     name: "an observation that is too old",
     ordinal: 0,
     local: a.up(a.member(0)),
-    age: MAX_AGE_MS + 1,
+    age: MAX_OBSERVATION_AGE_MS + 1,
     labels: { "main-0": null },
   },
   {
@@ -110,7 +110,7 @@ const ROLES: readonly Row[] = [
 
 for (const { name, ordinal, local, recorded, age, labels, service, mayBeElected } of ROLES) {
   t.test(`decideRoles() ${name}`, (t) => {
-    const plan = decideRoles({
+    const plan = decideRoleLabels({
       now: a.NOW + (age ?? 0),
       local,
       identity: a.identity(ordinal),

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import { ACTION_TYPES } from "./action-types.ts";
-import { decide, needsPeers } from "../../../src/agent/decide/decide.ts";
+import { decide, mustQueryPeers } from "../../../src/agent/decide/decide.ts";
 import { WAIT_REASONS } from "../../../src/api/conditions.ts";
 import * as a from "./builders.ts";
 import { DOWN, offline, testDecisions } from "./situations.ts";
@@ -41,14 +41,14 @@ t.test("the table reaches every action and every reason, and so does the README"
 });
 
 t.test("needsPeers()", (t) => {
-  t.notOk(needsPeers({ local: a.up(a.member(1)) }, true), "a steady member asks nobody");
-  t.ok(needsPeers({ local: a.up(a.member(0)) }, false), "until the creation is recorded");
-  t.ok(needsPeers({ local: offline() }, true));
-  t.notOk(needsPeers({ local: DOWN }, true));
+  t.notOk(mustQueryPeers({ local: a.up(a.member(1)) }, true), "a steady member asks nobody");
+  t.ok(mustQueryPeers({ local: a.up(a.member(0)) }, false), "until the creation is recorded");
+  t.ok(mustQueryPeers({ local: offline() }, true));
+  t.notOk(mustQueryPeers({ local: DOWN }, true));
   const recovering = a.member(1, { members: [a.row(1, { state: "RECOVERING" })] });
-  t.notOk(needsPeers({ local: a.up(recovering) }, true));
+  t.notOk(mustQueryPeers({ local: a.up(recovering) }, true));
   const unknown = a.data({ metadata: a.metadata(0) });
-  t.ok(needsPeers({ local: a.up(a.member(1), unknown) }, true), "not in the metadata");
+  t.ok(mustQueryPeers({ local: a.up(a.member(1), unknown) }, true), "not in the metadata");
   t.end();
 });
 

@@ -1,7 +1,10 @@
 import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { DrainAuthorizer, type DrainAuthorizerOptions } from "../../../src/agent/act/drain-gate.ts";
+import {
+  PreStopRequestAuthorizer,
+  type PreStopRequestAuthorizerOptions,
+} from "../../../src/agent/act/drain-gate.ts";
 import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../../../src/agent/init/stop-signal.ts";
 import { createAbortError } from "../../../src/base/errors.ts";
 import { raceWithAbort } from "../../../src/base/clock.ts";
@@ -39,7 +42,10 @@ function world(t: Test, read: Read, { podUid = "uid-0", files = {} } = {}) {
       return "done";
     },
   };
-  const gate = new DrainAuthorizer(options as unknown as DrainAuthorizerOptions, lifetime.signal);
+  const gate = new PreStopRequestAuthorizer(
+    options as unknown as PreStopRequestAuthorizerOptions,
+    lifetime.signal,
+  );
   const request = join(runDirectory, DRAIN_REQUESTED_FILE);
   return {
     ...{ api, clock, counts, gate, lifetime },

@@ -1,5 +1,8 @@
 import t from "tap";
-import { Drainer, type DrainOptions } from "../../../src/agent/act/drain.ts";
+import {
+  SwitchoverAndShutdownHandler,
+  type SwitchoverAndShutdownOptions,
+} from "../../../src/agent/act/drain.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import * as a from "./builders.ts";
 import type { ViewMember } from "../../../src/mysql/queries.ts";
@@ -36,7 +39,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
     keepKilling: () => server.isWatched = true,
     close: () => server.isWatched = false,
   };
-  const drainer = new Drainer({
+  const drainer = new SwitchoverAndShutdownHandler({
     blockersOf: () => blockers,
     identity: a.identity(0),
     multiPrimary: false,
@@ -61,7 +64,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
     },
     clock,
     log: silentLogger,
-  } as unknown as DrainOptions);
+  } as unknown as SwitchoverAndShutdownOptions);
   return { calls, clock, done, drainer, server, view, end: () => end() };
 }
 

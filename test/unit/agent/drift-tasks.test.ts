@@ -1,9 +1,9 @@
 // The drift tasks and the confined MySQL Shell, on servers that answer from a table.
 
 import t from "tap";
-import { MembersOnlyShell } from "../../../src/agent/observe/confine.ts";
+import { MemberRestrictedMysqlShell } from "../../../src/agent/observe/confine.ts";
 import { ErrantTransactionObserver } from "../../../src/agent/tasks/drift/errant-transactions.ts";
-import { MetadataObserver } from "../../../src/agent/observe/metadata.ts";
+import { MetadataDamageObserver } from "../../../src/agent/observe/metadata.ts";
 import { SchemaObserver } from "../../../src/agent/tasks/drift/schemas.ts";
 import type { Task } from "../../../src/agent/tasks/task.ts";
 import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
@@ -158,7 +158,7 @@ t.test("missing metadata is confirmed on the server", async (t) => {
   const stale = up(outside(0), data({ metadata: undefined }));
   const reasons = (server: Server) => {
     const { after, parts } = world(server);
-    return after(10, new MetadataObserver(parts), stale);
+    return after(10, new MetadataDamageObserver(parts), stale);
   };
   t.strictSame(await reasons({ instances: null }), ["MetadataDamaged"]);
   t.strictSame(await reasons({}), [], "the loop's copy was old");
@@ -167,7 +167,7 @@ t.test("missing metadata is confirmed on the server", async (t) => {
 
 t.test("MySQL Shell runs only if it would stay inside the Cluster", async (t) => {
   const outcome = async (via: number, ...servers: Server[]) => {
-    const shell = new MembersOnlyShell({
+    const shell = new MemberRestrictedMysqlShell({
       ...world(...servers).parts,
       exec: () => Promise.reject(new Error("started")),
       places: { file: "mysqlsh", optionFile: "", workDirectory: "", path: "" },

@@ -1,6 +1,6 @@
 import t from "tap";
 import { EventSchedulerSwitch } from "../../../src/agent/tasks/event-scheduler.ts";
-import type { LocalState } from "../../../src/agent/decide/facts.ts";
+import type { LocalServerState } from "../../../src/agent/decide/facts.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 import { cluster, member, outside, up } from "./builders.ts";
@@ -16,7 +16,7 @@ t.test("the event scheduler is off while the server is outside the group", async
   const withSession = <T>(work: (session: Session) => Promise<T>) =>
     work({ query } as unknown as Session);
   const task = new EventSchedulerSwitch({ local: { withSession } });
-  const after = async (local: LocalState, paused = false) => {
+  const after = async (local: LocalServerState, paused = false) => {
     pollTask(task, { local, cluster: cluster({ paused }) }, clock);
     await clock.advance(100);
     return state;

@@ -1,5 +1,5 @@
 import t from "tap";
-import { RepeatedFailure } from "../../../src/agent/observe/failures.ts";
+import { ConsecutiveFailureCounter } from "../../../src/agent/observe/failures.ts";
 
 const reported = (cause: string) => [{
   reason: "ActionFailing",
@@ -7,7 +7,7 @@ const reported = (cause: string) => [{
 }];
 
 t.test("a task's failure is reported from the third in a row until it succeeds", async (t) => {
-  const failure = new RepeatedFailure("reloading the certificates", "Correct the Secret");
+  const failure = new ConsecutiveFailureCounter("reloading the certificates", "Correct the Secret");
   const fail = (text: string) => {
     failure.failed(new Error(text));
     return failure.findings;

@@ -1,7 +1,7 @@
 // Who is in the group, by what its members say of themselves and of each other.
 
 import t from "tap";
-import { evaluateGroup } from "../../../src/agent/decide/group.ts";
+import { findRunningGroup } from "../../../src/agent/decide/group.ts";
 import * as a from "./builders.ts";
 
 const CREATED = "17954600589357117";
@@ -11,8 +11,8 @@ const NOW = a.peer(0, {
 const LATE = a.peer(1, { member: a.member(1, { viewId: `${CREATED}:5` }) });
 const EXPELLED = a.peer(2, { member: a.member(2, { viewId: `${CREATED}:5` }) });
 
-function onlineOf(...peers: Parameters<typeof evaluateGroup>[0]["peers"]): string[] {
-  const group = evaluateGroup({ peers });
+function onlineOf(...peers: Parameters<typeof findRunningGroup>[0]["peers"]): string[] {
+  const group = findRunningGroup({ peers });
   return group.type === "group" ? group.online.map(({ address }) => address) : [];
 }
 

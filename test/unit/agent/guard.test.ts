@@ -1,11 +1,11 @@
 import t from "tap";
-import { GROUP_START_GRACE_MS } from "../../../src/agent/decide/guards.ts";
+import { OFFLINE_MODE_DELAY_MS } from "../../../src/agent/decide/guards.ts";
 import {
   type FencingContext,
   FencingLoop,
   type FencingLoopOptions,
 } from "../../../src/agent/act/guard.ts";
-import { AgentLoop, type LoopOptions } from "../../../src/agent/loop.ts";
+import { AgentLoop, type AgentLoopOptions } from "../../../src/agent/loop.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { MemberFacts } from "../../../src/mysql/queries.ts";
 import type { Session } from "../../../src/mysql/session.ts";
@@ -87,7 +87,7 @@ t.test("a peer that hangs keeps it from nothing", async (t) => {
     cluster: { read: () => Promise.resolve(), facts: { bootstrap: { at: "then" } } },
     actor: { ranSince: () => false, history: {} },
     drainer: { closed: false, noteStopped: () => {} },
-  } as unknown as LoopOptions);
+  } as unknown as AgentLoopOptions);
   const ended = loop.run(stop.signal);
   await settle();
   t.equal(asked, 1, "the loop asks the others, and waits");
@@ -160,7 +160,7 @@ t.test("every time that MySQL Shell opens it, what it starts is given its time",
   for (let time = 0; time < 3; time++) {
     await clock.advance(5_000);
     server.member = { ...server.member, offlineMode: false };
-    await clock.advance(GROUP_START_GRACE_MS - 200);
+    await clock.advance(OFFLINE_MODE_DELAY_MS - 200);
     t.same(server.told, [], "nobody came in, and administrators are left alone");
     await clock.advance(400);
     t.equal(server.told.splice(0).at(-1), "offline_mode ON");

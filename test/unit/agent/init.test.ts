@@ -1,8 +1,16 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { initialise, type InitOptions, writeStartupSql } from "../../../src/agent/init/init.ts";
-import { identityOf, parseAgentSettings, podOfMember } from "../../../src/agent/settings.ts";
+import {
+  type InitOptions,
+  writeMysqldStartupFiles,
+  writeStartupSql,
+} from "../../../src/agent/init/init.ts";
+import {
+  instanceIdentityOf,
+  parseAgentSettings,
+  podNameOfMember,
+} from "../../../src/agent/settings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { matchesHash, SHA2_PLUGIN } from "../../../src/mysql/accounts/password-hash.ts";
 
@@ -17,7 +25,7 @@ const POD = {
 
 function options(root: string, settings: object = {}): InitOptions {
   return {
-    identity: identityOf(POD),
+    identity: instanceIdentityOf(POD),
     settings: parseAgentSettings(JSON.stringify({ leaseName: "main-agent", ...settings })),
     runDirectory: join(root, "run"),
     volumeDirectory: "/var/lib/mysql",
@@ -36,9 +44,9 @@ const FILES = {
   "user.cnf": "[mysqld]\nsort_buffer_size=1M\n",
 };
 
-t.test("initialise() writes the instance's files, twice the same", async (t) => {
+t.test("writeMysqldStartupFiles() writes the instance's files, twice the same", async (t) => {
   const root = t.testdir({ ...FILES, run: {} });
-  await initialise(options(root));
+  await writeMysqldStartupFiles(options(root));
   const read = (name: string): string => readFileSync(join(root, "run", name), "utf8");
   const names = [
     "client.cnf",
@@ -71,7 +79,7 @@ t.test("initialise() writes the instance's files, twice the same", async (t) => 
   );
   for (const name of secret) t.equal(statSync(join(root, "run", name)).mode & 0o777, 0o600, name);
   const before = names.map(read);
-  await initialise(options(root));
+  await writeMysqldStartupFiles(options(root));
   t.same(names.map(read), before);
 });
 
@@ -79,7 +87,7 @@ t.test("with a volume of the agent's own, mysqld can read no password", async (t
   const root = t.testdir({ ...FILES, run: {}, own: {}, tls: { "ca.crt": "authority\n" } });
   const places = { agentDirectory: join(root, "own"), tlsDirectory: join(root, "tls") };
   const given = { ...options(root, { tls: true }), ...places };
-  await initialise(given);
+  await writeMysqldStartupFiles(given);
   t.same(readdirSync(join(root, "own")).sort(), ["authorities.crt", "client.cnf", "shell"]);
   const shared = () => readdirSync(join(root, "run")).filter((name) => name !== "shell");
   for (const name of shared()) {
@@ -90,30 +98,30 @@ t.test("with a volume of the agent's own, mysqld can read no password", async (t
   t.notMatch(readFileSync(join(root, "run/first-start.sql"), "utf8"), /root|agent-pw/);
 });
 
-t.test("initialise() with TLS", async (t) => {
+t.test("writeMysqldStartupFiles() with TLS", async (t) => {
   const root = t.testdir({ ...FILES, run: {}, tls: { "ca.crt": "authority\n" } });
   const tlsDirectory = join(root, "tls");
-  await initialise({ ...options(root, { tls: true }), tlsDirectory });
+  await writeMysqldStartupFiles({ ...options(root, { tls: true }), tlsDirectory });
   t.match(readFileSync(join(root, "run/my.cnf"), "utf8"), `\nssl_cert = ${tlsDirectory}/tls.crt\n`);
   t.equal(readFileSync(join(root, "run/authorities.crt"), "utf8"), "authority\n");
   t.match(readFileSync(join(root, "run/client.cnf"), "utf8"), /ssl-mode=VERIFY_CA/);
 });
 
-t.test("initialise() refuses what cannot work, and says why", async (t) => {
+t.test("writeMysqldStartupFiles() refuses what cannot work, and says why", async (t) => {
   const root = t.testdir({ ...FILES, root: "\n", run: {} });
-  await t.rejects(initialise(options(root)), /root: it is empty/);
+  await t.rejects(writeMysqldStartupFiles(options(root)), /root: it is empty/);
   const missing = t.testdir({ run: {}, root: "x" });
-  await t.rejects(initialise(options(missing)), /ENOENT.*agent/);
+  await t.rejects(writeMysqldStartupFiles(options(missing)), /ENOENT.*agent/);
 });
 
 t.test("identityOf()", (t) => {
-  const identity = identityOf(POD);
+  const identity = instanceIdentityOf(POD);
   t.equal(identity.ordinal, 2);
   const host = "main-1.main.db.svc.cluster.local";
   t.same(identity.endpointOf(1), { host, port: 3306 });
-  t.equal(podOfMember(identity, { host, port: 3306 }), "main-1");
-  t.equal(podOfMember(identity, { host: "other", port: 3306 }), undefined);
-  t.throws(() => identityOf({ ...POD, podName: "main" }), /does not end in an ordinal/);
+  t.equal(podNameOfMember(identity, { host, port: 3306 }), "main-1");
+  t.equal(podNameOfMember(identity, { host: "other", port: 3306 }), undefined);
+  t.throws(() => instanceIdentityOf({ ...POD, podName: "main" }), /does not end in an ordinal/);
   t.throws(() => parseAgentSettings("{}"));
   t.end();
 });

@@ -1,6 +1,9 @@
 import t from "tap";
-import type { PeerOptions } from "../../../src/agent/observe/peers.ts";
-import { AutoRejoinHeartbeat, withJoinHeartbeat } from "../../../src/agent/act/join-heartbeat.ts";
+import type { PeerConnectionOptions } from "../../../src/agent/observe/peers.ts";
+import {
+  AutoRejoinNoOpWriter,
+  withNoOpWritesDuringJoin,
+} from "../../../src/agent/act/join-heartbeat.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
@@ -39,10 +42,10 @@ function world() {
     return Promise.resolve({ query, close: () => server.sessions-- } as unknown as Session);
   };
   const login = () => Promise.resolve({ user: "agent", password: new Secret("x") });
-  const options = { clock, open, login } satisfies PeerOptions;
+  const options = { clock, open, login } satisfies PeerConnectionOptions;
   const startJoin = async () => {
     const { promise, resolve } = Promise.withResolvers<string>();
-    const joined = withJoinHeartbeat(options, PRIMARY, () => promise);
+    const joined = withNoOpWritesDuringJoin(options, PRIMARY, () => promise);
     await settle();
     return () => {
       resolve("ONLINE");
@@ -119,13 +122,13 @@ t.test("heartbeats end after five consecutive failed writes", async (t) => {
 t.test("a failed join is rethrown and ends the heartbeats", async (t) => {
   const { options, server } = world();
   const failing = () => Promise.reject(new Error("3092"));
-  await t.rejects(withJoinHeartbeat(options, PRIMARY, failing), /3092/);
+  await t.rejects(withNoOpWritesDuringJoin(options, PRIMARY, failing), /3092/);
   t.equal(server.sessions, 0);
 });
 
 t.test("during an auto-rejoin, one session watches the current primary", async (t) => {
   const { options, pass, server } = world();
-  const heartbeat = new AutoRejoinHeartbeat(options);
+  const heartbeat = new AutoRejoinNoOpWriter(options);
   for (let tick = 0; tick < 3; tick++) {
     heartbeat.setPrimary(a.addressOfOrdinal(0));
     await pass(100);

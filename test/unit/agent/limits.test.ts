@@ -2,7 +2,7 @@
 
 import { linkSync, mkdirSync } from "node:fs";
 import t from "tap";
-import { waitForDisk } from "../../../src/agent/decide/disk.ts";
+import { diskProblemWaitAction } from "../../../src/agent/decide/disk.ts";
 import {
   GrantedResourcesObserver,
   mysqldMemoryResources,
@@ -12,8 +12,8 @@ import {
   BinlogReaderTracker,
 } from "../../../src/agent/tasks/limits/log-readers.ts";
 import { outOfMemoryWarnings } from "../../../src/agent/tasks/limits/out-of-memory.ts";
-import { describeContents, Volume } from "../../../src/agent/observe/volume.ts";
-import { identityOf } from "../../../src/agent/settings.ts";
+import { DataVolumeFiles, describeVolumeUsage } from "../../../src/agent/observe/volume.ts";
+import { instanceIdentityOf } from "../../../src/agent/settings.ts";
 import type { Pod } from "../../../src/api/kinds.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
@@ -23,7 +23,7 @@ import * as a from "./builders.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
-const identity = identityOf({
+const identity = instanceIdentityOf({
   clusterName: "main",
   podNamespace: "db",
   podName: "main-0",
@@ -133,21 +133,25 @@ t.test("DiskFull says what fills the volume, and what frees it", async (t) => {
   });
   mkdirSync(`${root}/errant/saved`, { recursive: true });
   linkSync(`${root}/data/binlog.000009`, `${root}/errant/saved/binlog.000009`);
-  const volume = new Volume(root);
+  const volume = new DataVolumeFiles(root);
   t.strictSame(await volume.binaryLogs(), [{ number: 9, bytes: 4 * MIB }, {
     number: 10,
     bytes: MIB,
   }]);
   const contents = { ...await volume.contents(), other: 0 };
-  const { message } = waitForDisk({ type: "full", since: 0, detail: describeContents(contents) });
+  const { message } = diskProblemWaitAction({
+    type: "full",
+    since: 0,
+    detail: describeVolumeUsage(contents),
+  });
   t.match(message, /Raise storage in spec\.volumeClaimTemplate\. .*PURGE BINARY LOGS/);
   t.match(
     message,
     "holds 5 MiB of binary logs, 3 MiB of kept copies, 2 MiB of data, 1 MiB of relay logs",
   );
   t.match(
-    describeContents({ ...contents, kept: GIB }),
+    describeVolumeUsage({ ...contents, kept: GIB }),
     /delete the folders errant and data\.before/,
   );
-  t.match(describeContents({ ...contents, data: GIB }), /DROP TABLE/);
+  t.match(describeVolumeUsage({ ...contents, data: GIB }), /DROP TABLE/);
 });

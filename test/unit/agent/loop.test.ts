@@ -1,13 +1,13 @@
 import t from "tap";
-import type { Facts, LocalState } from "../../../src/agent/decide/facts.ts";
-import { AgentLoop, type LoopOptions } from "../../../src/agent/loop.ts";
+import type { Facts, LocalServerState } from "../../../src/agent/decide/facts.ts";
+import { AgentLoop, type AgentLoopOptions } from "../../../src/agent/loop.ts";
 import { TaskRunner } from "../../../src/agent/tasks/task-runner.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 
 /** A loop whose parts only note what they are told; `peers` are those that a look finds. */
-function looping(local: LocalState, peers: Facts["peers"]) {
+function looping(local: LocalServerState, peers: Facts["peers"]) {
   const clock = new FakeClock();
   const told = {
     heartbeat: [] as (string | undefined)[],
@@ -49,7 +49,7 @@ function looping(local: LocalState, peers: Facts["peers"]) {
     metrics: { observed: nothing },
     drainer: { draining: false, noteStopped: () => told.stopped++ },
     countRestarts: () => 0,
-  } as unknown as LoopOptions);
+  } as unknown as AgentLoopOptions);
   const stop = new AbortController();
   const ended = loop.run(stop.signal);
   return { clock, ended, stop, told, world };
@@ -84,8 +84,8 @@ t.test("a mysqld that has stopped is no longer kept closed for its end", async (
   const { clock, ended, stop, told, world } = looping(a.up(a.member(1)), []);
   await settle();
   const away = { at: 0, detail: "" };
-  const unknown: LocalState = { ...away, server: "unusable" };
-  const next: LocalState[] = [{ ...away, server: "starting" }, a.up(a.outside(1))];
+  const unknown: LocalServerState = { ...away, server: "unusable" };
+  const next: LocalServerState[] = [{ ...away, server: "starting" }, a.up(a.outside(1))];
   for (const gone of [{ ...away, server: "down" } as const, ...next]) {
     for (const there of [a.up(a.member(1)), unknown]) {
       world.local = there;

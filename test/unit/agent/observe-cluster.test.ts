@@ -1,5 +1,5 @@
 import t from "tap";
-import { clusterFacts, ClusterReader } from "../../../src/agent/observe/cluster.ts";
+import { ClusterResourceClient, extractClusterFacts } from "../../../src/agent/observe/cluster.ts";
 import type { InstanceStatus } from "../../../src/api/cluster/cluster.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
@@ -22,7 +22,7 @@ t.test("whose disk takes no writes is told by the reason, not by the words of a 
       instance(3, {}),
     ],
   };
-  const facts = clusterFacts({ ...KIND, metadata: { name: "main" }, spec: {}, status }, 0);
+  const facts = extractClusterFacts({ ...KIND, metadata: { name: "main" }, spec: {}, status }, 0);
   t.strictSame(facts.podsWithDiskProblem, ["main-0", "main-1"]);
   t.end();
 });
@@ -31,11 +31,11 @@ t.test("a change that a watch tells of is read within a second, and not each of 
   const clock = new FakeClock();
   let reads = 0;
   const get = () => Promise.resolve((reads++, { ...KIND, metadata: { name: "main" }, spec: {} }));
-  const reader = new ClusterReader(
+  const reader = new ClusterResourceClient(
     {
       ...{ clock, log: silentLogger, identity: a.identity(0), dataClaim: null },
       client: { of: () => ({ get }) },
-    } as unknown as ConstructorParameters<typeof ClusterReader>[0],
+    } as unknown as ConstructorParameters<typeof ClusterResourceClient>[0],
   );
   const ticks = async (count: number) => {
     for (let tick = 0; tick < count; tick++) {
@@ -72,11 +72,11 @@ t.test("a status is written only to the Cluster that was read, as it was then", 
     sent.push(body);
     return Promise.resolve(cluster);
   };
-  const reader = new ClusterReader(
+  const reader = new ClusterResourceClient(
     {
       ...{ clock: new FakeClock(), log: silentLogger, identity: a.identity(0), dataClaim: null },
       client: { of: () => ({ get: () => Promise.resolve(cluster), patch }) },
-    } as unknown as ConstructorParameters<typeof ClusterReader>[0],
+    } as unknown as ConstructorParameters<typeof ClusterResourceClient>[0],
   );
   await reader.writeStatus("bootstrap", () => ({ by: "main-0" }), new AbortController().signal);
   t.strictSame(sent.map(({ metadata }) => metadata), [{ uid: "uid-c", resourceVersion: "7" }]);

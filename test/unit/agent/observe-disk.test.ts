@@ -7,10 +7,10 @@ import { join } from "node:path";
 import t from "tap";
 import {
   createDiskIo,
+  DISK_WRITE_TIMEOUT_MS,
   type DiskIo,
   DiskObserver,
   MIN_FREE_BYTES,
-  WRITE_TIMEOUT_MS,
 } from "../../../src/agent/observe/disk.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
@@ -57,7 +57,7 @@ t.test("a write that does not return is a stalled disk after its limit, until it
   let thaw = () => {};
   disk.write = () => new Promise((resolve) => thaw = resolve);
   t.equal(await later(0), undefined);
-  t.equal(await later(WRITE_TIMEOUT_MS - 1), undefined, "not yet");
+  t.equal(await later(DISK_WRITE_TIMEOUT_MS - 1), undefined, "not yet");
   const stalled = await later(1);
   t.match(stalled, { type: "stalled" });
   t.equal((await later(1000))?.since, stalled?.since, "since it began");

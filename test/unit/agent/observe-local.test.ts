@@ -1,12 +1,15 @@
 import t from "tap";
-import { LocalObserver, type MemberReading } from "../../../src/agent/observe/local.ts";
+import {
+  LocalServerObserver,
+  type MemberStateObservation,
+} from "../../../src/agent/observe/local.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import { type Session, SqlError } from "../../../src/mysql/session.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 
 /** What one look says while somebody else looks, and how often the own session was asked for the member. */
-async function lookBeside(share: (clock: FakeClock) => Promise<MemberReading>) {
+async function lookBeside(share: (clock: FakeClock) => Promise<MemberStateObservation>) {
   const clock = new FakeClock();
   let asked = 0;
   const query = (sql: string): Promise<object[]> => {
@@ -16,7 +19,7 @@ async function lookBeside(share: (clock: FakeClock) => Promise<MemberReading>) {
     return Promise.resolve(members.map((row) => ({ ...row, uuid, memberId: row.uuid })));
   };
   const session = { broken: false, query, close: () => {} } as unknown as Session;
-  const observer = new LocalObserver({
+  const observer = new LocalServerObserver({
     ...{ clock, server: { host: "127.0.0.1", port: 3306 } },
     open: () => Promise.resolve(session),
     login: () => Promise.resolve({ user: "agent", password: new Secret("") }),
@@ -43,7 +46,7 @@ t.test("where their session was ended it asks with its own", async (t) => {
 });
 
 t.test("a server that hangs is not waited for twice", async (t) => {
-  const share = async (clock: FakeClock): Promise<MemberReading> => {
+  const share = async (clock: FakeClock): Promise<MemberStateObservation> => {
     await clock.sleep(3_000, new AbortController().signal);
     throw new SqlError("no answer within 3000 ms", {});
   };
@@ -54,7 +57,7 @@ t.test("a login that takes 3 s is reported as slow, and gets more time", async (
   const clock = new FakeClock();
   const row = { uuid: "u", memberId: null };
   const session = { broken: false, query: () => Promise.resolve([row]) } as unknown as Session;
-  const observer = new LocalObserver({
+  const observer = new LocalServerObserver({
     clock,
     server: { host: "127.0.0.1", port: 3306 },
     open: ({ connectTimeoutMs }) =>

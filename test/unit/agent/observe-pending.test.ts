@@ -1,5 +1,5 @@
 import t from "tap";
-import { changedSettings, PendingRestartChecker } from "../../../src/agent/observe/pending.ts";
+import { changedSettingNames, PendingRestartChecker } from "../../../src/agent/observe/pending.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 
@@ -18,7 +18,7 @@ t.test("changedSettings() names what differs, whatever the order", (t) => {
     ["# enforced: one reason\na = 1", "# enforced: another\na = 1", []],
   ];
   for (const [written, wanted, names] of cases) {
-    t.strictSame(changedSettings(file(written), file(wanted)), names, `${written} → ${wanted}`);
+    t.strictSame(changedSettingNames(file(written), file(wanted)), names, `${written} → ${wanted}`);
   }
   t.end();
 });
@@ -45,7 +45,7 @@ t.test("what another version sets by itself is nobody's change", (t) => {
     ];
   for (const [why, written, wanted, names, early] of cases) {
     const before = early ? file(written) : file(written, own.v1);
-    t.strictSame(changedSettings(before, file(wanted, own.v2)), names, why);
+    t.strictSame(changedSettingNames(before, file(wanted, own.v2)), names, why);
   }
   t.end();
 });

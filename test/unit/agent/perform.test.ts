@@ -2,10 +2,10 @@
 
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
-import type { PerformOptions } from "../../../src/agent/act/call.ts";
+import type { ActionDependencies } from "../../../src/agent/act/call.ts";
 import { perform } from "../../../src/agent/act/perform.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import { clusterFacts } from "../../../src/agent/observe/cluster.ts";
+import { extractClusterFacts } from "../../../src/agent/observe/cluster.ts";
 import type { ShellCall } from "../../../src/mysql/shell/request.ts";
 import { ADD_FENCE_MARKER } from "../../../src/mysql/client-fencing.ts";
 import { type Session, SqlError } from "../../../src/mysql/session.ts";
@@ -26,7 +26,7 @@ async function leave(
   const session = { query } as unknown as Session;
   const withSession = (use: (session: Session) => Promise<unknown>) => use(session);
   const identity = { endpointOf: () => ({ host: "main-0", port: 3306 }) };
-  const options = { local: { withSession }, identity } as unknown as PerformOptions;
+  const options = { local: { withSession }, identity } as unknown as ActionDependencies;
   const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   await perform({ type: "leave-group" }, out({ local: a.up(member) }), { options, permit });
   return told;
@@ -50,7 +50,7 @@ t.test("leave-group of a member in ERROR is done when the server says so, which 
 });
 
 t.test("create-cluster goes by the Cluster as it is now", async (t) => {
-  const { groupReplication } = clusterFacts({
+  const { groupReplication } = extractClusterFacts({
     ...{ apiVersion: "mysql.oracle.com/v1alpha1", kind: "Cluster", metadata: { name: "main" } },
     spec: { groupReplication: { expelTimeoutSeconds: 7, consistency: "AFTER" } },
   }, 0);
@@ -62,7 +62,7 @@ t.test("create-cluster goes by the Cluster as it is now", async (t) => {
   const options = {
     ...{ shell: { run }, cluster: { writeStatus: async () => {} } },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
-  } as unknown as PerformOptions;
+  } as unknown as ActionDependencies;
   const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   const action = { type: "create-cluster", startOver: false } as const;
   const facts = a.facts(0, { cluster: { ...a.UNBORN, groupReplication } });
@@ -89,7 +89,7 @@ async function giveUp(unapplied: string, conflict = CONFLICT): Promise<string[]>
     ...{ local: { withSession }, log: silentLogger, cluster: { writeStatus: async () => {} } },
     identity: { clusterName: "main", endpointOf: () => ({ host: "main-0", port: 3306 }) },
     saveErrant: (_: Session, what: object) => Promise.resolve(done.push(JSON.stringify(what))),
-  } as unknown as PerformOptions;
+  } as unknown as ActionDependencies;
   const permit = { isStillHeld: () => true, signal: new AbortController().signal };
   const seed = { name: "main-0", fate: "Seed", gtids: `${a.GROUP}:1-10`, beyond: `${a.GROUP}:11` };
   const plan = { hash: "1", action: "RestartGroup", seed: "main-0", members: [seed] } as const;

@@ -1,6 +1,10 @@
 import t from "tap";
-import { type LocalState, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
-import { LIVENESS_TIMEOUT_MS, probe, type ProbeState } from "../../../src/agent/publish/probe.ts";
+import { type LocalServerState, MAX_OBSERVATION_AGE_MS } from "../../../src/agent/decide/facts.ts";
+import {
+  buildProbeResponse,
+  LIVENESS_TIMEOUT_MS,
+  type ProbeState,
+} from "../../../src/agent/publish/probe.ts";
 import * as a from "./builders.ts";
 
 const minority = [a.row(0), ...[1, 2].map((n) => a.row(n, { state: "UNREACHABLE" }))];
@@ -11,7 +15,7 @@ const state = (changes: Partial<ProbeState> = {}): ProbeState => ({
   answered: true,
   ...changes,
 });
-const DOWN: LocalState = { server: "down", at: a.NOW, detail: "" };
+const DOWN: LocalServerState = { server: "down", at: a.NOW, detail: "" };
 
 const TABLE: readonly [
   name: string,
@@ -34,27 +38,27 @@ const TABLE: readonly [
     200,
     503,
   ],
-  ["the observation is too old", state({ now: a.NOW + MAX_AGE_MS + 1 }), 200, 200, 503],
+  ["the observation is too old", state({ now: a.NOW + MAX_OBSERVATION_AGE_MS + 1 }), 200, 200, 503],
   ["the loop stands still", state({ now: a.NOW + LIVENESS_TIMEOUT_MS + 1 }), 503, 503, 503],
 ];
 
 for (const [name, state, live, startup, ready] of TABLE) {
-  t.test(`probe() when ${name}`, (t) => {
-    t.equal(probe("/live", state)?.status, live, "/live");
-    t.equal(probe("/startup", state)?.status, startup, "/startup");
-    t.equal(probe("/ready", state)?.status, ready, "/ready");
-    t.equal(probe("/ready", state)?.body, "{}\n");
+  t.test(`buildProbeResponse() when ${name}`, (t) => {
+    t.equal(buildProbeResponse("/live", state)?.status, live, "/live");
+    t.equal(buildProbeResponse("/startup", state)?.status, startup, "/startup");
+    t.equal(buildProbeResponse("/ready", state)?.status, ready, "/ready");
+    t.equal(buildProbeResponse("/ready", state)?.body, "{}\n");
     t.end();
   });
 }
 
-t.test("probe() says what is wrong when asked", (t) => {
-  t.same(JSON.parse(probe("/ready", state(), true)?.body ?? ""), {
+t.test("buildProbeResponse() says what is wrong when asked", (t) => {
+  t.same(JSON.parse(buildProbeResponse("/ready", state(), true)?.body ?? ""), {
     "agent-loop": "OK",
     "node-in-cluster": "OK",
   });
-  const broken = probe("/ready", state({ local: DOWN }), true)?.body ?? "";
+  const broken = buildProbeResponse("/ready", state({ local: DOWN }), true)?.body ?? "";
   t.match(JSON.parse(broken)["node-in-cluster"], /Down/);
-  t.equal(probe("/other", state()), undefined);
+  t.equal(buildProbeResponse("/other", state()), undefined);
   t.end();
 });

@@ -1,7 +1,7 @@
 import t from "tap";
 import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import type { RolePlan } from "../../../src/agent/decide/role.ts";
+import type { RoleLabelPlan } from "../../../src/agent/decide/role.ts";
 import { RoleLabelWriter, type RoleLabelWriterOptions } from "../../../src/agent/publish/roles.ts";
 import { ApiError } from "../../../src/kube/api-error.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
@@ -78,7 +78,7 @@ t.test("the primary Service is read before an election, and only written after i
     clock: new FakeClock(),
     log: silentLogger,
   } as unknown as RoleLabelWriterOptions);
-  const want = async (plan: Omit<RolePlan, "labels">): Promise<string[]> => {
+  const want = async (plan: Omit<RoleLabelPlan, "labels">): Promise<string[]> => {
     roles.want({ labels: new Map(), ...plan }, NEVER);
     await settle();
     return done.splice(0);

@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { saveErrant } from "../../../src/agent/act/save-errant.ts";
+import { saveErrantTransactions } from "../../../src/agent/act/save-errant.ts";
 import { parseGtidSet } from "../../../src/mysql/replication/gtid.ts";
 import type { Row, Session } from "../../../src/mysql/session.ts";
 import { uuidOf } from "./builders.ts";
@@ -79,9 +79,9 @@ function place(t: Pick<Test, "testdir">, purged = "") {
   return { options, errant: join(root, "volume/errant") };
 }
 
-t.test("saveErrant() keeps the logs that hold them, and lists them and nothing else", async (t) => {
+t.test("saveErrantTransactions() keeps the logs that hold them, and lists them and nothing else", async (t) => {
   const { options } = place(t);
-  const folder = await saveErrant({ ...options, errant: `${OWN}:1` });
+  const folder = await saveErrantTransactions({ ...options, errant: `${OWN}:1` });
   t.same(readdirSync(folder).sort(), ["binlog.000002", "transactions.txt"]);
   t.equal(readFileSync(join(folder, "binlog.000002"), "utf8"), "binlog.000002");
   const list = readFileSync(join(folder, "transactions.txt"), "utf8");
@@ -90,33 +90,33 @@ t.test("saveErrant() keeps the logs that hold them, and lists them and nothing e
   t.match(list, /mysqlbinlog comes with .* the official images lack it/);
   for (const other of ["CREATE a", "CREATE b", "CREATE c", "CREATE d"]) t.notMatch(list, other);
   const { ino } = statSync(join(folder, "transactions.txt"));
-  t.equal(await saveErrant({ ...options, errant: `${OWN}:1` }), folder);
+  t.equal(await saveErrantTransactions({ ...options, errant: `${OWN}:1` }), folder);
   t.equal(statSync(join(folder, "transactions.txt")).ino, ino, "what is saved is not saved again");
 });
 
-t.test("saveErrant() keeps others that have the same GTIDs, as after a clone", async (t) => {
+t.test("saveErrantTransactions() keeps others that have the same GTIDs, as after a clone", async (t) => {
   const { options, errant } = place(t);
-  const first = await saveErrant({ ...options, errant: `${OWN}:1` });
+  const first = await saveErrantTransactions({ ...options, errant: `${OWN}:1` });
   writeFileSync(join(options.dataDirectory, "binlog.000002"), "other rows under the same name");
-  const second = await saveErrant({ ...options, errant: `${OWN}:1` });
+  const second = await saveErrantTransactions({ ...options, errant: `${OWN}:1` });
   t.not(second, first);
   t.equal(readFileSync(join(second, "binlog.000002"), "utf8"), "other rows under the same name");
   t.equal(readdirSync(errant).length, 2);
 });
 
-t.test("saveErrant() starts over after an interruption", async (t) => {
+t.test("saveErrantTransactions() starts over after an interruption", async (t) => {
   const { options, errant } = place(t);
-  const folder = await saveErrant({ ...options, errant: `${OWN}:1` });
+  const folder = await saveErrantTransactions({ ...options, errant: `${OWN}:1` });
   renameSync(folder, `${folder}.new`);
   writeFileSync(join(`${folder}.new`, "binlog.000001"), "half");
-  await saveErrant({ ...options, errant: `${OWN}:1` });
+  await saveErrantTransactions({ ...options, errant: `${OWN}:1` });
   t.same(readdirSync(folder).sort(), ["binlog.000002", "transactions.txt"]);
   t.equal(readdirSync(errant).length, 1);
 });
 
-t.test("saveErrant() keeps relay logs when some were received and never applied", async (t) => {
+t.test("saveErrantTransactions() keeps relay logs when some were received and never applied", async (t) => {
   const { options } = place(t);
-  const folder = await saveErrant({ ...options, errant: `${OWN}:1-2` });
+  const folder = await saveErrantTransactions({ ...options, errant: `${OWN}:1-2` });
   t.same(readdirSync(folder).sort(), [
     "binlog.000002",
     "relay-bin-group_replication_applier.000007",
@@ -124,19 +124,19 @@ t.test("saveErrant() keeps relay logs when some were received and never applied"
   ]);
 });
 
-t.test("saveErrant() refuses when one is in no log any more, and leaves nothing half", async (t) => {
+t.test("saveErrantTransactions() refuses when one is in no log any more, and leaves nothing half", async (t) => {
   const { options, errant } = place(t, `${OWN}:1`);
   await t.rejects(
-    saveErrant({ ...options, errant: `${OWN}:1-2` }),
+    saveErrantTransactions({ ...options, errant: `${OWN}:1-2` }),
     /was purged from the binary logs/,
   );
   t.notOk(existsSync(errant));
 });
 
-t.test("saveErrant() keeps every log of a member with other rows, closed ones as links", async (t) => {
+t.test("saveErrantTransactions() keeps every log of a member with other rows, closed ones as links", async (t) => {
   const { options, errant } = place(t);
   const conflict = "error 1062: Duplicate entry '7'\nfor key 'PRIMARY'";
-  const folder = await saveErrant({ ...options, errant: "", conflict });
+  const folder = await saveErrantTransactions({ ...options, errant: "", conflict });
   const relayLog = "relay-bin-group_replication_applier.000007";
   t.same(readdirSync(folder).sort(), [...Object.keys(LOGS), relayLog, "transactions.txt"]);
   const list = readFileSync(join(folder, "transactions.txt"), "utf8");
@@ -148,13 +148,13 @@ t.test("saveErrant() keeps every log of a member with other rows, closed ones as
     [2, 1, 1],
     "what is open is copied",
   );
-  t.equal(await saveErrant({ ...options, errant: "", conflict }), folder);
+  t.equal(await saveErrantTransactions({ ...options, errant: "", conflict }), folder);
   t.equal(readdirSync(errant).length, 1);
 });
 
-t.test("saveErrant() lists errant transactions also when it keeps every log", async (t) => {
+t.test("saveErrantTransactions() lists errant transactions also when it keeps every log", async (t) => {
   const { options } = place(t);
-  const folder = await saveErrant({
+  const folder = await saveErrantTransactions({
     ...options,
     errant: `${OWN}:1`,
     conflict: "error 1032: no row",

@@ -3,7 +3,7 @@
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
 import { decide } from "../../../src/agent/decide/decide.ts";
-import { type ClusterFacts, type Facts, NO_HISTORY } from "../../../src/agent/decide/facts.ts";
+import { type ClusterFacts, type Facts, NO_FAILURES } from "../../../src/agent/decide/facts.ts";
 import type { WaitReason } from "../../../src/api/agent/instance-report.ts";
 import * as a from "./builders.ts";
 
@@ -24,7 +24,7 @@ export const newcomer = (changes: Partial<Facts> = {}): Facts =>
     ...changes,
   });
 export const failed = (failures: Record<string, number>, retryAt = 0) => ({
-  ...NO_HISTORY,
+  ...NO_FAILURES,
   failures,
   retryAt,
   lastFailure: "add-instance failed: no route",

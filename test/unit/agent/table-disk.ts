@@ -1,11 +1,11 @@
 // The decision table: a disk that takes no writes.
 
 import type { DiskProblem, Facts } from "../../../src/agent/decide/facts.ts";
-import { FAILOVER_DELAY_MS } from "../../../src/agent/decide/disk.ts";
+import { DISK_FAILOVER_DELAY_MS } from "../../../src/agent/decide/disk.ts";
 import * as a from "./builders.ts";
 import { DOWN, failed, offline, others, out, type Row, wait } from "./situations.ts";
 
-const trouble = (type: DiskProblem["type"], forMs = FAILOVER_DELAY_MS): DiskProblem => ({
+const trouble = (type: DiskProblem["type"], forMs = DISK_FAILOVER_DELAY_MS): DiskProblem => ({
   type,
   since: a.NOW - forMs,
   detail: "a write to it does not return",
@@ -25,7 +25,7 @@ export const DISK: readonly Row[] = [
   { name: "frozen under a primary", facts: primary(STALLED), expect: LEAVE },
   {
     name: "full for a moment only",
-    facts: primary({ disk: trouble("full", FAILOVER_DELAY_MS - 1) }),
+    facts: primary({ disk: trouble("full", DISK_FAILOVER_DELAY_MS - 1) }),
     expect: wait("DiskFull"),
   },
   {

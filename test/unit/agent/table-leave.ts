@@ -1,6 +1,6 @@
 // The decision table: a member that is well takes out whom the spec wants no longer, and hands over when somebody asks.
 
-import { type Facts, NO_HISTORY } from "../../../src/agent/decide/facts.ts";
+import { type Facts, NO_FAILURES } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
 import { out, type Row, wait } from "./situations.ts";
 
@@ -13,7 +13,7 @@ const view = (ordinal: number, ...rows: ReturnType<typeof a.row>[]) =>
 const lost = (ordinal: number) => a.row(ordinal, { state: "UNREACHABLE" });
 const lastIsPrimary = [a.row(0, { role: "SECONDARY" }), a.row(1), a.row(2, { role: "PRIMARY" })];
 const wants = (wantedPrimary: string) => a.facts(0, { cluster: a.cluster({ wantedPrimary }) });
-const HELD = { ...NO_HISTORY, isSwitchoverBlocked: true };
+const HELD = { ...NO_FAILURES, isSwitchoverBlocked: true };
 const forced = (forcedTo: string) =>
   a.facts(0, {
     cluster: a.cluster({ wantedPrimary: "main-1", switchover: { forcedTo, schemasDiffer: true } }),

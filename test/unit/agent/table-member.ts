@@ -1,6 +1,6 @@
 // The decision table: the own server, and a member in the group.
 
-import { type Facts, MAX_AGE_MS } from "../../../src/agent/decide/facts.ts";
+import { type Facts, MAX_OBSERVATION_AGE_MS } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
 import { DOWN, out, type Row, VIA, wait } from "./situations.ts";
 
@@ -46,7 +46,7 @@ export const MEMBER: readonly Row[] = [
   },
   {
     name: "an observation that is too old",
-    facts: a.facts(1, { now: a.NOW + MAX_AGE_MS + 1 }),
+    facts: a.facts(1, { now: a.NOW + MAX_OBSERVATION_AGE_MS + 1 }),
     expect: wait("ServerDown"),
   },
   {

@@ -1,6 +1,6 @@
 // The decision table: a member that comes back.
 
-import { type Facts, NO_HISTORY } from "../../../src/agent/decide/facts.ts";
+import { type Facts, NO_FAILURES } from "../../../src/agent/decide/facts.ts";
 import * as a from "./builders.ts";
 import {
   alone,
@@ -148,7 +148,7 @@ export const RETURN: readonly Row[] = [
     name: "it tries by itself to come back",
     facts: out({
       local: a.up(a.outside(2, "ERROR"), a.data({ starting: "autoRejoin" })),
-      history: { ...NO_HISTORY, autoRejoinSince: a.NOW - 1_000 },
+      history: { ...NO_FAILURES, autoRejoinSince: a.NOW - 1_000 },
     }),
     expect: wait("WaitingForView"),
   },
@@ -156,7 +156,7 @@ export const RETURN: readonly Row[] = [
     name: "it has tried by itself for long",
     facts: out({
       local: a.up(a.outside(2, "ERROR"), a.data({ starting: "autoRejoin" })),
-      history: { ...NO_HISTORY, autoRejoinSince: a.NOW - 31_000 },
+      history: { ...NO_FAILURES, autoRejoinSince: a.NOW - 31_000 },
     }),
     expect: { type: "start-group-replication" },
   },

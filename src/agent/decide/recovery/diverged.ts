@@ -5,31 +5,31 @@
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
 import type { DataFacts, MetadataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
-import { addressOf, type Facts, isRegistered, type RunningServer } from "../facts.ts";
-import type { ExistingGroup } from "../group.ts";
-import { approvalCommand, isApproved, planReclone } from "./recovery-plan.ts";
+import { addressOf, type Facts, isInMetadata, type RunningServer } from "../facts.ts";
+import type { RunningGroup } from "../group.ts";
+import { approvalCommand, isPlanApproved, planReclone } from "./recovery-plan.ts";
 
 export type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The action for a diverged server, or undefined if no divergence is known. */
-export function decideDiverged(
+export function decideWhenDiverged(
   facts: Facts,
   local: ServerWithData,
-  group: ExistingGroup,
+  group: RunningGroup,
 ): AgentAction | undefined {
   const { cluster, relation, self } = facts;
   const { conflict } = local.data;
   const errant = relation?.errant ?? "";
   if (errant === "" && conflict === "") return undefined;
-  const registered = isRegistered(group.metadata, local.member.uuid);
+  const registered = isInMetadata(group.metadata, local.member.uuid);
   // Wait for the primary before treating transactions as errant. Only the primary is certain to
   // have all of the group's transactions.
   const primary = group.online.find(({ address }) => address === group.primary);
   if (primary === undefined) {
     return wait(
       "WaitingForPrimary",
-      "this member may have diverged from the reachable members; waiting for the primary to " +
-        "confirm that",
+      "this member may have diverged from the reachable members; the agent is waiting for the " +
+        "primary to become reachable, so that it can compare their transactions",
     );
   }
   const message = describeDivergence(errant, local.data);
@@ -39,13 +39,13 @@ export function decideDiverged(
   // member's rows differ from the group's, the clone always needs the user's approval, because this
   // member's rows may be the correct ones.
   const needsApproval = cluster.recovery.diverged === "Report" || conflict !== "";
-  if (needsApproval && !isApproved(plan, cluster)) {
+  if (needsApproval && !isPlanApproved(plan, cluster)) {
     const saved = conflict === "" ? "those transactions" : "its logs";
     const offer = `${message}. To save ${saved} on its volume and replace its data with a clone ` +
       `from the group: ${approvalCommand(plan, facts)}`;
     return { ...wait("Diverged", offer), plan };
   }
-  const listed = waitUntilExpelled(local, group, self.address);
+  const listed = waitIfStillInGroupView(local, group, self.address);
   if (listed !== undefined) return listed;
   const via = primary.address;
   if (!registered && listsAddress(group.metadata, self.address)) {
@@ -59,14 +59,14 @@ function describeDivergence(errant: string, { conflict, isMisnumbered }: DataFac
   if (isMisnumbered) return `this member needs a clone and stays outside the group: ${conflict}`;
   const gtids = `this member has errant transactions: ${describeGtidSet(errant)}`;
   const rows = `this member's rows differ from the group's under the same GTIDs: ${conflict}. ` +
-    "Compare them with the other members', repair them, then restart mysqld on this member";
+    "Compare those rows with another member's, repair them, then restart mysqld on this member";
   const found = [errant === "" ? [] : gtids, conflict === "" ? [] : rows].flat().join("; ");
-  return `${found}. It stays outside the group and read-only, and no data is discarded`;
+  return `${found}. The member stays outside the group and read-only, and no data is discarded`;
 }
 
 /**
- * Whether the InnoDB Cluster metadata lists an instance at this address. If it does, but the
- * server's UUID is not registered, the entry is left over from a volume that was replaced.
+ * Whether the InnoDB Cluster metadata has an entry with this address. The entry may have another
+ * server_uuid than the current server, if the Pod's volume has been replaced.
  */
 export function listsAddress(metadata: MetadataFacts | undefined, ownAddress: string): boolean {
   return metadata?.instances.some(({ address }) => address === ownAddress) === true;
@@ -76,14 +76,14 @@ export function listsAddress(metadata: MetadataFacts | undefined, ownAddress: st
  * Returns a wait action while the group's view still has an old entry for this server or its
  * address. The server can rejoin only after that entry has been expelled.
  */
-export function waitUntilExpelled(
+export function waitIfStillInGroupView(
   { member: { uuid } }: RunningServer,
-  { view }: ExistingGroup,
+  { view }: RunningGroup,
   ownAddress: string,
 ): AgentAction | undefined {
   const listed = view.find((row) => row.uuid === uuid || addressOf(row) === ownAddress);
   return listed && wait(
     "WaitingForView",
-    `the group still lists this member as ${listed.state}; it can rejoin once it is expelled`,
+    `the group still lists this member as ${listed.state}; that entry must be expelled before a rejoin`,
   );
 }

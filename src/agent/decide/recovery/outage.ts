@@ -13,7 +13,7 @@ import type { DataFacts, MemberFacts, MetadataFacts } from "../../../mysql/queri
 import {
   type ClusterFacts,
   type Facts,
-  isRegistered,
+  isInMetadata,
   type OutageFacts,
   stateOf,
 } from "../facts.ts";
@@ -22,7 +22,7 @@ import { withPlanHash } from "./recovery-plan.ts";
 type Server = { readonly address: string; readonly member: MemberFacts; readonly data: DataFacts };
 type ServerGtids = OutageFacts["holdings"][number];
 
-export type Outage = {
+export type OutageAssessment = {
   readonly holdings: readonly ServerGtids[];
   readonly beyond: OutageFacts["beyond"];
   readonly unapplied: OutageFacts["unapplied"];
@@ -50,7 +50,7 @@ export type Outage = {
 const GTID_RESET_CAUSE = "its GTID set was reset";
 
 /** Assesses the outage. Returns undefined until the servers' GTID sets have been compared. */
-export function assessOutage(facts: Facts, cluster: ClusterFacts): Outage | undefined {
+export function assessOutage(facts: Facts, cluster: ClusterFacts): OutageAssessment | undefined {
   const { outage } = facts;
   if (outage === undefined) return undefined;
   const servers = serversOf(facts);
@@ -80,40 +80,44 @@ export function assessOutage(facts: Facts, cluster: ClusterFacts): Outage | unde
       const gtids = outage.beyond[index]?.[index] ?? "";
       return gtids === ""
         ? []
-        : [{ name: nameOf(facts, address), gtids, conflict: conflict || GTID_RESET_CAUSE }];
+        : [{ name: podNameOf(facts, address), gtids, conflict: conflict || GTID_RESET_CAUSE }];
     }),
     stillInGroup: servers.filter(({ member, data }) => !isOutsideGroup(member, data))
-      .map(({ address, member }) => `${nameOf(facts, address)} (${stateOf(member)})`),
+      .map(({ address, member }) => `${podNameOf(facts, address)} (${stateOf(member)})`),
     leaving: servers.filter(({ member }) => stateOf(member) === "ERROR")
-      .map(({ address }) => nameOf(facts, address)),
+      .map(({ address }) => podNameOf(facts, address)),
   };
 }
 
 /** The Pod name for an address, or the address itself if it is not one of this Cluster's. */
-export function nameOf({ self }: Facts, address: string): string {
+export function podNameOf({ self }: Facts, address: string): string {
   const ordinal = self.addresses.indexOf(address);
   return ordinal < 0 ? address : podName(self.clusterName, ordinal);
 }
 
 /** The recovery plan for a reboot from the seed's data, for the user to approve. */
-export function planReboot(facts: Facts, outage: Outage, cluster: ClusterFacts): RecoveryPlan {
+export function planGroupReboot(
+  facts: Facts,
+  outage: OutageAssessment,
+  cluster: ClusterFacts,
+): RecoveryPlan {
   const { absent, beyond, holdings, seed = 0 } = outage;
   const present = holdings.map(({ address, gtids }, index) => {
     const surplus = beyond[index]?.[seed] ?? "";
-    const name = nameOf(facts, address);
+    const name = podNameOf(facts, address);
     const extra = surplus === "" ? {} : { beyond: surplus };
     if (index === seed) return { name, fate: "Seed" as const, gtids, ...extra };
     if (surplus === "") return { name, fate: "Rejoin" as const, gtids };
     return { name, fate: "Diverges" as const, gtids, ...extra };
   });
   const absentEntries = absent.map(({ address, why }) => {
-    const name = nameOf(facts, address);
+    const name = podNameOf(facts, address);
     const stopped = why === "replaced" || cluster.stopped.includes(name);
     return { name, fate: "Absent" as const, stopped };
   });
   return withPlanHash({
     action: "RestartGroup",
-    seed: nameOf(facts, holdings[seed]?.address ?? ""),
+    seed: podNameOf(facts, holdings[seed]?.address ?? ""),
     members: [...present, ...absentEntries].toSorted((a, b) => a.name < b.name ? -1 : 1),
   });
 }
@@ -135,15 +139,15 @@ function isOutsideGroup(member: MemberFacts, data: DataFacts): boolean {
 function belongsToGroup({ data, member }: Server, { self }: Facts, cluster: ClusterFacts): boolean {
   const { clusters = [] } = data.metadata ?? {};
   const recorded = cluster.bootstrap.groupName;
-  return isRegistered(data.metadata, member.uuid) &&
+  return isInMetadata(data.metadata, member.uuid) &&
     clusters.some(({ name, groupName }) =>
       name === self.clusterName && (recorded === undefined || recorded === groupName)
     );
 }
 
 /**
- * How many transactions a reboot from this seed would lose. A transaction is counted once for each
- * server that has it.
+ * How many transactions would be lost if the group were rebooted from the server with the index
+ * `seed`. A lost transaction is counted once for each server that has it.
  */
 function countLost({ beyond }: OutageFacts, seed: number): number {
   return beyond.reduce((sum, row) => sum + countTransactions(row[seed] ?? ""), 0);
@@ -155,7 +159,7 @@ function absentMembers(
   facts: Facts,
   cluster: ClusterFacts,
   copies: readonly (MetadataFacts | undefined)[],
-): Outage["absent"] {
+): OutageAssessment["absent"] {
   const servers = serversOf(facts);
   const absent = new Map<string, "silent" | "replaced">();
   for (const { address, uuid } of copies.flatMap((copy) => copy?.instances ?? [])) {

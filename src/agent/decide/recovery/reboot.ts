@@ -15,14 +15,14 @@ import {
   type RunningServer,
   stateOf,
 } from "../facts.ts";
-import { assessOutage, nameOf, type Outage, planReboot } from "./outage.ts";
-import { approvalCommand, describePlan, isApproved } from "./recovery-plan.ts";
-import { decideSeedAction } from "./seed.ts";
+import { assessOutage, type OutageAssessment, planGroupReboot, podNameOf } from "./outage.ts";
+import { approvalCommand, describePlan, isPlanApproved } from "./recovery-plan.ts";
+import { decideRebootAction } from "./seed.ts";
 
 type ServerWithData = RunningServer & { readonly data: DataFacts };
 
 /** The next action for a server in a complete outage. */
-export function decideOutage(
+export function decideOutageAction(
   facts: Facts,
   local: ServerWithData,
   cluster: ClusterFacts,
@@ -37,7 +37,7 @@ function waitForAccess(facts: Facts): AgentAction | undefined {
   const rejecting = facts.peers.flatMap((peer) => peer.reachable || !peer.alive ? [] : [peer]);
   const [first] = rejecting;
   if (first === undefined) return undefined;
-  const names = rejecting.map(({ address }) => nameOf(facts, address)).join(", ");
+  const names = rejecting.map(({ address }) => podNameOf(facts, address)).join(", ");
   return wait(
     "WaitingForPeers",
     `${names} is running and may be in the group, but this member's agent cannot log in to it: ` +
@@ -62,7 +62,7 @@ function waitForData(
   return unreachable.length > 0 || facts.peers.length < cluster.members - 1
     ? wait(
       "WaitingForPeers",
-      `this member has no data; ${unreachable.join(", ")} must answer first`,
+      `this member has no data; waiting for ${unreachable.join(", ")}, which may have the data`,
     )
     : wait(
       "DataLost",
@@ -84,11 +84,11 @@ function decideReboot(facts: Facts, local: ServerWithData, cluster: ClusterFacts
   }
   const seed = outage.seed === undefined ? undefined : outage.holdings[outage.seed];
   if (seed === undefined) {
-    const unreachable = outage.absent.map(({ address }) => nameOf(facts, address));
+    const unreachable = outage.absent.map(({ address }) => podNameOf(facts, address));
     if (unreachable.length > 0) {
       return wait(
         "WaitingForPeers",
-        `no reachable server is a member of the group; ${unreachable.join(", ")} must answer first`,
+        `the group cannot be rebooted until one of its members answers: ${unreachable.join(", ")}`,
       );
     }
     return wait(
@@ -103,15 +103,19 @@ function decideReboot(facts: Facts, local: ServerWithData, cluster: ClusterFacts
   if (reason !== undefined) {
     return rebootWithApproval(facts, { local, outage, cluster, reason, isSeed });
   }
-  if (isSeed) return rebootWhenReady(facts, outage, decideSeedAction(facts, { local, outage }));
+  if (isSeed) return rebootWhenReady(facts, outage, decideRebootAction(facts, { local, outage }));
   return leaveIfInError(facts) ?? wait(
     "CompleteOutage",
-    `every member is up and none is in the group; ${nameOf(facts, seed.address)} has ` +
+    `every member is up and none is in the group; ${podNameOf(facts, seed.address)} has ` +
       "every transaction and will reboot the group",
   );
 }
 
-function rebootWhenReady(facts: Facts, { leaving }: Outage, reboot: AgentAction): AgentAction {
+function rebootWhenReady(
+  facts: Facts,
+  { leaving }: OutageAssessment,
+  reboot: AgentAction,
+): AgentAction {
   const first = leaveIfInError(facts);
   if (first !== undefined) return first;
   if (leaving.length > 0) {
@@ -125,11 +129,11 @@ function rebootWhenReady(facts: Facts, { leaving }: Outage, reboot: AgentAction)
     peer.reachable && hasDataWithoutGtids(peer.data)
   );
   if (withoutGtids.length > 0) {
-    const names = withoutGtids.map(({ address }) => nameOf(facts, address)).join(", ");
+    const names = withoutGtids.map(({ address }) => podNameOf(facts, address)).join(", ");
     return wait(
       "ForeignData",
-      `${names} holds databases but no GTIDs, and MySQL Shell would add it to the rebooted group ` +
-        "with that data. Give it an empty volume, or move that data away",
+      `${names} holds databases but no GTIDs, and MySQL Shell would add that server to the ` +
+        "rebooted group with its data. Give the server an empty volume, or move that data away",
     );
   }
   return reboot;
@@ -148,13 +152,17 @@ function leaveIfInError({ local }: Facts): AgentAction | undefined {
 }
 
 /** Why the reboot needs the user's approval, or undefined if it does not. */
-function approvalReason(facts: Facts, outage: Outage, cluster: ClusterFacts): string | undefined {
+function approvalReason(
+  facts: Facts,
+  outage: OutageAssessment,
+  cluster: ClusterFacts,
+): string | undefined {
   const names = outage.absent.map(({ address, why }) =>
-    `${nameOf(facts, address)} ${why === "silent" ? "does not answer" : "has a new volume"}`
+    `${podNameOf(facts, address)} ${why === "silent" ? "does not answer" : "has a new volume"}`
   );
   if (names.length > 0) {
-    return `no member is in the group, and ${names.join(", ")}: it may hold acknowledged ` +
-      "transactions that the others do not";
+    return `no member is in the group, and ${names.join(", ")}. A group reboot could lose ` +
+      "acknowledged transactions that exist only in the missing data";
   }
   if (!outage.complete) {
     const why = outage.cannotApply.map(({ name, gtids, conflict }) =>
@@ -175,32 +183,32 @@ function rebootWithApproval(
   facts: Facts,
   { local, outage, cluster, reason, isSeed }: {
     local: ServerWithData;
-    outage: Outage;
+    outage: OutageAssessment;
     cluster: ClusterFacts;
     reason: string;
     isSeed: boolean;
   },
 ): AgentAction {
-  const plan = planReboot(facts, outage, cluster);
+  const plan = planGroupReboot(facts, outage, cluster);
   if (!isSeed) {
-    const first = isApproved(plan, cluster) ? leaveIfInError(facts) : undefined;
+    const first = isPlanApproved(plan, cluster) ? leaveIfInError(facts) : undefined;
     return first ??
-      wait("CompleteOutage", `${reason}. ${plan.seed} publishes the recovery plan to approve`);
+      wait("CompleteOutage", `${reason}. Approve the recovery plan that ${plan.seed} reports`);
   }
   const running = plan.members.filter(({ stopped }) => stopped === false).map(({ name }) => name);
   if (running.length > 0) {
     const message =
-      `${reason}. ${describePlan(plan)}. Bring ${running.join(", ")} back. If it is gone ` +
-      "for good, delete its volume claim and Pod so that it is recreated empty; a plan can then " +
-      "be approved";
+      `${reason}. ${describePlan(plan)}. Bring ${running.join(", ")} back. If that member ` +
+      "is permanently lost, delete its volume claim and Pod. The member is then recreated empty, " +
+      "and you can approve a recovery plan";
     return { ...wait("CompleteOutage", message), plan };
   }
-  if (!isApproved(plan, cluster)) {
+  if (!isPlanApproved(plan, cluster)) {
     const message = `${reason}. To reboot the group: ${approvalCommand(plan, facts)} ` +
       `(${describePlan(plan)})`;
     return { ...wait("CompleteOutage", message), plan };
   }
-  return rebootWhenReady(facts, outage, decideSeedAction(facts, { local, outage, plan }));
+  return rebootWhenReady(facts, outage, decideRebootAction(facts, { local, outage, plan }));
 }
 
 function describeLocalGtids(local: ServerWithData): string {

@@ -36,7 +36,7 @@ export function planReclone(
 }
 
 /** Whether the plan is approved and has not been completed already. */
-export function isApproved({ hash }: RecoveryPlan, cluster: ClusterFacts): boolean {
+export function isPlanApproved({ hash }: RecoveryPlan, cluster: ClusterFacts): boolean {
   return cluster.approvedPlan === hash && cluster.completedPlan !== hash;
 }
 

@@ -1,17 +1,20 @@
 // Pure: the actions of the seed, the member from which the group is rebooted after a complete
-// outage. The seed must apply its relay log before the reboot. The agents and MySQL Shell both
-// choose the seed by its executed plus received transactions. But MySQL Shell then checks the other
-// members against the seed's executed transactions alone, and does not start a stopped applier.
+// outage.
+//
+// The seed must apply its relay log before the reboot. MySQL Shell counts the relay log when it
+// chooses the seed, but does not apply that log. It then compares the other members with only the
+// transactions that the seed has executed. So a transaction that is still in the seed's relay log
+// would look errant on the other members.
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import type { ServerWithData } from "./diverged.ts";
-import { type Facts, isRegistered } from "../facts.ts";
-import type { Outage } from "./outage.ts";
+import { type Facts, isInMetadata } from "../facts.ts";
+import type { OutageAssessment } from "./outage.ts";
 
 type Seed = {
   readonly local: ServerWithData;
-  readonly outage: Outage;
+  readonly outage: OutageAssessment;
   /** The approved plan; undefined when the reboot loses nothing. */
   readonly plan?: RecoveryPlan;
 };
@@ -21,9 +24,10 @@ const MISNUMBERED_SEED = "this member applied a transaction twice, so its peers 
   "to reboot the group from it";
 
 /** The seed's next action, once it is allowed to reboot the group. */
-export function decideSeedAction(facts: Facts, seed: Seed): AgentAction {
+export function decideRebootAction(facts: Facts, seed: Seed): AgentAction {
   const { local, outage, plan } = seed;
-  // A misnumbered member's GTID set claims transactions that only its peers may have.
+  // A "misnumbered" member has applied a transaction twice, which used up an extra GTID. So its
+  // GTID set looks complete even if it lacks a transaction that its peers have.
   if (local.data.isMisnumbered && plan === undefined) return wait("Diverged", MISNUMBERED_SEED);
   // Apply the relay log first, unless the applier has failed on conflicting rows. In that case the
   // recovery plan discards the relay log.
@@ -40,14 +44,14 @@ function mayLoseTransactions(plan: RecoveryPlan | undefined): boolean {
 }
 
 /**
- * Whether MySQL Shell needs the "force" option to reboot the group, although the seed has every
- * transaction. It does if the seed has no applier channel, because MySQL Shell then takes the seed
- * for empty. It also does if another member is empty or needs purged binary logs. A forced reboot
- * leaves such a member out, and the member's own agent rejoins it later.
+ * Whether MySQL Shell refuses the reboot without the "force" option, although no transaction would
+ * be lost. That happens in two cases. In the first, the seed has no applier channel, so MySQL Shell
+ * treats the seed as empty. In the second, another member is empty or needs purged binary logs. A
+ * forced reboot leaves that member out, and its own agent rejoins it later.
  */
 function shellRefusesSafeReboot({ peers }: Facts, { local, outage }: Seed): boolean {
   const members = peers.filter((peer) => peer.reachable)
-    .filter(({ member }) => isRegistered(local.data.metadata, member.uuid));
+    .filter(({ member }) => isInMetadata(local.data.metadata, member.uuid));
   return members.some(({ address, data }) =>
     !local.data.hasApplier || data.executed === "" || data.metadata === undefined ||
     outage.lackPurged.includes(address)

@@ -19,7 +19,7 @@ import {
   repairAccount,
   repairRootAccount,
 } from "../../../mysql/accounts/stored-accounts.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import { isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
 import {
   type DamagedAccount,
@@ -33,23 +33,25 @@ import {
   type AccountObserverOptions,
   type AccountProblem,
 } from "./damaged-accounts.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
-import { podOfMember } from "../../settings.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import { podNameOfMember } from "../../settings.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 export type AccountRepairTaskOptions =
-  & Uses<"clock" | "identity" | "log" | "open">
+  & ContextFields<"clock" | "identity" | "log" | "open">
   & AccountObserverOptions
   & {
     /** `isLockedOut` is true if the server refused every known password from root's Secret. */
     readonly rootRotation: { readonly isLockedOut: boolean };
-    /** Called when a check finds no account problem, unless the previous check found none either. */
+    /**
+     * Called after the first check that finds no account problem, and again after each recovery.
+     */
     readonly onHealthy: () => void;
   };
 
 const CHECK_INTERVAL_MS = 20_000;
 const RECHECK_DELAY_MS = 5_000;
-/** The delay before a repair is repeated, so that a lagging secondary can apply it first. */
+/** The delay before an account repair is repeated. It lets the first repair replicate. */
 const REPAIR_RETRY_DELAY_MS = 60_000;
 /** The delay before a refused root password is retried. Failed logins can lock the account. */
 const ROOT_RETRY_DELAY_MS = 10 * 60_000;
@@ -59,7 +61,7 @@ const TIMEOUTS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
 /** MySQL error numbers for access denied, password expired, offline mode and account locked. */
 const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
-/** "Unknown column" and "unknown table" errors, caused by another version's grant tables. */
+/** "Unknown column" and "unknown table": the grant tables are from another MySQL version. */
 const GRANT_TABLE_ERRORS = [1054, 1146];
 
 export const isAccessError = (error: unknown): boolean =>
@@ -78,10 +80,10 @@ export class AccountRepairTask implements Task {
   readonly name = "account-repair";
   readonly #options: AccountRepairTaskOptions;
   readonly #observer: AccountObserver;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "checking or repairing the Cluster's accounts",
-    "A restart of the member restores the agent's account. If a dump of another MySQL version has " +
-      "replaced the mysql schema, restore a backup",
+    "Restart the member to repair the agent's account. If the mysql schema was overwritten by a " +
+      "dump from another MySQL version, restore a backup",
   );
   #findings: readonly Finding[] = [];
   /** The account problems that the previous check found, as JSON. */
@@ -147,7 +149,7 @@ export class AccountRepairTask implements Task {
     return damaged.length > 0 ? RECHECK_DELAY_MS : CHECK_INTERVAL_MS;
   }
 
-  /** Reads the MySQL accounts as the agent, or else as root. Undefined if neither can log in. */
+  /** Checks the accounts using the agent's login, or else root's. Undefined if both are refused. */
   async #observe(round: CheckRun): Promise<Observation | undefined> {
     const { identity, login } = this.#options;
     const { cluster, isSteady } = round.view;
@@ -170,9 +172,9 @@ export class AccountRepairTask implements Task {
   }
 
   /**
-   * Sorts the account problems into those that the agent repairs (`damaged`) and an administrator's
-   * deliberate change to the root account (`root`). Ignores problems that are caused only by
-   * replication lag.
+   * Splits the account problems into two kinds. `damaged` lists those that the agent repairs.
+   * `root` is an administrator's deliberate change to the root account. Problems that are caused
+   * only by replication lag are ignored.
    */
   async #classify(
     round: CheckRun,
@@ -228,7 +230,7 @@ export class AccountRepairTask implements Task {
     }
   }
 
-  /** Repairs the primary's accounts. Fixes the agent's account first, as it is used to fix root. */
+  /** Repairs the primary's accounts. The agent's account comes first, as root's repair needs it. */
   async #repairLocally(round: CheckRun, seen: Observation): Promise<readonly AccountProblem[]> {
     const { identity, login, readAccounts } = this.#options;
     // Log in as root before running any repair. A failed statement makes the server reload the
@@ -241,9 +243,9 @@ export class AccountRepairTask implements Task {
       : undefined;
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
-        // Prefer the root session, because the agent cannot grant itself a static privilege.
-        // Without root, skip the repair of a missing agent account, which would drop the account in
-        // use.
+        // Prefer the root session, because the agent cannot grant itself a static privilege. Only
+        // root can recreate a missing agent account, because that repair first drops the account,
+        // and the agent's own session is logged in with it.
         if (problem.role === "agent" && problem.damage === "missing" && !root) return [];
         await this.#repair(root ?? seen.session, problem);
       } else if (root !== undefined) {
@@ -261,10 +263,10 @@ export class AccountRepairTask implements Task {
   }
 
   /**
-   * Repairs this secondary's accounts by running the statements on the primary, from which they
-   * replicate. It repairs the recovery account and grants missing privileges to the agents'
-   * account. Only the secondary may lack those privileges, because grants made at server startup
-   * are not replicated. Does nothing while the agents' account is also damaged on the primary.
+   * Repairs this secondary's recovery account, and grants missing privileges to the agents'
+   * account. The statements run on the primary and replicate from there. A secondary can lack
+   * privileges that the primary has, because grants made at server startup are not replicated. Does
+   * nothing while the agents' account is also damaged on the primary.
    */
   async #repairThroughPrimary(
     round: CheckRun,
@@ -308,7 +310,7 @@ export class AccountRepairTask implements Task {
   async #openPrimary(round: CheckRun, member: MemberFacts): Promise<Session | undefined> {
     const { identity, login } = this.#options;
     const [primary] = primariesOf(member);
-    if (primary === undefined || podOfMember(identity, primary) === undefined) return undefined;
+    if (primary === undefined || podNameOfMember(identity, primary) === undefined) return undefined;
     try {
       return await this.#open(round, primary, await login());
     } catch (error) {

@@ -10,7 +10,7 @@ import type { Finding } from "../../../api/agent/findings.ts";
 import type { Secret } from "../../../base/secret.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { allMembersOnline } from "../../decide/facts.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { SecretLogin } from "./secret-login.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
@@ -33,7 +33,7 @@ export class AgentPasswordRotation implements Task {
    * nothing to do until one of them changes.
    */
   #completedState = "";
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "rotating the password of the agents' account",
     "If the password policy rejects the new password, put a compliant password or the previous password into the Secret",
   );

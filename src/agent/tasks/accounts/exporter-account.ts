@@ -11,12 +11,12 @@ import {
   ensureExporterAccount,
 } from "../../../mysql/accounts/exporter-account.ts";
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session, sqlErrno } from "../../../mysql/session.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
-import type { LocalObserver } from "../../observe/local.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 type ExporterAccountSyncOptions = {
-  readonly local: Pick<LocalObserver, "open" | "withSession">;
+  readonly local: Pick<LocalServerObserver, "open" | "withSession">;
   /** Resolves to undefined if the Cluster has no metrics exporter. */
   readonly readExporterPassword: () => Promise<Secret | undefined>;
   readonly log: Logger;
@@ -31,7 +31,7 @@ export class ExporterAccountSync implements Task {
   readonly #options: ExporterAccountSyncOptions;
   /** The password that the account is known to have; "" once the account has been dropped. */
   #appliedPassword: string | undefined;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "setting up the metrics exporter's account",
     "If the password policy rejects the password, put a compliant password into the exporter's Secret",
   );

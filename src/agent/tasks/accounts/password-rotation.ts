@@ -1,17 +1,16 @@
 // Rotates the MySQL root password when its Secret changes. The primary's agent logs in with a
-// previous password and sets the new one, which replicates to the group. The other agents only add
-// the Secret's password to their password history. They need that history if their member is the
-// primary when the Secret next changes.
+// previous password and sets the new one, which replicates to the group. The other agents only
+// record the Secret's password, because any of their members may be the primary at the next change.
 //
-// secret-login.ts implements the rotation. agent-password.ts uses it for the agents' own account.
+// secret-login.ts implements the rotation for both root and the agents' account.
 
 import { describeError } from "../../../base/errors.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 import type { SecretLogin } from "./secret-login.ts";
 
-type RotationOptions = Uses<"log"> & {
+type RotationOptions = ContextFields<"log"> & {
   readonly root: Pick<SecretLogin, "open" | "recordPassword">;
   /** Opens a session on the local server, without trying fallback passwords. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;

@@ -34,7 +34,7 @@ import {
 } from "../../../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 
 export type ArchiveLocation = {
   readonly store: ObjectStore;
@@ -58,7 +58,7 @@ export type BinlogPositionSample = {
   readonly position: number;
 };
 
-type WriterOptions = Uses<"clock" | "log"> & {
+type WriterOptions = ContextFields<"clock" | "log"> & {
   readonly location: ArchiveLocation;
   readonly epoch: string;
   readonly dataDirectory: string;

@@ -18,7 +18,7 @@ import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import type { TaskReport } from "../../publish/report.ts";
 import { BackupFinder } from "./archive-window.ts";
 import {
@@ -30,7 +30,7 @@ import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
 export type { ArchiveLocation } from "./archive-writer.ts";
 
-type ArchiveOptions = Uses<"clock" | "log"> & {
+type ArchiveOptions = ContextFields<"clock" | "log"> & {
   /**
    * Opens the archive's storage. Resolves to undefined if the Cluster has no spec.archive.
    * @throws if the storage is unusable

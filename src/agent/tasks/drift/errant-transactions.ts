@@ -7,16 +7,19 @@ import { executedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { readUnknownGtids } from "../../../mysql/replication/applier.ts";
 import { readMember, subtractGtids } from "../../../mysql/queries.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import { addressOf, isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
-import type { LocalObserver } from "../../observe/local.ts";
-import { openPeer, type PeerOptions } from "../../observe/peers.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
+import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type ErrantTransactionObserverOptions = PeerOptions & Uses<"identity" | "log"> & {
-  readonly local: Pick<LocalObserver, "session">;
-};
+export type ErrantTransactionObserverOptions =
+  & PeerConnectionOptions
+  & ContextFields<"identity" | "log">
+  & {
+    readonly local: Pick<LocalServerObserver, "session">;
+  };
 
 const CHECK_INTERVAL_MS = 30_000;
 /**
@@ -29,7 +32,7 @@ const RECHECK_DELAY_MS = 10_000;
 export class ErrantTransactionObserver implements Task {
   readonly name = "errant-transactions";
   readonly #options: ErrantTransactionObserverOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "comparing the GTID set with the primary's",
     "Errant transactions are not detected until the comparison succeeds",
   );
@@ -49,8 +52,8 @@ export class ErrantTransactionObserver implements Task {
   }
 
   poll({ local }: TaskInput, rounds: TaskRounds): void {
-    // Check only ONLINE secondaries. A member outside the group reports its errant transactions
-    // with the reason "Diverged".
+    // Check only ONLINE secondaries. A member outside the group needs no check here, because the
+    // agent's main loop already reports its errant transactions as "Diverged".
     const member = local.server === "up" && isOnline(local.member) ? local.member : undefined;
     const [primary] = member === undefined || isCoordinatingPrimary(member)
       ? []
@@ -70,7 +73,7 @@ export class ErrantTransactionObserver implements Task {
     let primary: Session | undefined;
     try {
       const executed = await executedGtids(session);
-      primary = await openPeer(address, this.#options);
+      primary = await openPeerSession(address, this.#options);
       const unknown = await readUnknownGtids(primary, executed);
       if (!isCoordinatingPrimary(await readMember(primary))) return RECHECK_DELAY_MS;
       const arrived = await subtractGtids(session, this.#suspects, unknown);
@@ -96,9 +99,9 @@ export class ErrantTransactionObserver implements Task {
 function errantTransactionsFinding(pod: string): Finding {
   return {
     reason: "ErrantTransactions",
-    message: "This member is ONLINE but has transactions that the primary lacks, so its rows may " +
-      `differ; the agent's log has the GTIDs. Do not switch over to it. Delete the Pod ${pod}: ` +
-      "the member then returns as Diverged, with a recovery plan that saves those transactions " +
-      "and clones the primary",
+    message: "This member is ONLINE but has transactions that the primary lacks. The agent's log " +
+      "lists their GTIDs. Do not switch over to this member, because its rows may differ. " +
+      `Delete the Pod ${pod}. After the restart, the member reports Diverged and proposes a ` +
+      "recovery plan. That plan saves the extra transactions and then clones the primary",
   };
 }

@@ -1,10 +1,12 @@
-// Checks that a member that has joined gives each transaction the same GTID as the primary does.
+// Checks that this member gives each transaction the same GTID as the primary does.
 //
-// A member that applied a transaction twice while joining (see act/join-heartbeat.ts) gives every
-// later transaction a higher number than its peers. It stays ONLINE, and while clients write, its
-// GTID set looks normal. A restore that combined its backup with a peer's binary logs would skip a
-// transaction. The check writes one probe transaction on the primary and looks it up in both binary
-// logs. A member whose number is higher is recorded as misnumbered, and then leaves the group.
+// A MySQL bug can make a joining member apply a transaction twice (see act/join-heartbeat.ts). That
+// member is then "misnumbered": it gives every later transaction a higher GTID than its peers do.
+// It stays ONLINE, and its GTID set looks normal while clients are writing. But a restore from its
+// backup and a peer's binary logs would skip a transaction.
+//
+// The check writes a test transaction, called the probe, on the primary. It then compares the
+// probe's GTID in the two binary logs. If the local GTID is higher, this member leaves the group.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -14,36 +16,43 @@ import { readMember } from "../../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
 import { formatGtid, type Gtid } from "../../../mysql/replication/gtid-set.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import { addressOf, isCoordinatingPrimary, isPrimary, primariesOf } from "../../decide/facts.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
-import type { LocalObserver } from "../../observe/local.ts";
-import type { MisnumberingRecord } from "../../observe/misnumbering.ts";
-import { openPeer, type PeerOptions } from "../../observe/peers.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
+import type { GtidMisnumberingMarkerFile } from "../../observe/misnumbering.ts";
+import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type GtidNumberingCheckOptions = PeerOptions & Uses<"log"> & {
-  readonly local: Pick<LocalObserver, "withSession" | "invalidateData">;
-  readonly misnumbering: Pick<MisnumberingRecord, "write">;
+export type GtidNumberingCheckOptions = PeerConnectionOptions & ContextFields<"log"> & {
+  readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData">;
+  readonly misnumbering: Pick<GtidMisnumberingMarkerFile, "write">;
 };
 
-/** The GTIDs that the two servers gave to the probe. */
+/** The GTIDs that this member and the primary gave to the same test transaction. */
 type ProbeGtids = { readonly own: Gtid; readonly primary: Gtid };
 
 const CHECK_INTERVAL_MS = 30_000;
 const APPLY_TIMEOUT_SECONDS = 2;
-/** A misnumbered member applies the probe after the transaction that has the primary's number. */
+/**
+ * How many times the local binary log is searched for the test transaction. One search is not
+ * enough: if this member's GTIDs are too high, it reaches the primary's GTID before it has applied
+ * the test transaction.
+ */
 const PROBE_SEARCHES = 5;
 const SEARCH_INTERVAL_MS = 200;
 
 export class GtidNumberingCheck implements Task {
   readonly name = "gtid-numbering";
   readonly #options: GtidNumberingCheckOptions;
-  readonly #failure = new RepeatedFailure(
-    "comparing the GTID numbering with the primary's",
-    "A transaction that was applied twice is not detected until the comparison succeeds",
+  readonly #failure = new ConsecutiveFailureCounter(
+    "checking that this member and the primary assign the same GTIDs",
+    "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
   );
-  /** The group view in which the member was last seen, and the last one in which it was checked. */
+  /**
+   * `seen` is the current Group Replication view. `checked` is the last view in which the GTID
+   * check passed.
+   */
   #views = { seen: "", checked: "" };
   #mismatch = "";
 
@@ -65,7 +74,8 @@ export class GtidNumberingCheck implements Task {
       this.#mismatch = isSteady && data?.isMisnumbered ? data.conflict : "";
       return;
     }
-    // Every join starts a new view, so one conclusive check per view is enough.
+    // GTID numbering can go wrong only during a join, and every join starts a new Group Replication
+    // view. So one successful check per view is enough.
     const view = `${member.viewId} ${primary.uuid}`;
     if (view === this.#views.checked) return;
     if (view !== this.#views.seen) rounds.hurry();
@@ -76,27 +86,30 @@ export class GtidNumberingCheck implements Task {
     });
   }
 
-  /** Returns true if the member is known to number transactions as the primary does. */
+  /** Returns true if the check confirms that this member assigns the same GTIDs as the primary. */
   async #check(address: string): Promise<boolean> {
     const { local, log } = this.#options;
     let primary: Session | undefined;
     try {
-      const peer = primary = await openPeer(address, this.#options);
+      const peer = primary = await openPeerSession(address, this.#options);
       const gtids = await local.withSession((session) => this.#probe(session, peer));
       this.#failure.succeeded();
       return gtids !== undefined && await this.#judge(gtids);
     } catch (error) {
       // A lost connection does not count as a failed comparison.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
-      log.debug("cannot compare the GTID numbering", { err: describeError(error) });
+      log.debug("cannot compare this member's GTIDs with the primary's", {
+        err: describeError(error),
+      });
       return false;
     } finally {
       primary?.close();
     }
   }
 
-  // Returns undefined if the result is inconclusive. Nothing is written while the GTID sets are
-  // equal, because a misnumbered member that has caught up has more GTIDs than the primary.
+  // Writes a test transaction on the primary, and returns its GTID on both servers. Returns
+  // undefined if the test is skipped or inconclusive. The test is skipped while both GTID sets are
+  // equal, because a member with wrong numbering would have extra GTIDs once it has caught up.
   async #probe(session: Session, primary: Session): Promise<ProbeGtids | undefined> {
     const { clock } = this.#options;
     if (await executedGtids(session) === await executedGtids(primary)) return undefined;
@@ -126,10 +139,11 @@ export class GtidNumberingCheck implements Task {
     const gtids = { own: formatGtid(own), primary: formatGtid(primary) };
     log.warn("the member and the primary gave one transaction different GTIDs", gtids);
     if (own.number < primary.number) {
-      this.#mismatch = "the primary applied a transaction twice when it joined, and gives " +
-        "transactions higher GTIDs than this member does";
+      this.#mismatch = "the primary applied a transaction twice while joining the group. Since " +
+        "then, each transaction gets a higher GTID on the primary than on this member";
       return false;
     }
+    // This text follows "this member needs a clone and stays outside the group:" in the status.
     await misnumbering.write(
       `it applied a transaction twice when it joined, and gave the primary's transaction ` +
         `${gtids.primary} the GTID ${gtids.own}`,
@@ -142,7 +156,7 @@ export class GtidNumberingCheck implements Task {
 function mismatchFinding(evidence: string): Finding {
   return {
     reason: "ErrantTransactions",
-    message: `The members number transactions differently: ${evidence}. Switch over to another ` +
-      "member, replace the former primary's data with a clone, and take a new backup",
+    message: `The members assign different GTIDs to the same transactions: ${evidence}. ` +
+      "Switch over to another member, replace the former primary's data with a clone, and take a new backup",
   };
 }

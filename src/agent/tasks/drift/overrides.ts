@@ -7,15 +7,15 @@ import { describeError } from "../../../base/errors.ts";
 import { describeOverrides } from "../../../mysql/config/overrides.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
 import { readVariables } from "../../../mysql/config/variable-origins.ts";
-import type { Uses } from "../../context.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
-import type { LocalObserver } from "../../observe/local.ts";
-import type { ServerFiles } from "../../observe/pending.ts";
+import type { ContextFields } from "../../context.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
+import type { MyCnfFilesReader } from "../../observe/pending.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type VariableOverrideObserverOptions = Uses<"clock" | "log"> & {
-  readonly local: Pick<LocalObserver, "session">;
-  readonly serverFiles: ServerFiles;
+export type VariableOverrideObserverOptions = ContextFields<"clock" | "log"> & {
+  readonly local: Pick<LocalServerObserver, "session">;
+  readonly serverFiles: MyCnfFilesReader;
 };
 
 const CHECK_INTERVAL_MS = 15_000;
@@ -29,7 +29,7 @@ const MAX_REPORTED_VARIABLES = 10;
 export class VariableOverrideObserver implements Task {
   readonly name = "setting-overrides";
   readonly #options: VariableOverrideObserverOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "comparing the server's variables with the spec",
     "Check the privileges of the agent's account",
   );

@@ -14,13 +14,13 @@ import {
   waitForTransactions,
 } from "../../../mysql/schemas.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import { addressOf, isCoordinatingPrimary, isOnline } from "../../decide/facts.ts";
 import type { TaskReport } from "../../publish/report.ts";
-import { podOfMember } from "../../settings.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
-import type { LocalObserver } from "../../observe/local.ts";
-import { openPeer, type PeerOptions } from "../../observe/peers.ts";
+import { podNameOfMember } from "../../settings.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
+import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
 import {
   type ComparedMember,
   describeDifferences,
@@ -29,8 +29,8 @@ import {
 } from "./schema-difference.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-export type SchemaObserverOptions = PeerOptions & Uses<"identity" | "log"> & {
-  readonly local: Pick<LocalObserver, "session" | "withSession">;
+export type SchemaObserverOptions = PeerConnectionOptions & ContextFields<"identity" | "log"> & {
+  readonly local: Pick<LocalServerObserver, "session" | "withSession">;
 };
 
 /** Another member that is ONLINE. */
@@ -54,8 +54,8 @@ const LONG_COMPARE_INTERVAL_MS = 300_000;
  */
 const SHORT_COMPARE_INTERVAL_MS = 30_000;
 /**
- * Limits the load that schema comparisons put on the server. The time taken to read the local
- * schemas, multiplied by this factor, is the minimum delay before the next comparison.
+ * Limits the load that schema comparisons put on the server. If reading the local schemas took one
+ * second, the next comparison waits at least this many seconds.
  */
 const MIN_DELAY_TO_READ_TIME_RATIO = 50;
 const AVERAGE_REREAD_DELAY_MS = 100;
@@ -63,13 +63,13 @@ const AVERAGE_REREAD_DELAY_MS = 100;
 export class SchemaObserver implements Task {
   readonly name = "schema-comparison";
   readonly #options: SchemaObserverOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "comparing the members' schemas",
     "Schema differences between members are not detected until the comparison succeeds",
   );
   /**
-   * The schema differences from each peer, by Pod name. A peer that has left the group keeps its
-   * entry until it returns and is compared again.
+   * For each peer (by Pod name), how its schemas differ from this member's. The entry of a peer
+   * that has left the group is kept until the peer returns and is compared again.
    */
   #differences = new Map<string, readonly SchemaDifference[]>();
   #compared = { state: "", until: -Infinity };
@@ -127,7 +127,7 @@ export class SchemaObserver implements Task {
 
   #peersOf(member: MemberFacts): Peer[] {
     return member.members.flatMap((row) => {
-      const pod = podOfMember(this.#options.identity, row);
+      const pod = podNameOfMember(this.#options.identity, row);
       if (pod === undefined || row.state !== "ONLINE" || row.uuid === member.uuid) return [];
       return [{ pod, address: addressOf(row), uuid: row.uuid }];
     });
@@ -196,7 +196,7 @@ export class SchemaObserver implements Task {
     peer: Peer,
   ): Promise<SchemaDifference[]> {
     const { clock } = this.#options;
-    const other = await openPeer(peer.address, this.#options);
+    const other = await openPeerSession(peer.address, this.#options);
     try {
       const member = await readMember(other);
       if (member.uuid !== peer.uuid || !isOnline(member)) {

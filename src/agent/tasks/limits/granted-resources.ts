@@ -9,9 +9,9 @@ import { quantityValue } from "../../../api/quantity.ts";
 import { describeError } from "../../../base/errors.ts";
 import { PeriodicRunner } from "../../../base/rounds.ts";
 import type { Memory } from "../../../mysql/config/cache-sizes.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 
-type GrantedResourcesOptions = Uses<"client" | "identity" | "dataClaim" | "clock" | "log">;
+type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
 export type GrantedResources = { readonly memory: Memory; readonly volumeBytes: number };
 
@@ -58,7 +58,9 @@ export class GrantedResourcesObserver {
       };
       return READ_INTERVAL_MS;
     } catch (error) {
-      log.debug("cannot read the memory limit and the claim size", { err: describeError(error) });
+      log.debug("cannot read mysqld's memory limit and the size of the PersistentVolumeClaim", {
+        err: describeError(error),
+      });
       return RETRY_DELAY_MS;
     }
   }

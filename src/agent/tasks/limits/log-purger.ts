@@ -22,7 +22,7 @@ import {
 import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { readVariables } from "../../../mysql/config/variables.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import {
   allMembersOnline,
   type ClusterFacts,
@@ -32,9 +32,9 @@ import {
 } from "../../decide/facts.ts";
 import type { GrantedResourcesObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
-import type { LocalObserver } from "../../observe/local.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
 import type { BinlogReaderTracker, GtidSetsByReader } from "./log-readers.ts";
-import type { Volume } from "../../observe/volume.ts";
+import type { DataVolumeFiles } from "../../observe/volume.ts";
 import {
   logsKeptByUserSettingWarning,
   logsStillNeededWarning,
@@ -44,10 +44,13 @@ import {
 import type { LogArchive } from "../archive/archive.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-type PurgerOptions = Uses<"clock" | "log"> & {
-  readonly local: Pick<LocalObserver, "open" | "withSession">;
+type PurgerOptions = ContextFields<"clock" | "log"> & {
+  readonly local: Pick<LocalServerObserver, "open" | "withSession">;
   readonly resources: Pick<GrantedResourcesObserver, "poll">;
-  readonly volume: Pick<Volume, "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog">;
+  readonly volume: Pick<
+    DataVolumeFiles,
+    "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog"
+  >;
   readonly readers: Pick<BinlogReaderTracker, "read">;
   readonly archive: Pick<LogArchive, "readArchived"> | undefined;
   readonly rootLogin: () => Promise<Login>;
@@ -140,8 +143,8 @@ export class BinaryLogPurger implements Task {
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
     const isDue = decideRetention(facts).keepFrom !== undefined;
-    // Read the GTID sets of the peers and the archive whenever a new binary log starts, even if no
-    // purge is due. A peer may be unreachable by the time that a purge needs its GTID set.
+    // Read the GTID sets of the peers and the archive each time the server starts a new binary log,
+    // even if no purge is due. By the next purge, a peer may be unreachable.
     const state = `${this.#newest?.number} ${allMembersOnline(view) && view.member.viewId}`;
     if (!isDue && (state === this.#positionsReadFor || !facts.isInGroup)) return [];
     this.#positionsReadFor = state;
@@ -219,9 +222,9 @@ export class BinaryLogPurger implements Task {
   }
 
   /**
-   * Rotates a relay log that has grown too large. MySQL does not do this itself if it started
-   * without max_relay_log_size, because the Group Replication applier channel ignores changes to
-   * that variable at runtime.
+   * Rotates a relay log that has grown too large. This is needed if mysqld was started without
+   * max_relay_log_size. Setting that variable at runtime has no effect on the Group Replication
+   * applier channel.
    */
   async #rotateRelayLog({ member }: RunningServer): Promise<void> {
     const { local, volume } = this.#options;
@@ -235,9 +238,9 @@ export class BinaryLogPurger implements Task {
 }
 
 /**
- * Finds the oldest binary log that each reader (a peer or the archive) still needs. A reader is
- * omitted if it needs logs that are already purged. Keeping logs would not help, because such a
- * peer needs a clone and such an archive needs a new backup.
+ * Finds the oldest binary log that each reader (a peer or the archive) still needs. A reader that
+ * needs already purged logs is left out, because the remaining logs cannot help it. Instead, the
+ * peer needs a clone, or the archive needs a new backup.
  */
 async function findOldestNeededLogs(
   session: Session,
@@ -248,9 +251,10 @@ async function findOldestNeededLogs(
   const readers: LogConsumer[] = [];
   for (const [name, has] of positions) {
     const first = has === undefined ? 0 : await findOldestNeededLog(session, numbers, has);
-    // `first` is undefined if the reader lacks transactions that are already purged here. If this
-    // member is outside the group, keep all logs for that reader anyway. The purged transactions
-    // may be errant, in which case the reader does not need them.
+    // `first` is undefined if the reader lacks transactions that this member has already purged.
+    // Such a reader is normally left out. But if this member is outside the group, the purged
+    // transactions may be errant. The reader could then still use the remaining logs, so keep all
+    // of them.
     const needsFrom = first ?? (isInGroup ? undefined : 0);
     if (needsFrom !== undefined) readers.push({ name, needsFrom });
   }

@@ -9,16 +9,18 @@ import { startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { readData } from "../../../mysql/queries.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";
-import { podOfMember } from "../../settings.ts";
-import { openPeer, parseAddress } from "../../observe/peers.ts";
+import { podNameOfMember } from "../../settings.ts";
+import { openPeerSession, parseAddress } from "../../observe/peers.ts";
 
-export type BinlogReaderTrackerOptions = Uses<"identity" | "login" | "open" | "clock" | "log">;
+export type BinlogReaderTrackerOptions = ContextFields<
+  "identity" | "login" | "open" | "clock" | "log"
+>;
 
 /**
- * The GTID set of each reader of the binary logs, that is, of each peer (by Pod name) and of the
- * archive. The set is undefined if the reader has never answered.
+ * The GTID set of each peer (by Pod name) and of the binary log archive. A set is undefined if that
+ * peer or the archive has never answered.
  */
 export type GtidSetsByReader = ReadonlyMap<string, GtidSet | undefined>;
 
@@ -64,7 +66,7 @@ export class BinlogReaderTracker {
     );
     const peers = new Map<string, ReadGtids>();
     for (const { host, port } of [...registered, ...member.members]) {
-      const pod = podOfMember(identity, { host, port });
+      const pod = podNameOfMember(identity, { host, port });
       if (pod === undefined || pod === identity.podName) continue;
       peers.set(pod, () => this.#readPeer(`${host}:${port}`));
     }
@@ -72,7 +74,7 @@ export class BinlogReaderTracker {
   }
 
   async #readPeer(address: string): Promise<string> {
-    const session = await openPeer(address, this.#options);
+    const session = await openPeerSession(address, this.#options);
     const { executed, received } = await readData(session).finally(() => session.close());
     return [executed, received].filter((set) => set !== "").join(",");
   }

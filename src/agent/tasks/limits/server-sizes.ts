@@ -10,19 +10,19 @@ import { decideCacheSizes } from "../../../mysql/config/cache-sizes.ts";
 import { computeLogSpaceLimits } from "../../../mysql/binlog/retention.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { readVariables, setUntilRestart, type Variable } from "../../../mysql/config/variables.ts";
-import type { Uses } from "../../context.ts";
+import type { ContextFields } from "../../context.ts";
 import { isOnline } from "../../decide/facts.ts";
 import type { GrantedResources, GrantedResourcesObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
-import { RepeatedFailure } from "../../observe/failures.ts";
-import type { LocalObserver } from "../../observe/local.ts";
-import type { Volume } from "../../observe/volume.ts";
+import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
+import type { LocalServerObserver } from "../../observe/local.ts";
+import type { DataVolumeFiles } from "../../observe/volume.ts";
 import type { Task, TaskInput, TaskRounds } from "../task.ts";
 
-type CacheAndBinlogSizerOptions = Uses<"log"> & {
-  readonly local: Pick<LocalObserver, "session" | "withSession">;
+type CacheAndBinlogSizerOptions = ContextFields<"log"> & {
+  readonly local: Pick<LocalServerObserver, "session" | "withSession">;
   readonly resources: Pick<GrantedResourcesObserver, "poll">;
-  readonly volume: Pick<Volume, "space">;
+  readonly volume: Pick<DataVolumeFiles, "space">;
 };
 
 export type SizingInputs = GrantedResources & {
@@ -45,9 +45,9 @@ const RECHECK_DELAY_MS = 2_000;
 export class CacheAndBinlogSizer implements Task {
   readonly name = "server-sizes";
   readonly #options: CacheAndBinlogSizerOptions;
-  readonly #failure = new RepeatedFailure(
+  readonly #failure = new ConsecutiveFailureCounter(
     "sizing mysqld's caches and binary log files",
-    "Set the cache sizes and max_binlog_size in the spec instead; see deploy/docs/configure.md",
+    "As a workaround, set the cache sizes and max_binlog_size in the Cluster's spec; see deploy/docs/configure.md",
   );
   #last: { readonly session: Session; readonly facts: string } | undefined;
   #messageCacheSize: number | undefined;
