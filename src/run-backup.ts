@@ -16,14 +16,14 @@ import {
 } from "./api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "./api/backup/recovery-point.ts";
 import { PREVIOUS_DATA_DELETED_MESSAGE } from "./api/backup/restore.ts";
-import { checkStorage, createBackup } from "./backup/create/create.ts";
+import { checkBackupStorageAccess, createBackup } from "./backup/create/create.ts";
 import { dumpDatabases, loadDump } from "./backup/dump.ts";
 import type { Group } from "./backup/group.ts";
-import type { TargetServer } from "./backup/preflight.ts";
+import type { RestoreTargetServer } from "./backup/preflight.ts";
 import { replayLogs } from "./backup/point-in-time/replay.ts";
 import { removeBackup } from "./backup/remove.ts";
 import { restoreBackup, type RestoreOptions } from "./backup/restore.ts";
-import type { ScratchServer } from "./backup/scratch-server.ts";
+import type { TemporaryServer } from "./backup/scratch-server.ts";
 import type { Clock } from "./base/clock.ts";
 import { describeError, TerminalError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
@@ -93,7 +93,7 @@ async function readTemporaryServerError(
 }
 
 async function check(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
-  await checkStorage({ ...options, attempt: attemptIdOf(options) }, signal);
+  await checkBackupStorageAccess({ ...options, attempt: attemptIdOf(options) }, signal);
 }
 
 /** Returns the ID of this backup attempt: the start of the Pod's UID. Each Pod is one attempt. */
@@ -109,7 +109,7 @@ async function restore(
 }
 
 /** Reads the server version and options from the same configuration files that the members use. */
-async function readTargetServer(options: BackupOptions): Promise<TargetServer> {
+async function readTargetServer(options: BackupOptions): Promise<RestoreTargetServer> {
   const settings = await readFile(`${options.configDirectory}/cluster.json`, "utf8");
   return {
     version: parseAgentSettings(settings).serverVersion,
@@ -190,7 +190,7 @@ async function create(options: BackupOptions & Deps, signal: AbortSignal): Promi
  * Returns the connection details of the temporary mysqld in this Job's Pod. When that mysqld exits,
  * its container writes the exit code to a file.
  */
-async function temporaryServerOf(options: BackupOptions & Deps): Promise<ScratchServer> {
+async function temporaryServerOf(options: BackupOptions & Deps): Promise<TemporaryServer> {
   const { clock, port, runDirectory } = options;
   return {
     clock,

@@ -1,11 +1,11 @@
 // Wires up `backup list` and `backup extract`. They need neither Kubernetes nor a MySQL server, and
 // only read from the backup storage.
 
-import { openOfflineStorage } from "./backup/offline/access.ts";
+import { openCliBackupStorage } from "./backup/offline/access.ts";
 import { extractBackup } from "./backup/offline/extract.ts";
 import { renderExtractionSummary } from "./backup/offline/instructions.ts";
-import { readInventory } from "./backup/offline/inventory.ts";
-import { renderInventory } from "./backup/offline/inventory-table.ts";
+import { readBackupInventory } from "./backup/offline/inventory.ts";
+import { formatBackupInventory } from "./backup/offline/inventory-table.ts";
 import type { Clock } from "./base/clock.ts";
 import { describeError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
@@ -24,11 +24,11 @@ export async function runOffline(
   signal: AbortSignal,
 ): Promise<string> {
   const { json, prefix } = command.config;
-  const access = await openOfflineStorage({ ...command.config, ...deps });
+  const access = await openCliBackupStorage({ ...command.config, ...deps });
   try {
     if (command.type === "backupList") {
-      const inventory = await readInventory({ ...access, ...deps, prefix }, signal);
-      return json ? JSON.stringify(inventory, null, 2) : renderInventory(inventory);
+      const inventory = await readBackupInventory({ ...access, ...deps, prefix }, signal);
+      return json ? JSON.stringify(inventory, null, 2) : formatBackupInventory(inventory);
     }
     const options = {
       ...command.config,

@@ -13,7 +13,7 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
-import { DUMP_FLAGS } from "../../src/backup/dump-text.ts";
+import { MYSQLDUMP_FLAGS } from "../../src/backup/dump-text.ts";
 import { Stage } from "../../test/contract/mysqlsh-stage.ts";
 import { NODE } from "./clients.ts";
 import { measureReplay, TRANSACTIONS_PER_SECOND } from "./replay.ts";
@@ -136,7 +136,7 @@ try {
   const dump = () =>
     costOf(member, async () => {
       const command = `${program("mysqldump")} ${login(member)} ${
-        DUMP_FLAGS.join(" ")
+        MYSQLDUMP_FLAGS.join(" ")
       } --databases shop`;
       await run([
         "bash",

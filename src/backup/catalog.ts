@@ -15,15 +15,15 @@ import {
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
-import { decodeManifest, type Manifest, manifestKey } from "./manifest.ts";
+import { decodeManifest, type Manifest, manifestObjectKey } from "./manifest.ts";
 
-export type CatalogLocation = {
+export type BackupCatalogLocation = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly key: EncryptionKey | undefined;
 };
 
-export type Catalog = {
+export type BackupCatalog = {
   readonly entries: readonly CatalogEntry[];
   /** The folders of backups that have neither a catalog entry nor a readable manifest. */
   readonly unknown: readonly string[];
@@ -34,14 +34,14 @@ export type Catalog = {
  * archive. That marker tells the agents that a new backup exists.
  * @throws StoreError
  */
-export async function registerBackup(
-  { key, store }: Omit<CatalogLocation, "root">,
+export async function addBackupToCatalog(
+  { key, store }: Omit<BackupCatalogLocation, "root">,
   { folder, manifest }: { readonly folder: string; readonly manifest: Manifest },
   signal: AbortSignal,
 ): Promise<void> {
   if (manifest.epoch === undefined) return;
   const root = archiveRootOfBackup(folder);
-  await syncCatalog({ store, root, key }, signal);
+  await syncBackupCatalog({ store, root, key }, signal);
   const record: ArchivePosition = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
   await putJsonObject(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
 }
@@ -51,10 +51,10 @@ export async function registerBackup(
  * 696730c. Removes the entries of deleted backups.
  * @throws StoreError
  */
-export async function syncCatalog(
-  { key, root, store }: CatalogLocation,
+export async function syncBackupCatalog(
+  { key, root, store }: BackupCatalogLocation,
   signal: AbortSignal,
-): Promise<Catalog> {
+): Promise<BackupCatalog> {
   // List the catalog entries first and the backups second. In the opposite order, the entry of a
   // backup that finishes between the two listings would be deleted as stale.
   const stale = new Set(await listObjectKeys(store, `${catalogFolder(root)}/`, signal));
@@ -62,7 +62,7 @@ export async function syncCatalog(
   const unknown: string[] = [];
   for await (const found of store.list(`${root}/backups/`, signal)) {
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
-    if (found.key !== manifestKey(folder)) continue;
+    if (found.key !== manifestObjectKey(folder)) continue;
     stale.delete(catalogKey(folder));
     const listed = parseCatalogEntry(await getObjectText(store, catalogKey(folder), signal));
     if (listed !== undefined) {

@@ -5,7 +5,7 @@
  * and events, which mysqldump omits by default. It omits GTIDs, because a group rejects another
  * server's GTIDs and because reading them takes a global lock.
  */
-export const DUMP_FLAGS = [
+export const MYSQLDUMP_FLAGS = [
   "--single-transaction",
   "--routines",
   "--events",
@@ -32,9 +32,8 @@ export function assertDumpComplete(
 /** The start of the last line that mysqldump writes. */
 export const DUMP_COMPLETED_LINE = "-- Dump completed";
 /**
- * How many bytes at the end of a dump are kept in memory to check that the dump is complete. They
- * must include mysqldump's "Dump completed" line, which thousands of ALTER EVENT statements may
- * follow.
+ * How many bytes at the end of a dump are searched for mysqldump's "Dump completed" line. The
+ * number is large, because thousands of ALTER EVENT statements may follow that line.
  */
 const TAIL_BYTES = 1 << 20;
 const QUOTED_IDENTIFIER = "`(?:[^`]|``)*`";
@@ -51,7 +50,7 @@ const ENABLE_EVENT_STATEMENT = new RegExp(
  * Keeps the last bytes of a dump, to check that mysqldump ran to completion. Checking the gzip file
  * is not enough, because a truncated dump can still be valid gzip.
  */
-export class DumpTail {
+export class DumpTailBuffer {
   #chunks: Buffer[] = [Buffer.from("\n")];
   #bytes = 1;
 
@@ -66,7 +65,8 @@ export class DumpTail {
   get isComplete(): boolean {
     const text = Buffer.concat(this.#chunks).toString("latin1");
     // Find the last "Dump completed" line. Row data cannot contain such a line, because line breaks
-    // in rows are escaped. The body of a stored routine can, so `isInRoutine` rules that out.
+    // in rows are escaped. A stored routine's body can contain one, so a match inside a routine
+    // does not count.
     const closing = text.lastIndexOf(`\n${DUMP_COMPLETED_LINE}`);
     if (closing < 0) return false;
     const delimiter = text.lastIndexOf("\nDELIMITER ", closing);
@@ -89,7 +89,7 @@ const LINE_PREFIX_BYTES = 40;
  * The filter never removes user data. It matches only at the start of a line, and line breaks in
  * row data are escaped. It also skips routine bodies, which lie between DELIMITER lines.
  */
-export class GtidFilter {
+export class GtidPurgedLineFilter {
   /** The start of a line that is still too short to classify. */
   #buffered: Buffer = Buffer.alloc(0);
   #isWithinLine = false;

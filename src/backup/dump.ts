@@ -18,13 +18,13 @@ import { chooseDonor, choosePrimary } from "./create/donor.ts";
 import {
   assertDumpComplete,
   DUMP_COMPLETED_LINE,
-  DUMP_FLAGS,
-  DumpTail,
-  GtidFilter,
+  DumpTailBuffer,
+  GtidPurgedLineFilter,
+  MYSQLDUMP_FLAGS,
 } from "./dump-text.ts";
 import { findMember, type Group, withMemberSession } from "./group.ts";
 import { describeUploadSizeProblem } from "./create/read-back.ts";
-import { openStore, type StorageOptions } from "./storage.ts";
+import { openBackupStore, type StorageOptions } from "./storage.ts";
 
 export type DumpOptions = StorageOptions & Group & {
   /** The object key of the dump. */
@@ -73,7 +73,7 @@ export async function dumpDatabases(
   const ignored = broken.map((name) => `--ignore-table=${name}`);
   const program = startClient("mysqldump", options, {
     server: member,
-    args: [...DUMP_FLAGS, ...ignored, "--databases", "--", ...databases],
+    args: [...MYSQLDUMP_FLAGS, ...ignored, "--databases", "--", ...databases],
   }, signal);
   let bytes = 0;
   let storedBytes = 0;
@@ -96,8 +96,9 @@ export async function dumpDatabases(
       if (data.length > DUMP_TAIL_BYTES) yield data.subarray(0, -DUMP_TAIL_BYTES);
     }
     assertDumpComplete(await program.end, end.toString("latin1"));
-    // Add ENABLE statements only for the scheduled events that were enabled both before and after
-    // the dump. Any other event may be missing from the dump, and its statement would then fail.
+    // Add ALTER EVENT ... ENABLE only for scheduled events that were enabled both before and after
+    // the dump. Any other event may be missing from the dump, and enabling a missing event would
+    // make the load fail.
     const after = await readEvents();
     const events = before.filter((statement) => after.includes(statement));
     const closing = end.lastIndexOf(DUMP_COMPLETED_LINE);
@@ -105,10 +106,10 @@ export async function dumpDatabases(
     yield Buffer.from(events.map((statement) => `${statement};\n`).join(""));
     yield end.subarray(closing);
   }
-  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
-    // The pipeline's callback ignores errors, because putParts() gets the same errors from the
-    // stream. That lets putParts() abort its upload before the store is closed.
+    // Ignore errors in this callback. The stream also delivers them to putParts(), which must abort
+    // its upload before the store is closed.
     const packed = connect(Readable.from(text()), createGzip({ level: 1 }), () => {});
     const count = (part: Buffer): void => {
       storedBytes += part.length;
@@ -141,7 +142,7 @@ export async function dumpDatabases(
 }
 
 async function checkStorageReachable(options: DumpOptions, signal: AbortSignal): Promise<void> {
-  const store = openStore(options, STORAGE_CHECK_TIMEOUT_MS);
+  const store = openBackupStore(options, STORAGE_CHECK_TIMEOUT_MS);
   try {
     for await (const _ of store.list(options.path, signal)) break;
   } finally {
@@ -179,7 +180,7 @@ type LoadOptions = Omit<DumpOptions, "databases"> & {
 
 /** `backup load`: runs the dump on the primary, replacing the tables that it contains. */
 export async function loadDump(options: LoadOptions, signal: AbortSignal): Promise<void> {
-  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const checked = await checkDump(options, store, signal);
     await pipeDumpToPrimary(
@@ -220,7 +221,7 @@ async function checkDump(
   }
   const refusal = (why: string): string =>
     `the dump at ${path} ${why}, so nothing was loaded: restore another Backup`;
-  const tail = new DumpTail();
+  const tail = new DumpTailBuffer();
   try {
     await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {
       for await (const chunk of text) tail.push(chunk);
@@ -310,7 +311,7 @@ async function* downloadParts(
 }
 
 async function* withoutGtids(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const filter = new GtidFilter();
+  const filter = new GtidPurgedLineFilter();
   for await (const chunk of source) yield filter.push(chunk);
   yield filter.end();
 }

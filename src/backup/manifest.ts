@@ -59,10 +59,13 @@ const manifestSchema = z.object({
 export type Manifest = z.infer<typeof manifestSchema>;
 
 /**
- * Returns the time that a restore of this backup reaches if no binary logs are replayed. Backups
- * made by operator release 696730c lack `completeUntil`, so for them it returns `copiedAt`.
+ * Returns the point in time to which this backup restores the data without binary logs. That is
+ * `completeUntil`. Backups from earlier operator releases lack that field, so `copiedAt` is the
+ * fallback.
  */
-export function timeOfBackup(manifest: Pick<Manifest, "completeUntil" | "copiedAt">): string {
+export function backupRecoveryPointTime(
+  manifest: Pick<Manifest, "completeUntil" | "copiedAt">,
+): string {
   return manifest.completeUntil ?? manifest.copiedAt;
 }
 
@@ -72,7 +75,7 @@ const encryptedManifestSchema = z.object({
   sealed: z.string(),
 });
 
-export const manifestKey = (folder: string): string => `${folder}/manifest.json`;
+export const manifestObjectKey = (folder: string): string => `${folder}/manifest.json`;
 
 /**
  * A chunk's object key, relative to the backup's folder. It is also an input to the chunk's
@@ -93,17 +96,19 @@ export async function decodeManifest(data: Buffer, key?: EncryptionKey): Promise
   const { format } = z.looseObject({ format: z.int() }).parse(outer);
   if (format > FORMAT_VERSION) {
     throw new Error(
-      `it was made by a newer version (its format is ${format}, this operator reads ${FORMAT_VERSION}): use a newer operator`,
+      `the backup was made by a newer version (its format is ${format}, this operator reads format ${FORMAT_VERSION}): use a newer operator`,
     );
   }
   const sealed = encryptedManifestSchema.safeParse(outer);
   if (!sealed.success) return manifestSchema.parse(outer);
   if (key === undefined) {
-    throw new Error("it is encrypted: name the Secret with its key as encryptionKeySecret");
+    throw new Error(
+      "the backup is encrypted: name the Secret with the encryption key as encryptionKeySecret",
+    );
   }
   if (key.id !== sealed.data.key) {
     throw new Error(
-      "it is encrypted with a key that encryptionKeySecret lacks: add it to that Secret, under any name",
+      "the backup is encrypted with a key that encryptionKeySecret lacks: add the key to that Secret, under any name",
     );
   }
   const text = await decryptAndDecompress(
@@ -123,7 +128,7 @@ export function findManifestEncryptionKey(
   return keys.find(({ id }) => id === outer.key);
 }
 
-export type FilePiece = {
+export type FileRangeInChunk = {
   readonly path: string;
   /** Where the piece starts in the file. */
   readonly position: number;
@@ -145,7 +150,7 @@ export function computeChunkLayout({ files, chunkBytes }: Pick<Manifest, "files"
     total,
     count: Math.ceil(total / chunkBytes),
     lengthOf,
-    *piecesOf(chunk: number): Generator<FilePiece> {
+    *piecesOf(chunk: number): Generator<FileRangeInChunk> {
       const from = chunk * chunkBytes;
       const to = from + lengthOf(chunk);
       for (let index = findLastAtOrBefore(starts, from); index < files.length; index++) {

@@ -27,24 +27,24 @@ export type BackupLocation = {
   readonly clock?: Clock | undefined;
 };
 
-export type PackedFiles = Pick<Manifest, "chunkBytes" | "folders" | "files" | "chunks">;
+export type UploadedFileIndex = Pick<Manifest, "chunkBytes" | "folders" | "files" | "chunks">;
 
 const CHUNK_BYTES = 8 << 20;
 const PARALLEL_CHUNKS = 2;
 /**
- * Files that are left out of a backup, because a server recreates them or because they belong to
- * one server only (its identity, certificates and logs). A tablespace file is never left out, even
+ * Files that are left out of a backup. A server either recreates them, or must not share them with
+ * another server (its identity, certificates and logs). A tablespace file is never left out, even
  * if it is named like a log.
  */
 const EXCLUDED_FILES =
   /^(auto\.cnf|mysqld-auto\.cnf|[^/]*\.pem|ib_buffer_pool|(binlog\.|relay-bin)[^/]*(?<!\.ib[du])|#innodb_temp\/.*|#clone(\/.*)?)$/;
 
 /** Uploads the files in `directory`. @throws if a file shrinks meanwhile */
-export async function pack(
+export async function uploadDataDirectory(
   directory: string,
   location: BackupLocation,
   signal: AbortSignal,
-): Promise<PackedFiles> {
+): Promise<UploadedFileIndex> {
   const { folder, key, store } = location;
   const content = { chunkBytes: CHUNK_BYTES, ...await listFiles(directory) };
   const layout = computeChunkLayout(content);

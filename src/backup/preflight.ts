@@ -1,5 +1,5 @@
-// Backup checks that run without a MySQL server. A restore runs them before it downloads the
-// backup, or before it deletes the volume's previous data to free space.
+// Checks of a backup that need no MySQL server. A restore runs them early: before it downloads the
+// backup, or before it deletes any existing data.
 
 import { lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ import { chunkName, computeChunkLayout, type Manifest } from "./manifest.ts";
 import type { BackupLocation } from "./pack.ts";
 
 /** The server that is going to run on the restored data. */
-export type TargetServer = {
+export type RestoreTargetServer = {
   /** The Cluster's `spec.version`: a full version, or a release series such as "8.4". */
   readonly version: string;
   /** The text of the server's my.cnf. */
@@ -35,7 +35,7 @@ const DEFAULT_INNODB_PAGE_SIZE = 16_384;
  */
 export function describeIncompatibility(
   source: SourceServer,
-  target: TargetServer,
+  target: RestoreTargetServer,
 ): string | undefined {
   return describeVersionMismatch(source.serverVersion, target.version) ??
     describeSettingMismatch(source, target);
@@ -52,14 +52,14 @@ function describeVersionMismatch(source: string, target: string): string | undef
   }
   const index = SERIES.indexOf(seriesOf(from));
   if (index < 0 || SERIES.indexOf(seriesOf(to)) <= index + 1) return undefined;
-  return `${facts}: an upgrade cannot skip a series. Restore it to a Cluster of ${
+  return `${facts}: an upgrade cannot skip a series. Restore the backup to a Cluster that runs MySQL ${
     SERIES[index + 1]
   }`;
 }
 
 function describeSettingMismatch(
   source: SourceServer,
-  { optionFile }: TargetServer,
+  { optionFile }: RestoreTargetServer,
 ): string | undefined {
   const { options } = parseOptionFile(optionFile, "");
   const valueOf = (variable: string, fallback: number): number => {
@@ -81,7 +81,7 @@ function describeSettingMismatch(
   for (const { name, stored, wanted, error } of settings) {
     if (stored === undefined || Number.isNaN(wanted) || stored === wanted) continue;
     return `the backup has ${name}=${stored} and the Cluster has ${wanted}, so mysqld would not ` +
-      `start${error}. Restore it to a Cluster with ${name}: ${stored} in spec.mysqld`;
+      `start${error}. Restore the backup to a Cluster with ${name}: ${stored} in spec.mysqld`;
   }
   return undefined;
 }
@@ -93,7 +93,7 @@ function parseSize(text: string): number {
 }
 
 /** Downloads every chunk and checks its hash. @throws if a chunk is missing or damaged */
-export async function verifyChunks(
+export async function verifyBackupChunks(
   manifest: Manifest,
   { folder, store }: BackupLocation,
   report: (bytes: number) => void,

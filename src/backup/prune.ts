@@ -7,8 +7,8 @@ import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/replication/gtid-set.ts";
 import { deleteObjects } from "../objectstore/object-store.ts";
 import { putJsonObject } from "../objectstore/records.ts";
-import { listEpochs, readLogRecords } from "./point-in-time/archive-index.ts";
-import { type CatalogLocation, syncCatalog } from "./catalog.ts";
+import { listArchiveFolders, readArchivedLogMetadata } from "./point-in-time/archive-index.ts";
+import { type BackupCatalogLocation, syncBackupCatalog } from "./catalog.ts";
 
 type PruneCandidate = Pick<ArchivedLog, "isClosed"> & {
   /** Whether every stored backup already has all transactions up to the end of this log. */
@@ -16,14 +16,15 @@ type PruneCandidate = Pick<ArchivedLog, "isClosed"> & {
 };
 
 /**
- * Pure: selects the archived logs to remove. `logs` must be in upload order. A log is "closed" once
- * it is completely uploaded.
+ * Pure: selects the archived logs to remove. `logs` must be in upload order.
  *
- * The newest closed log is always kept, because a new primary uses it to find where to resume
- * archiving. A failover can leave a log that is never closed. Such a log is removed as soon as a
- * later closed log is removed, because the new primary uploaded the same transactions again.
+ * The newest completely uploaded log is always kept. A new primary reads it to find where to resume
+ * archiving.
+ *
+ * A failover can leave a partly uploaded log. The new primary uploads the same transactions again
+ * in a later log. So the partial log is removed as soon as a later complete log is removed.
  */
-export function findUnneededLogs<T extends PruneCandidate>(logs: readonly T[]): T[] {
+export function findUnneededArchivedLogs<T extends PruneCandidate>(logs: readonly T[]): T[] {
   const newest = logs.findLastIndex(({ isClosed }) => isClosed);
   const last = logs.findLastIndex(({ isContained }, index) => isContained && index < newest);
   return logs.filter(({ isClosed, isContained }, index) =>
@@ -36,16 +37,16 @@ export function findUnneededLogs<T extends PruneCandidate>(logs: readonly T[]): 
  * any backup is unreadable.
  * @throws StoreError
  */
-export async function pruneLogs(
-  location: CatalogLocation & { readonly clock: Clock; readonly log: Logger },
+export async function pruneArchivedLogs(
+  location: BackupCatalogLocation & { readonly clock: Clock; readonly log: Logger },
   signal: AbortSignal,
 ): Promise<number> {
   const { clock, log, root, store } = location;
-  const epochs = await listEpochs(store, root, signal);
-  const { entries, unknown } = await syncCatalog(location, signal);
+  const epochs = await listArchiveFolders(store, root, signal);
+  const { entries, unknown } = await syncBackupCatalog(location, signal);
   if (unknown.length > 0) {
     log.warn(
-      "no archived logs are removed, because the encryption key of these backups is missing",
+      "no archived logs are removed, because some backups cannot be read without their encryption key",
       { backups: unknown },
     );
     return 0;
@@ -62,21 +63,23 @@ export async function pruneLogs(
       count += logs.length;
       continue;
     }
-    const candidates = (await readLogRecords(store, logs, signal)).map((one) => ({
+    const candidates = (await readArchivedLogMetadata(store, logs, signal)).map((one) => ({
       ...one,
       isContained: backups.every((set) => one.end && set.contains(new GtidSet(one.end.after))),
     }));
-    const unneeded = findUnneededLogs(candidates);
+    const unneeded = findUnneededArchivedLogs(candidates);
     const gtids = unneeded.at(-1)?.end?.after;
     if (gtids !== undefined) {
-      // Record the GTID set of the pruned logs. A backup that is still running may turn out to need
-      // these logs. The record lets the agent leave such a backup out of the recovery window.
+      // Record which GTIDs are being deleted from the archive. A backup that is still running may
+      // need them. The agent reads this record, and does not offer point-in-time recovery from such
+      // a backup.
       const record = { until: formatTime(clock.now()), gtids };
       await putJsonObject(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
     }
     for (const { chunks, folder } of unneeded) {
-      // Delete the log's file `end.json` last. If this Job is interrupted, a restore or a retry
-      // needs the GTID set in that file to see that the partly deleted log can be skipped.
+      // Delete the log's `end.json` last, because it records which GTIDs the log had. If this Job
+      // is interrupted, a restore or a retry learns from that file that the partly deleted log is
+      // not needed.
       const logKeys = [
         `${folder}/begin.json`,
         ...chunks.map(({ key }) => key),

@@ -5,10 +5,10 @@
 import { archiveRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
-import { pruneLogs } from "./prune.ts";
-import { openStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
+import { pruneArchivedLogs } from "./prune.ts";
+import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
 
-export type RemoveOptions = StorageOptions & {
+export type RemoveBackupOptions = StorageOptions & {
   /** The Backup's path in the storage: the prefix of its folders, or the object key of a dump. */
   readonly path: string;
   readonly log: Logger;
@@ -17,9 +17,12 @@ export type RemoveOptions = StorageOptions & {
 const STORAGE_RETRY_TIMEOUT_MS = 60_000;
 
 /** Succeeds even if part of the backup is already gone. @throws StoreError */
-export async function removeBackup(options: RemoveOptions, signal: AbortSignal): Promise<void> {
+export async function removeBackup(
+  options: RemoveBackupOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const { clock, log, path } = options;
-  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const keys = await listObjectKeys(store, `${path}-`, signal);
     await deleteObjects(store, { keys, first: "/manifest.json" }, signal);
@@ -29,7 +32,7 @@ export async function removeBackup(options: RemoveOptions, signal: AbortSignal):
     const isDump = path.endsWith(".sql.gz") || root === path;
     const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone
     const location = { root, store, key, clock, log };
-    const logs = isDump ? 0 : await pruneLogs(location, signal);
+    const logs = isDump ? 0 : await pruneArchivedLogs(location, signal);
     log.info("removed", { path, objects: keys.length, logs });
   } finally {
     await store.close();

@@ -22,22 +22,27 @@ import { createProgressLogger } from "../base/progress.ts";
 import { exists, syncFolder } from "../objectstore/folder.ts";
 import type { EncryptionKey } from "../objectstore/seal.ts";
 import {
+  backupRecoveryPointTime,
   computeChunkLayout,
   decodeManifest,
   findManifestEncryptionKey,
   type Manifest,
-  manifestKey,
-  timeOfBackup,
+  manifestObjectKey,
 } from "./manifest.ts";
 import { type BackupLocation, readFreeBytes, unpack } from "./pack.ts";
 import {
   describeIncompatibility,
   diskUsage,
-  type TargetServer,
-  verifyChunks,
+  type RestoreTargetServer,
+  verifyBackupChunks,
 } from "./preflight.ts";
 import { checkRecoveryTarget } from "./point-in-time/open-recovery.ts";
-import { openStore, readBackupEncryptionKey, readKeys, type StorageOptions } from "./storage.ts";
+import {
+  openBackupStore,
+  readBackupEncryptionKey,
+  readEncryptionKeysFromSecret,
+  type StorageOptions,
+} from "./storage.ts";
 
 export type RestoreOptions = StorageOptions & {
   /** The backup's folder, as in the Backup's status.location. */
@@ -49,8 +54,8 @@ export type RestoreOptions = StorageOptions & {
   readonly volumeDirectory: string;
   readonly archiveKeyDirectory?: string;
   /**
-   * The Restore's ID for an in-place restore, which downloads the backup next to the existing data.
-   * Otherwise "".
+   * The UID of the Restore if it replaces an existing Cluster's data. The backup is then downloaded
+   * next to that data. "" in all other cases.
    */
   readonly beside?: string;
   readonly previousData?: PreviousData;
@@ -58,7 +63,7 @@ export type RestoreOptions = StorageOptions & {
    * The MySQL version and options of the server that will use the restored data. If set, the
    * download is always followed by `backup replay`, even when `until` is "".
    */
-  readonly target?: TargetServer | undefined;
+  readonly target?: RestoreTargetServer | undefined;
   /**
    * Called before the volume's previous data is deleted. Also called if a retry finds that an
    * earlier attempt has already deleted the data.
@@ -110,14 +115,20 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
     await remove(path);
   }
   await mkdir(unpacking, { recursive: true });
-  const location = { store: openStore(options, STORAGE_RETRY_TIMEOUT_MS), folder, key, clock, log };
+  const location = {
+    store: openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS),
+    folder,
+    key,
+    clock,
+    log,
+  };
   try {
     if (mayDelete && hasData) await deletePreviousDataIfNeeded(options, manifest, location, signal);
     await unpack(unpacking, manifest, location, signal);
   } finally {
     await location.store.close();
   }
-  const time = timeOfBackup(manifest);
+  const time = backupRecoveryPointTime(manifest);
   await writeJsonFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, {
     folder,
     gtidExecuted,
@@ -136,21 +147,26 @@ async function fetchManifest(
 ): Promise<{ key: EncryptionKey | undefined; manifest: Manifest }> {
   const { encryptionDirectory, path } = options;
   const current = await readBackupEncryptionKey(options);
-  const store = openStore(options, MANIFEST_RETRY_TIMEOUT_MS);
-  const data = await store.get(manifestKey(path), signal).finally(() => store.close());
+  const store = openBackupStore(options, MANIFEST_RETRY_TIMEOUT_MS);
+  const data = await store.get(manifestObjectKey(path), signal).finally(() => store.close());
   if (data === undefined) {
     throw new TerminalError(
       `there is no backup at ${path}: set the path to the folder that contains manifest.json`,
     );
   }
-  const key = findManifestEncryptionKey(data, await readKeys(encryptionDirectory)) ?? current;
+  const key =
+    findManifestEncryptionKey(data, await readEncryptionKeysFromSecret(encryptionDirectory)) ??
+      current;
   const manifest = await decodeManifest(data, key).catch((cause: unknown) => {
     throw new TerminalError(`cannot use the backup at ${path}`, { cause });
   });
   return { key, manifest };
 }
 
-/** Deletes the previous data if the restore needs its space and is expected to succeed. */
+/**
+ * Deletes the volume's previous data if the backup would not fit otherwise. Verifies the backup
+ * first.
+ */
 async function deletePreviousDataIfNeeded(
   options: RestoreOptions,
   manifest: Manifest,
@@ -168,19 +184,25 @@ async function deletePreviousDataIfNeeded(
   if (available <= needed) {
     const gib = (bytes: number): string => (bytes / 2 ** 30).toFixed(2);
     throw new TerminalError(
-      `even without its previous data the volume has only ${gib(available)} GiB free, but ` +
+      `even without its previous data, the volume would have only ${
+        gib(available)
+      } GiB free, but ` +
         `the restore needs ${gib(needed)} GiB, of which ${gib(logBytes)} GiB are binary logs: ` +
         "request a larger volume in volumeClaimTemplate",
     );
   }
   const activity = "verifying the backup";
   const progress = createProgressLogger({ clock, log, activity, unit: "bytes", total });
-  await verifyChunks(manifest, location, progress, signal);
-  log.info("deleting the previous data, because the volume cannot hold it and the backup");
+  await verifyBackupChunks(manifest, location, progress, signal);
+  log.info(
+    "deleting the previous data, because the volume cannot hold both that data and the backup",
+  );
   await options.reportDeletion?.();
-  // Delete the previous data by renaming it into the download directory, which unpack() then
-  // empties. This is safe even if the member's Pod has started in the meantime. A starting Pod
-  // removes the download directory, so the rename fails and the member keeps its data.
+  // Move the previous data into the download directory. unpack() empties that directory, which
+  // deletes the data.
+  //
+  // This is safe even if the member's Pod has started in the meantime. That Pod removes the
+  // download directory when it starts. The move then fails, and the member keeps its data.
   await rename(data, `${unpackingDirectory(volume)}/previous`).catch((error: unknown) => {
     throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
   });

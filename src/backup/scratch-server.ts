@@ -1,4 +1,5 @@
-// The scratch server: a temporary mysqld, outside any group, in the Pod of a backup or restore Job.
+// Connects to and stops the temporary mysqld that runs in the Pod of a backup or restore Job. That
+// server belongs to no replication group.
 
 import type { Clock } from "../base/clock.ts";
 import { isRecoveryAccount } from "../mysql/binlog/logged-statements.ts";
@@ -11,7 +12,7 @@ import {
 } from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 
-export type ScratchServer = {
+export type TemporaryServer = {
   readonly login: Login;
   readonly server: Endpoint;
   /** Returns the server's exit code, or undefined while it runs. */
@@ -25,8 +26,8 @@ const POLL_INTERVAL_MS = 1_000;
 export const SESSION_TIMEOUTS = { connectTimeoutMs: 10_000, queryTimeoutMs: 60_000 };
 
 /** Waits until the server accepts a session. @throws if it exits or rejects the login */
-export async function waitForScratchServer(
-  { clock, exitCode, login, server }: ScratchServer,
+export async function waitForTemporaryServer(
+  { clock, exitCode, login, server }: TemporaryServer,
   signal: AbortSignal,
 ): Promise<Session> {
   const deadline = clock.monotonic() + START_STOP_TIMEOUT_MS;
@@ -50,9 +51,9 @@ export async function waitForScratchServer(
 }
 
 /** Shuts the server down. Its files are safe to copy only after a clean shutdown. */
-export async function stopScratchServer(
+export async function stopTemporaryServer(
   session: Session,
-  { clock, exitCode }: ScratchServer,
+  { clock, exitCode }: TemporaryServer,
   signal: AbortSignal,
 ): Promise<void> {
   await session.query("SHUTDOWN");
@@ -75,7 +76,7 @@ export async function stopScratchServer(
  * data came from. A restored server must not have them. The statements are not written to the
  * binary log, so they get no GTIDs.
  */
-export async function removeGroupState(session: Session): Promise<void> {
+export async function removeGroupReplicationState(session: Session): Promise<void> {
   await session.query("SET SESSION sql_log_bin = 0");
   for (const { name } of await session.query(METADATA_SCHEMAS_SQL)) {
     await session.query(`DROP SCHEMA \`${name}\``);

@@ -6,17 +6,17 @@ import { basename, relative, resolve } from "node:path";
 import { quoteName } from "../mysql/quote.ts";
 import { type Session, sqlErrno } from "../mysql/session.ts";
 
-export type ServerFile = {
+export type InnodbFile = {
   /** The file's absolute path. */
   readonly path: string;
   /**
-   * CLONE copies a "tablespace" file to the same path as on the donor. It places the other kinds
-   * according to the recipient's settings.
+   * The kind decides where CLONE puts the file. A "tablespace" file gets the same path as on the
+   * donor. For the other kinds, the recipient's settings determine the path.
    */
   readonly kind: "tablespace" | "system tablespace" | "undo tablespace" | "redo log";
 };
 
-export type ServerFiles = { readonly dataDirectory: string; readonly files: readonly ServerFile[] };
+export type InnodbFiles = { readonly dataDirectory: string; readonly files: readonly InnodbFile[] };
 
 /**
  * The timeout is long, because a data dictionary query opens every tablespace, and a server may
@@ -38,12 +38,12 @@ const DISCARDED_TABLESPACES_SQL =
   "SELECT NAME name FROM information_schema.INNODB_TABLESPACES WHERE STATE = 'discarded'";
 
 /** Every InnoDB file that the server needs to start with its data. @throws SqlError */
-export async function readServerFiles(session: Session): Promise<ServerFiles> {
+export async function listInnodbFiles(session: Session): Promise<InnodbFiles> {
   const [settings = {}] = await session.query(DIRECTORY_SETTINGS_SQL);
   const dataDirectory = resolve(String(settings.data));
   const pathIn = (directory: unknown, name: string): string =>
     resolve(dataDirectory, String(directory ?? ""), name);
-  const system = String(settings.systemFiles).split(";").map((file): ServerFile => ({
+  const system = String(settings.systemFiles).split(";").map((file): InnodbFile => ({
     path: pathIn(settings.home, file.split(":")[0] ?? ""),
     kind: "system tablespace",
   }));
@@ -54,7 +54,7 @@ export async function readServerFiles(session: Session): Promise<ServerFiles> {
     )
     : [];
   const others = rows.filter(({ tablespace }) => !discarded.includes(tablespace))
-    .map((row): ServerFile => {
+    .map((row): InnodbFile => {
       const name = String(row.name);
       if (row.type !== "UNDO LOG") return { path: pathIn("", name), kind: "tablespace" };
       // information_schema.FILES shows "./NAME" for an undo file that was created without a
@@ -62,23 +62,23 @@ export async function readServerFiles(session: Session): Promise<ServerFiles> {
       const directory = name === `./${basename(name)}` ? settings.undoDirectory : "";
       return { path: pathIn(directory, name), kind: "undo tablespace" };
     });
-  const redo: ServerFile = { path: pathIn(settings.redoDirectory, ""), kind: "redo log" };
+  const redo: InnodbFile = { path: pathIn(settings.redoDirectory, ""), kind: "redo log" };
   return { dataDirectory, files: [...system, ...others, redo] };
 }
 
-const REMEDY_BY_FILE_KIND: Readonly<Record<ServerFile["kind"], string>> = {
+const REMEDY_BY_FILE_KIND: Readonly<Record<InnodbFile["kind"], string>> = {
   "tablespace":
-    "recreate such tables without DATA DIRECTORY, and drop general tablespaces that lie elsewhere",
+    "recreate such tables without DATA DIRECTORY, and drop general tablespaces outside the data directory",
   "system tablespace":
-    "use a Cluster without innodb_data_home_dir or a directory in innodb_data_file_path",
+    "use a Cluster without innodb_data_home_dir and without a directory in innodb_data_file_path",
   "undo tablespace":
-    "use a Cluster without innodb_undo_directory, and drop undo tablespaces that lie elsewhere",
+    "use a Cluster without innodb_undo_directory, and drop undo tablespaces outside the data directory",
   "redo log": "use a Cluster without innodb_log_group_home_dir",
 };
 
 /** Returns the data files' paths relative to the data directory. @throws if a file is outside it */
-export function pathsInDataDirectory({ dataDirectory, files }: ServerFiles): string[] {
-  const inside = ({ path }: ServerFile): string => relative(dataDirectory, path);
+export function pathsInDataDirectory({ dataDirectory, files }: InnodbFiles): string[] {
+  const inside = ({ path }: InnodbFile): string => relative(dataDirectory, path);
   const outside = files.filter((file) => /^\.\.(\/|$)/.test(inside(file)));
   if (outside.length === 0) return files.filter(({ kind }) => kind !== "redo log").map(inside);
   const remedies = new Set(outside.map(({ kind }) => REMEDY_BY_FILE_KIND[kind]));

@@ -28,7 +28,7 @@ export type StorageOptions = {
 };
 
 /** Failed S3 requests are retried for `retryMs`. @throws StoreError if there are no credentials */
-export function openStore(options: StorageOptions, retryMs: number): ObjectStore {
+export function openBackupStore(options: StorageOptions, retryMs: number): ObjectStore {
   const kind = storageKind(options.storage);
   switch (kind) {
     case "s3":
@@ -44,7 +44,9 @@ export function openStore(options: StorageOptions, retryMs: number): ObjectStore
 function storageKind(storage: StorageProvider): keyof StorageProvider {
   const kinds = Object.keys(storage) as (keyof StorageProvider)[];
   const kind = kinds.find((name) => storage[name] !== undefined);
-  if (kind === undefined) throw new Error("the storage provider is empty");
+  if (kind === undefined) {
+    throw new Error("storageProvider is empty: set s3 or persistentVolumeClaim");
+  }
   return kind;
 }
 
@@ -102,7 +104,9 @@ export async function readBackupEncryptionKey(
  * Reads all encryption keys from a mounted Secret. Every file that is long enough counts as an
  * encryption key, so one Secret can hold the current key and former ones.
  */
-export async function readKeys(directory: string | undefined): Promise<EncryptionKey[]> {
+export async function readEncryptionKeysFromSecret(
+  directory: string | undefined,
+): Promise<EncryptionKey[]> {
   const names = directory === undefined ? [] : await readdir(directory).catch(ignoreNotFound) ?? [];
   const keys: EncryptionKey[] = [];
   // Skip the kubelet's internal entries in a Secret volume, whose names start with "..".

@@ -5,7 +5,7 @@ import type { Logger } from "../base/log.ts";
 import type { MetricRegistry } from "../base/metrics.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { Stores } from "../runtime/stores.ts";
-import type { BackupAvailability } from "./backup/availability.ts";
+import type { BackupCrdDetector } from "./backup/availability.ts";
 import type { EventRecorder } from "./write/recorder.ts";
 
 export type ControllerOptions = {
@@ -17,7 +17,10 @@ export type ControllerOptions = {
   readonly workers: number;
   /** The caches of all watched kinds. */
   readonly stores: Stores;
-  readonly availability: Pick<BackupAvailability, "isDisabled" | "onChange">;
-  /** Resolves when this process may reconcile. Until then it only fills its caches. */
+  readonly availability: Pick<BackupCrdDetector, "isDisabled" | "onChange">;
+  /**
+   * Resolves when this operator process may start reconciling. Until then, the controllers only
+   * fill their caches.
+   */
   readonly startWhen: Promise<void>;
 };

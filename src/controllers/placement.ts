@@ -1,5 +1,5 @@
-// Scheduling rules and metadata for Job Pods and the preflight Pod, derived from the members' Pod
-// template. Pure.
+// Derives scheduling rules and metadata from the members' Pod template. Pure. They are used for Job
+// Pods, and for the preflight Pod, which tests a changed spec before the members get it.
 
 import type { PodSpec, PodTemplateSpec } from "../api/kinds.ts";
 import { RESERVED_LABEL_PREFIXES } from "../api/labels.ts";
@@ -26,7 +26,7 @@ const MEMBER_ONLY_PREFIXES = [
 const NEVER_READY = [{ conditionType: "mysql.oracle.com/member" }];
 
 /** The members' Pod spec without containers, volumes, Pod (anti-)affinity and topology spread. */
-export function basePodSpec(template: PodTemplateSpec): PodSpec {
+export function memberPodBaseSpec(template: PodTemplateSpec): PodSpec {
   const {
     affinity: { nodeAffinity } = {},
     topologySpreadConstraints: _spread,
@@ -47,9 +47,11 @@ export function basePodSpec(template: PodTemplateSpec): PodSpec {
 }
 
 /**
- * Returns the labels and annotations of `spec.podMetadata` that a Job Pod or the preflight Pod also
- * gets, because service meshes and policies read them. Labels that the members' affinity or spread
- * rules select are omitted. Otherwise the scheduler would count that Pod as a member.
+ * Returns the labels and annotations that a Pod other than a member inherits from
+ * `spec.podMetadata`. Service meshes and policies need them on Job Pods too.
+ *
+ * A label is omitted if the members' affinity or topology spread rules select it. Otherwise the
+ * scheduler would count the Job Pod as a member.
  */
 export function inheritedPodMetadata({ metadata, spec }: PodTemplateSpec): SharedMetadata {
   const { podAffinity, podAntiAffinity } = spec.affinity ?? {};
@@ -73,11 +75,11 @@ export function inheritedPodMetadata({ metadata, spec }: PodTemplateSpec): Share
 }
 
 /**
- * The affinity for a Pod that mounts a member's volume claim before the member does. The volume is
- * provisioned where this Pod runs, so the Pod follows the members' affinity. Pod affinity terms
- * that may select other members are omitted: no member runs yet, so they could not be met.
+ * Returns the affinity for a Pod that is the first to mount a member's PersistentVolumeClaim.
+ * Kubernetes provisions the volume where that Pod runs, so the Pod needs the members' affinity.
+ * Terms that require a member nearby are omitted, because no member is running yet.
  */
-export function provisioningAffinity({ metadata, spec }: PodTemplateSpec): Affinity {
+export function affinityForVolumeProvisioning({ metadata, spec }: PodTemplateSpec): Affinity {
   const { podAffinity, ...rest } = spec.affinity ?? {};
   const required = podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
   const toOthers = required.filter(({ labelSelector }) =>

@@ -7,7 +7,7 @@ import type { Container, ContainerStatus, Pod, PodSpec } from "../api/kinds.ts";
 const NORMAL_WAITING_REASONS = new Set(["PodInitializing", "ContainerCreating"]);
 
 /** Describes why the Pod is not running, or returns undefined if its status shows no problem. */
-export function podProblem(pod: Pod): string | undefined {
+export function describePodProblem(pod: Pod): string | undefined {
   const scheduled = pod.status?.conditions?.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status === "False") {
     return describeProblem("its Pod cannot be scheduled", scheduled);
@@ -27,7 +27,7 @@ export function podProblem(pod: Pod): string | undefined {
 
 /** True once the mysql container has started, which implies that the init containers succeeded. */
 export function hasMysqlContainerStarted(pod: Pod): boolean {
-  return containerOf(pod, "mysql")?.started === true;
+  return containerStatusOf(pod, "mysql")?.started === true;
 }
 
 /** Describes a container's last failure, unless it has started successfully since. */
@@ -65,15 +65,15 @@ export function sidecarsOf({ initContainers = [] }: PodSpec): Container[] {
 }
 
 /** The status of the named container or init container. */
-export function containerOf(pod: Pod, container: string): ContainerStatus | undefined {
+export function containerStatusOf(pod: Pod, container: string): ContainerStatus | undefined {
   return containersOf(pod).find(({ name }) => name === container);
 }
 
 export function isReady(pod: Pod): boolean {
-  return readyCondition(pod)?.status === "True";
+  return podReadyCondition(pod)?.status === "True";
 }
 
-export function readyCondition(pod: Pod) {
+export function podReadyCondition(pod: Pod) {
   return pod.status?.conditions?.find(({ type }) => type === "Ready");
 }
 
@@ -82,7 +82,7 @@ export function readyCondition(pod: Pod) {
  * that has succeeded counts as ready. Callers use this to rule out a failed probe as the reason why
  * a Pod is unready.
  */
-export function containersWereReady(pod: Pod): boolean {
+export function areAllContainersReady(pod: Pod): boolean {
   const statuses = containersOf(pod);
   return statuses.length > 0 && statuses.every(({ ready }) => ready);
 }

@@ -11,9 +11,9 @@ import {
 import type { RecoveryTargetSpec } from "../api/backup/recovery-target.ts";
 import type { KubeClient } from "../kube/client.ts";
 import type { ResourceType } from "../kube/resource.ts";
-import type { Storage } from "./jobs/storage-volumes.ts";
+import type { BackupStorageSettings } from "./jobs/storage-volumes.ts";
 
-export type Reference = {
+export type SpecObjectReference = {
   /** The path of the spec field that names the object. */
   readonly field: string;
   readonly type:
@@ -31,14 +31,14 @@ type Found = Partial<Pick<ConfigMap, "data" | "binaryData">>;
  * Returns one message for each referenced object or key that is missing. The optional callback
  * `seen` receives each object that exists. It must not store a Secret's values.
  */
-export async function missingReferences(
+export async function describeMissingReferences(
   client: KubeClient,
   { getSecret, namespace = "", references, seen }: {
     readonly namespace: string | undefined;
-    readonly references: readonly Reference[];
+    readonly references: readonly SpecObjectReference[];
     /** Reads a Secret from a cache instead of the API server. */
     readonly getSecret?: (name: string) => Promise<Secret | undefined>;
-    readonly seen?: (reference: Reference, object: Found) => void;
+    readonly seen?: (reference: SpecObjectReference, object: Found) => void;
   },
   signal: AbortSignal,
 ): Promise<string[]> {
@@ -56,34 +56,36 @@ export async function missingReferences(
     const values: Record<string, unknown> = { ...object.binaryData, ...object.data };
     const missing = keys.filter((key) => values[key] === undefined);
     seen?.(reference, object);
-    return missing.length === 0 ? [] : [`${what} has no key ${missing.join(", ")}: add it`];
+    return missing.length === 0
+      ? []
+      : [`${what} has no key ${missing.join(", ")}: add each missing key`];
   });
   return (await Promise.all(messages)).flat();
 }
 
 /**
- * If the recovery target names a Secret with encryption keys for the binary log archive, returns a
- * reference to that Secret. No particular entry is required in it. `at` is the path of the recovery
- * target in the spec, for messages.
+ * Returns a reference to the Secret in `until.encryptionKeySecret`, or an empty list if that field
+ * is not set. The Secret's entries may have any names. `at` is the field path of `until`, for use
+ * in messages.
  */
-export function archiveKeyReferences(
+export function archiveKeySecretReferences(
   until: RecoveryTargetSpec | undefined,
   at: string,
-): Reference[] {
+): SpecObjectReference[] {
   const name = until?.encryptionKeySecret?.name;
   if (name === undefined) return [];
   return [{ field: `${at}.encryptionKeySecret`, type: secrets, name, keys: [] }];
 }
 
 /** The Secrets and claim that a backup storage references. `at` is the parent field's path. */
-export function storageReferences(
-  { encryptionKeySecret, storageProvider: { persistentVolumeClaim, s3 } }: Storage,
+export function backupStorageReferences(
+  { encryptionKeySecret, storageProvider: { persistentVolumeClaim, s3 } }: BackupStorageSettings,
   at: string,
-): Reference[] {
+): SpecObjectReference[] {
   const of = (
     object: { readonly name: string } | undefined,
-    rest: Omit<Reference, "name">,
-  ): Reference[] => object === undefined ? [] : [{ name: object.name, ...rest }];
+    rest: Omit<SpecObjectReference, "name">,
+  ): SpecObjectReference[] => object === undefined ? [] : [{ name: object.name, ...rest }];
   const provider = `${at}.storageProvider`;
   return [
     ...of(s3?.credentialsSecret, {

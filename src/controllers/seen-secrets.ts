@@ -9,7 +9,7 @@ import { describeObjectRef, type ObjectRef } from "../kube/resource.ts";
 
 type Seen = { readonly secret: Secret; readonly at: number };
 
-export class SecretKeysCache {
+export class SecretKeyNamesCache {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #keepMs: number;
   /** Oldest entry first. */

@@ -3,7 +3,7 @@
 import { cpSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import t from "tap";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { createBackup, type CreateOptions } from "../../src/backup/create/create.ts";
+import { createBackup, type CreateBackupOptions } from "../../src/backup/create/create.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
@@ -28,7 +28,7 @@ t.test("a Backup is complete or fails", async (t) => {
   await primary.query("CREATE DATABASE shop");
 
   const backUp = (scratch: Mysqld) => {
-    const options: CreateOptions = {
+    const options: CreateBackupOptions = {
       storage: { persistentVolumeClaim: { claimName: "backups" } },
       ...{
         keysDirectory: "",

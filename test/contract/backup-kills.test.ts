@@ -11,7 +11,7 @@ import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mo
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import type { BackupResult } from "../../src/api/backup/backup.ts";
 import { cloneMember } from "../../src/backup/create/clone.ts";
-import { openStore } from "../../src/backup/storage.ts";
+import { openBackupStore } from "../../src/backup/storage.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -198,7 +198,7 @@ t.test("a backup comes to its end whoever dies", async (t) => {
       await rename(`${volume}/data.restored`, `${server.directory}/data`);
       await server.start();
       t.strictSame(await server.query(LOOK), await primary.query(LOOK), "it has everything");
-      const store = openStore({ ...place, clock, env: {} }, 10_000);
+      const store = openBackupStore({ ...place, clock, env: {} }, 10_000);
       const others: string[] = [];
       for await (const { key } of store.list(`${path}-`, signal)) {
         if (!key.startsWith(`${result.location}/`)) others.push(key);

@@ -4,8 +4,8 @@ import { randomBytes } from "node:crypto";
 import t, { type Test } from "tap";
 import { startMinio } from "../../fixtures/objectstore/minio-server.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
-import { checkStorage } from "../../src/backup/create/create.ts";
-import { openStore, type StorageOptions } from "../../src/backup/storage.ts";
+import { checkBackupStorageAccess } from "../../src/backup/create/create.ts";
+import { openBackupStore, type StorageOptions } from "../../src/backup/storage.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { listObjectKeys, toUploadBody } from "../../src/objectstore/object-store.ts";
 
@@ -26,7 +26,7 @@ function storageAt(keysDirectory: string, endpoint: string, bucket = "backups"):
 }
 
 async function storesObjects(t: Test, options: StorageOptions): Promise<void> {
-  const store = openStore(options, 20_000);
+  const store = openBackupStore(options, 20_000);
   t.teardown(() => store.close());
   t.strictSame(await listObjectKeys(store, "no/such/", signal), [], "an unknown prefix is empty");
   t.equal(await store.get("no/such/key", signal), undefined);
@@ -59,7 +59,8 @@ for (const [name, start] of Object.entries(SERVERS)) {
     const { destroy, endpoint } = await start();
     t.teardown(destroy);
     const keys = t.testdir({ accessKey: ACCESS_KEY, secretKey: SECRET_KEY });
-    const check = (options: StorageOptions) => checkStorage({ ...options, ...ATTEMPT }, signal);
+    const check = (options: StorageOptions) =>
+      checkBackupStorageAccess({ ...options, ...ATTEMPT }, signal);
 
     await t.test("objects are stored, listed and deleted", (t) =>
       storesObjects(t, storageAt(keys, endpoint)));
@@ -73,7 +74,7 @@ for (const [name, start] of Object.entries(SERVERS)) {
     });
 
     await t.test("an object in a missing bucket is an error, not a missing object", async (t) => {
-      const store = openStore(storageAt(keys, endpoint, "absent"), 20_000);
+      const store = openBackupStore(storageAt(keys, endpoint, "absent"), 20_000);
       t.teardown(() => store.close());
       await t.rejects(store.get("a", signal), { message: /NoSuchBucket/ });
     });

@@ -3,7 +3,7 @@
 
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { pruneLogs } from "../../src/backup/prune.ts";
+import { pruneArchivedLogs } from "../../src/backup/prune.ts";
 import { prepareRecovery } from "../../src/backup/point-in-time/open-recovery.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { safety } from "../safety.ts";
@@ -104,7 +104,8 @@ t.test("each moment after a backup can be restored", async (t) => {
   t.ok(Date.parse(String(reported?.window?.latest)) >= Date.parse(end.after), "and ends now");
 
   const store = new FolderStore(current.place.backupsDirectory);
-  const prune = () => pruneLogs({ ...current.place, root: ROOT, store, key: undefined }, signal);
+  const prune = () =>
+    pruneArchivedLogs({ ...current.place, root: ROOT, store, key: undefined }, signal);
   t.equal(await prune(), 1, "the log that ended before the backup is pruned");
   t.equal(await prune(), 0, "and no other");
 

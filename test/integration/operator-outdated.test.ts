@@ -8,8 +8,8 @@ import { clusters } from "../../src/api/group.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { perform } from "../../src/controllers/write/apply.ts";
-import { AdmissionOverrides } from "../../src/controllers/write/overruled.ts";
-import { RecentWrites } from "../../src/controllers/write/recent-writes.ts";
+import { WebhookMutationCache } from "../../src/controllers/write/overruled.ts";
+import { WriteResponseCache } from "../../src/controllers/write/recent-writes.ts";
 import { isConflict } from "../../src/kube/api-error.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
@@ -107,8 +107,8 @@ t.test("Pods that do not start", async (t) => {
       await world.client.of(pods).patch({ namespace, name: "main-0" }, { body }, LIMIT);
       const performer = {
         client: world.client,
-        recent: new RecentWrites(systemClock),
-        overruled: new AdmissionOverrides(systemClock),
+        recent: new WriteResponseCache(systemClock),
+        overruled: new WebhookMutationCache(systemClock),
         log,
       };
       const remove = (object: Pod) =>

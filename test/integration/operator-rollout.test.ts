@@ -7,8 +7,8 @@ import { events, pods, secrets, statefulSets } from "../../src/api/kinds.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { perform } from "../../src/controllers/write/apply.ts";
-import { AdmissionOverrides } from "../../src/controllers/write/overruled.ts";
-import { RecentWrites } from "../../src/controllers/write/recent-writes.ts";
+import { WebhookMutationCache } from "../../src/controllers/write/overruled.ts";
+import { WriteResponseCache } from "../../src/controllers/write/recent-writes.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
@@ -115,7 +115,7 @@ t.test("members are restarted for a change", async (t) => {
   await world.client.of(pods).patch(ref, { body: { metadata: { labels: { a: "b" } } } }, LIMIT);
   const performer = {
     ...{ client: world.client, log },
-    ...{ recent: new RecentWrites(clock), overruled: new AdmissionOverrides(clock) },
+    ...{ recent: new WriteResponseCache(clock), overruled: new WebhookMutationCache(clock) },
   };
   const restart = { type: "evict", resource: pods, reason: "test", anyVersion: true } as const;
   const actions = seenPod === undefined ? [] : [{ ...restart, object: seenPod }];

@@ -3,7 +3,7 @@
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { withMemberSession } from "../group.ts";
-import type { ScratchServer } from "../scratch-server.ts";
+import type { TemporaryServer } from "../scratch-server.ts";
 
 const POLL_INTERVAL_MS = 5_000;
 const PROGRESS_SQL =
@@ -11,7 +11,7 @@ const PROGRESS_SQL =
 
 /** Logs the clone's progress periodically until `signal` is aborted. Never rejects. */
 export async function logCloneProgress(
-  options: ScratchServer & { readonly log: Logger },
+  options: TemporaryServer & { readonly log: Logger },
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, log, server } = options;

@@ -1,7 +1,7 @@
-// Copies a member's data into the scratch server, the temporary mysqld in the backup Job's Pod. The
-// copy is made with CLONE, which does not block applications. The scratch server then restarts on
-// the copied data, which proves that the copy is usable. The group's metadata, recovery accounts
-// and replication channels are removed from the copy before it is uploaded.
+// Copies a member's data into the temporary mysqld in the backup Job's Pod. The copy is made with
+// CLONE, which does not block applications. The temporary mysqld then restarts on the copied data,
+// which proves that the copy is usable. The group's metadata, recovery accounts and replication
+// channels are removed from the copy before it is uploaded.
 
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -12,22 +12,22 @@ import { quoteName } from "../../mysql/quote.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { logCloneProgress } from "./clone-progress.ts";
 import {
-  decideEnabledEvents,
-  readEventVersions,
+  readScheduledEventVersions,
   type ScheduledEventVersion,
+  selectScheduledEventsToEnable,
 } from "./copied-events.ts";
 import { chooseDonor, choosePrimary, type GroupMemberRow } from "./donor.ts";
 import { findMember, type Group, withMemberSession } from "../group.ts";
 import {
-  removeGroupState,
-  type ScratchServer,
-  stopScratchServer,
-  waitForScratchServer,
+  removeGroupReplicationState,
+  stopTemporaryServer,
+  type TemporaryServer,
+  waitForTemporaryServer,
 } from "../scratch-server.ts";
-import { assertClonableTables, pathsInDataDirectory, readServerFiles } from "../server-files.ts";
+import { assertClonableTables, listInnodbFiles, pathsInDataDirectory } from "../server-files.ts";
 
-/** `login` holds root's credentials, which are valid on the members and on the scratch server. */
-export type CloneOptions = ScratchServer & Pick<Group, "members"> & {
+/** `login` holds root's credentials, which are valid on the members and on the temporary mysqld. */
+export type CloneOptions = TemporaryServer & Pick<Group, "members"> & {
   /** Whether to run CHECK TABLE on every table of the copy. */
   readonly checkTables: boolean;
   readonly log: Logger;
@@ -61,13 +61,13 @@ const CLONE_STATUS_SQL =
 const SERVER_INFO_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
   @@GLOBAL.lower_case_table_names lowerCase, @@GLOBAL.innodb_page_size pageSize`;
 
-/** Clones a member, checks the copy and shuts the scratch server down. */
+/** Clones a member, checks the copy and shuts the temporary mysqld down. */
 export async function cloneMember(
   options: CloneOptions,
   signal: AbortSignal,
 ): Promise<CloneResult> {
   const { clock, log, login } = options;
-  let session = await waitForScratchServer(options, signal);
+  let session = await waitForTemporaryServer(options, signal);
   const [{ version = "" } = {}] = await session.query(SERVER_INFO_SQL);
   const { member: donor, primary } = await findMember(
     options,
@@ -75,7 +75,7 @@ export async function cloneMember(
   );
   const completeUntil = formatTime(await waitForDonorCatchUp(options, donor, primary));
   await assertCopyable(options, session, { donor, primary });
-  const before = await withMemberSession(options, primary, readEventVersions);
+  const before = await withMemberSession(options, primary, readScheduledEventVersions);
   log.info("copying", { from: donor.host, role: donor.role });
   const address = `${donor.host}:${donor.port}`;
   await session.query("SET GLOBAL clone_valid_donor_list = ?", [address]);
@@ -98,21 +98,21 @@ export async function cloneMember(
   }
   const at = formatTime(clock.now() + 1000); // rounded up to a second
   const after = await readScheduledEventsFromPrimary(options, primary, signal);
-  session = await waitForScratchServer(options, signal);
+  session = await waitForTemporaryServer(options, signal);
   const [result] = await session.query(CLONE_STATUS_SQL);
   if (result?.state !== "Completed") {
     const why = result === undefined ? "it never started" : `${result.errno} ${result.message}`;
     throw new Error(`the clone of ${address} is incomplete: ${why}`);
   }
-  await removeGroupState(session);
-  const copy = await readEventVersions(session);
-  await enableEvents(session, decideEnabledEvents({ before, after, copy }));
+  await removeGroupReplicationState(session);
+  const copy = await readScheduledEventVersions(session);
+  await enableEvents(session, selectScheduledEventsToEnable({ before, after, copy }));
   // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
-  const files = pathsInDataDirectory(await readServerFiles(session));
+  const files = pathsInDataDirectory(await listInnodbFiles(session));
   if (options.checkTables) await checkTables(session, options);
   const [identity] = await session.query(SERVER_INFO_SQL);
-  await stopScratchServer(session, options, signal);
+  await stopTemporaryServer(session, options, signal);
   return {
     at,
     completeUntil,
@@ -131,8 +131,8 @@ async function assertCopyable(
   scratch: Session,
   { donor, primary }: { readonly donor: GroupMemberRow; readonly primary: GroupMemberRow },
 ): Promise<void> {
-  pathsInDataDirectory(await readServerFiles(scratch));
-  const { dataDirectory, files } = await withMemberSession(options, donor, readServerFiles);
+  pathsInDataDirectory(await listInnodbFiles(scratch));
+  const { dataDirectory, files } = await withMemberSession(options, donor, listInnodbFiles);
   pathsInDataDirectory({ dataDirectory, files: files.filter(({ kind }) => kind === "tablespace") });
   // The group replicates only InnoDB rows, so the primary may have rows that the donor lacks.
   for (const member of new Set([primary, donor])) {
@@ -145,9 +145,9 @@ async function assertCopyable(
 }
 
 /**
- * Reads the scheduled events from the primary. Prefers `earlier`, the member that was the primary
- * before the clone, if it is still the primary. If the group has no primary, waits for an election,
- * because failing would mean repeating the entire clone.
+ * Reads the scheduled events from the current primary. `earlier` is the primary from before the
+ * clone, and is preferred if it still has that role. If the group has no primary, waits for an
+ * election, because a failure here would repeat the entire clone.
  */
 async function readScheduledEventsFromPrimary(
   options: CloneOptions,
@@ -164,7 +164,7 @@ async function readScheduledEventsFromPrimary(
         options,
         (rows) => rows.find(isEarlier) ?? choosePrimary(rows),
       );
-      return await withMemberSession(options, member, readEventVersions);
+      return await withMemberSession(options, member, readScheduledEventVersions);
     } catch (cause) {
       if (clock.monotonic() > end) {
         throw new Error("cannot read the status of scheduled events from the primary", { cause });
@@ -180,8 +180,8 @@ const LAST_APPLIED_TIME_SQL = `
     FROM performance_schema.replication_applier_status_by_worker`;
 
 /**
- * Waits until the donor has applied the transactions that the primary has committed. Returns a
- * time, in milliseconds since 1970, such that the donor has every write acknowledged before it.
+ * Waits until the donor has applied the transactions that the primary has committed. Returns the
+ * time up to which the donor has every acknowledged write, in milliseconds since 1970.
  */
 async function waitForDonorCatchUp(
   options: CloneOptions,

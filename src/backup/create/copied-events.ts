@@ -15,7 +15,7 @@ export type ScheduledEventVersion = {
   readonly alteredAt: number;
 };
 
-export type ScheduledEventSnapshots = {
+export type ScheduledEventsAroundClone = {
   readonly before: readonly ScheduledEventVersion[];
   readonly after: readonly ScheduledEventVersion[];
   readonly copy: readonly ScheduledEventVersion[];
@@ -25,7 +25,9 @@ const EVENT_VERSIONS_SQL = `SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) id, STA
   UNIX_TIMESTAMP(LAST_ALTERED) alteredAt FROM information_schema.EVENTS`;
 
 /** @throws SqlError */
-export async function readEventVersions(session: Session): Promise<ScheduledEventVersion[]> {
+export async function readScheduledEventVersions(
+  session: Session,
+): Promise<ScheduledEventVersion[]> {
   return (await session.query(EVENT_VERSIONS_SQL)).map((row) => ({
     id: String(row.id),
     status: String(row.status),
@@ -34,14 +36,17 @@ export async function readEventVersions(session: Session): Promise<ScheduledEven
 }
 
 /** Pure: returns the IDs of the copy's events that were enabled on the primary during the clone. */
-export function decideEnabledEvents({ after, before, copy }: ScheduledEventSnapshots): string[] {
+export function selectScheduledEventsToEnable(
+  { after, before, copy }: ScheduledEventsAroundClone,
+): string[] {
   // Ignore the status REPLICA_SIDE_DISABLED. A newly elected primary still shows that status until
   // its agent has enabled the events.
   const known = [...after, ...before].filter(({ status }) => !status.endsWith("SIDE_DISABLED"));
   const byId = Map.groupBy(known, ({ id }) => id);
   const runs = ({ alteredAt, id }: ScheduledEventVersion): boolean => {
     const readings = byId.get(id) ?? [];
-    // If neither reading from the primary has this event's LAST_ALTERED, use the later reading.
+    // The primary's events were read before and after the clone. Use the reading that has the same
+    // LAST_ALTERED time as the copy, or else the later reading.
     const reading = readings.find((one) => one.alteredAt === alteredAt) ?? readings[0];
     return reading?.status === "ENABLED";
   };

@@ -1,5 +1,5 @@
 // The commands `backup check` and `backup create`. Together they make one attempt at a physical
-// Backup, in a Pod with a temporary mysqld (the scratch server). The steps are: check the storage,
+// Backup, in a Pod with a temporary mysqld. The steps are: check the storage,
 // clone a member, upload the copy, write the manifest.
 //
 // Each attempt uploads to its own folder. An attempt that dies before writing the manifest leaves
@@ -15,10 +15,10 @@ import {
   type StoredObject,
   StoreError,
 } from "../../objectstore/object-store.ts";
-import { registerBackup } from "../catalog.ts";
+import { addBackupToCatalog } from "../catalog.ts";
 import { cloneMember, type CloneOptions } from "./clone.ts";
-import { decodeManifest, encodeManifest, type Manifest, manifestKey } from "../manifest.ts";
-import { pack } from "../pack.ts";
+import { decodeManifest, encodeManifest, type Manifest, manifestObjectKey } from "../manifest.ts";
+import { uploadDataDirectory } from "../pack.ts";
 import {
   describeChunkUploadProblem,
   describeUploadSizeProblem,
@@ -26,9 +26,9 @@ import {
 } from "./read-back.ts";
 import { assertAllFilesInBackup } from "../server-files.ts";
 import type { EncryptionKey } from "../../objectstore/seal.ts";
-import { openStore, readBackupEncryptionKey, type StorageOptions } from "../storage.ts";
+import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "../storage.ts";
 
-export type CreateOptions = StorageOptions & CloneOptions & {
+export type CreateBackupOptions = StorageOptions & CloneOptions & {
   /** The Backup's path in the storage. Each attempt uploads to the folder `PATH-ATTEMPT`. */
   readonly path: string;
   /** The unique suffix of this attempt's folder. */
@@ -36,7 +36,7 @@ export type CreateOptions = StorageOptions & CloneOptions & {
   readonly namespace: string;
   readonly clusterName: string;
   readonly backupName: string;
-  /** The scratch server's data directory. */
+  /** The temporary mysqld's data directory. */
   readonly dataDirectory: string;
   readonly madeBy: string;
   /**
@@ -50,16 +50,19 @@ export type CreateOptions = StorageOptions & CloneOptions & {
 const STORAGE_CHECK_TIMEOUT_MS = 20_000;
 const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 
-type BackupAttempt = StorageOptions & Pick<CreateOptions, "attempt" | "path">;
+type BackupAttempt = StorageOptions & Pick<CreateBackupOptions, "attempt" | "path">;
 const attemptFolder = ({ attempt, path }: BackupAttempt): string => `${path}-${attempt}`;
 
 /**
- * `backup check`: verifies that an object can be written, read and listed, before the scratch
- * server is initialised.
+ * `backup check`: verifies that an object can be written, read and listed in the storage. It runs
+ * before the temporary mysqld is initialised.
  */
-export async function checkStorage(options: BackupAttempt, signal: AbortSignal): Promise<void> {
+export async function checkBackupStorageAccess(
+  options: BackupAttempt,
+  signal: AbortSignal,
+): Promise<void> {
   await readBackupEncryptionKey(options);
-  const store = openStore(options, STORAGE_CHECK_TIMEOUT_MS);
+  const store = openBackupStore(options, STORAGE_CHECK_TIMEOUT_MS);
   try {
     // List before writing. If the endpoint URL wrongly includes the bucket, the listing fails
     // before anything is written to the wrong place.
@@ -68,7 +71,7 @@ export async function checkStorage(options: BackupAttempt, signal: AbortSignal):
     const problem = await describeUploadSizeProblem(store, marker, signal);
     if (problem !== undefined) {
       throw new StoreError(
-        `the storage does not list what it has stored: ${problem}; check that the endpoint contains neither the bucket nor a folder`,
+        `the storage does not list an object that was just uploaded: ${problem}; check that the endpoint contains neither the bucket nor a folder`,
       );
     }
   } finally {
@@ -91,17 +94,17 @@ async function writeStartMarker(
 
 /** `backup create`. Reuses the complete backup of an earlier attempt if there is one. */
 export async function createBackup(
-  options: CreateOptions,
+  options: CreateBackupOptions,
   signal: AbortSignal,
 ): Promise<BackupResult> {
   const { path } = options;
   const key = await readBackupEncryptionKey(options);
-  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const { folder, manifest } = await findCompleteBackup(store, options, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
     await removeOtherAttempts(store, { path, folder }, signal);
-    await registerBackup({ store, key }, { folder, manifest }, signal);
+    await addBackupToCatalog({ store, key }, { folder, manifest }, signal);
     return toBackupResult(folder, manifest);
   } finally {
     await store.close();
@@ -111,7 +114,7 @@ export async function createBackup(
 type StoredBackup = { readonly folder: string; readonly manifest: Manifest };
 
 async function copyAndStore(
-  options: CreateOptions,
+  options: CreateBackupOptions,
   { key, store }: { readonly store: ObjectStore; readonly key: EncryptionKey | undefined },
   signal: AbortSignal,
 ): Promise<StoredBackup> {
@@ -120,7 +123,13 @@ async function copyAndStore(
   const copy = await cloneMember(options, signal);
   options.log.info("storing", { folder });
   const { clock, log } = options;
-  const packed = await pack(options.dataDirectory, { store, folder, key, clock, log }, signal);
+  const packed = await uploadDataDirectory(options.dataDirectory, {
+    store,
+    folder,
+    key,
+    clock,
+    log,
+  }, signal);
   assertAllFilesInBackup(copy.files, packed.files);
   const manifest: Manifest = {
     format: 1,
@@ -148,7 +157,7 @@ async function copyAndStore(
     );
   }
   const data = await encodeManifest(manifest, key);
-  await putAndReadBack(store, { key: manifestKey(folder), data }, signal);
+  await putAndReadBack(store, { key: manifestObjectKey(folder), data }, signal);
   return { folder, manifest };
 }
 
@@ -169,12 +178,14 @@ async function removeOtherAttempts(
 
 async function findCompleteBackup(
   store: ObjectStore,
-  { log, path }: CreateOptions,
+  { log, path }: CreateBackupOptions,
   { key, signal }: { readonly key: EncryptionKey | undefined; readonly signal: AbortSignal },
 ): Promise<StoredBackup | undefined> {
   for await (const found of store.list(`${path}-`, signal)) {
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
-    const data = found.key === manifestKey(folder) ? await store.get(found.key, signal) : undefined;
+    const data = found.key === manifestObjectKey(folder)
+      ? await store.get(found.key, signal)
+      : undefined;
     if (data === undefined) continue;
     const backup = { folder, manifest: await decodeManifest(data, key) };
     const problem = await describeChunkUploadProblem(store, backup, signal);

@@ -29,13 +29,13 @@ export function chooseDonor(
 export function choosePrimary(rows: readonly GroupMemberRow[]): GroupMemberRow | string {
   const online = onlineMembers(rows);
   if (typeof online === "string") return online;
-  return online.find(({ role }) => role === "PRIMARY") ?? "sees no primary";
+  return online.find(({ role }) => role === "PRIMARY") ?? "the server sees no primary";
 }
 
 function onlineMembers(rows: readonly GroupMemberRow[]): GroupMemberRow[] | string {
   const online = rows.filter(({ state }) => state === "ONLINE");
-  if (online.length === 0) return "is in no group";
-  return online.length <= rows.length / 2 ? "sees no majority of its group" : online;
+  if (online.length === 0) return "the server is in no group";
+  return online.length <= rows.length / 2 ? "the server sees no majority of its group" : online;
 }
 
 /** Compares versions without the suffix that distributions append. */

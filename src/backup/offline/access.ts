@@ -15,7 +15,7 @@ import type { S3Credentials } from "../../objectstore/s3-signature.ts";
 import { S3Store } from "../../objectstore/s3.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../objectstore/seal.ts";
 
-export type OfflineStorageOptions = {
+export type CliBackupStorageOptions = {
   /** If undefined, the storage is the local directory `folder`. */
   readonly bucket: string | undefined;
   readonly folder: string | undefined;
@@ -30,7 +30,7 @@ export type OfflineStorageOptions = {
   readonly log: Logger;
 };
 
-export type OfflineStorage = {
+export type CliBackupStorage = {
   readonly store: ObjectStore;
   readonly keys: readonly EncryptionKey[];
 };
@@ -42,7 +42,9 @@ const STORAGE_RETRY_TIMEOUT_MS = 60_000;
  * Opens the storage and reads the encryption keys. The caller must close the store.
  * @throws if a file is unusable; the error names the flag that gave the file
  */
-export async function openOfflineStorage(options: OfflineStorageOptions): Promise<OfflineStorage> {
+export async function openCliBackupStorage(
+  options: CliBackupStorageOptions,
+): Promise<CliBackupStorage> {
   const keys: EncryptionKey[] = [];
   for (const file of options.keyFiles) {
     keys.push(...await readFlagFile("key-file", file, readEncryptionKeys));
@@ -50,7 +52,7 @@ export async function openOfflineStorage(options: OfflineStorageOptions): Promis
   return { store: await openStorage(options), keys };
 }
 
-async function openStorage(options: OfflineStorageOptions): Promise<ObjectStore> {
+async function openStorage(options: CliBackupStorageOptions): Promise<ObjectStore> {
   const { bucket, caFile, clock, credentials, folder = "", forcePathStyle, log, region } = options;
   if (bucket === undefined) return await readFlagFile("folder", folder, openFolder);
   const endpoint = options.endpoint?.replace(/^(?!https?:\/\/)/, "https://");
@@ -85,15 +87,17 @@ async function readFlagFile<T>(
     const isMissing = error instanceof Error && "code" in error &&
       (error.code === "ENOENT" || error.code === "ENAMETOOLONG");
     if (isMissing && flag === "key-file") {
-      throw new Error("cannot use --key-file: there is no such file. It takes a path, not the key");
+      throw new Error(
+        "cannot use --key-file: there is no such file. The flag takes a path, not the key",
+      );
     }
-    const cause = isMissing ? "it does not exist" : describeError(error);
+    const cause = isMissing ? "the path does not exist" : describeError(error);
     throw new Error(`cannot use --${flag} ${path}: ${cause}`);
   }
 }
 
 async function openFolder(path: string): Promise<ObjectStore> {
-  if (!(await stat(path)).isDirectory()) throw new Error("it is not a folder");
+  if (!(await stat(path)).isDirectory()) throw new Error("the path is not a folder");
   return new FolderStore(path);
 }
 
@@ -105,7 +109,7 @@ async function readText(path: string): Promise<string> {
 
 async function readCertificates(path: string): Promise<string> {
   const text = await readText(path);
-  if (!text.includes("-----BEGIN")) throw new Error("it holds no certificate in PEM format");
+  if (!text.includes("-----BEGIN")) throw new Error("the file holds no certificate in PEM format");
   return text;
 }
 
@@ -151,8 +155,10 @@ export function parseCredentials(text: string, profile: string): S3Credentials {
   const values = profiles.get(profile);
   if (values === undefined) {
     const known = [...profiles.keys()].join(", ");
-    const remedy = known ? `set --profile to one of ${known}` : "it is not an AWS credentials file";
-    throw new Error(`it has no section [${profile}]: ${remedy}`);
+    const remedy = known
+      ? `set --profile to one of ${known}`
+      : "the file is not an AWS credentials file";
+    throw new Error(`the file has no section [${profile}]: ${remedy}`);
   }
   const get = (name: string): string => values.get(`aws_${name}`) ?? "";
   const keys = toS3Keys(get("access_key_id"), get("secret_access_key"), get("session_token"));

@@ -17,27 +17,27 @@ import { createProgressLogger } from "../../base/progress.ts";
 import { syncFolder } from "../../objectstore/folder.ts";
 import { MULTIPART_PART_BYTES } from "../../objectstore/object-store.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
-import { DumpTail } from "../dump-text.ts";
-import { type DownloadedLogs, fetchLogs } from "../point-in-time/download-logs.ts";
-import { type Manifest, manifestKey, timeOfBackup } from "../manifest.ts";
+import { DumpTailBuffer } from "../dump-text.ts";
+import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
+import { backupRecoveryPointTime, type Manifest, manifestObjectKey } from "../manifest.ts";
 import { unpack } from "../pack.ts";
-import { formatExactTime, parseUntil } from "../point-in-time/target.ts";
-import { type OfflineStorage, resolveLocalPath } from "./access.ts";
+import { formatExactTime, parseRecoveryTargetText } from "../point-in-time/target.ts";
+import { type CliBackupStorage, resolveLocalPath } from "./access.ts";
 import {
+  type BackupExtractionResult,
+  BINARY_LOGS_FOLDER,
   DATA_FOLDER,
   DUMP_FILE,
-  type Extraction,
-  LOGS_FOLDER,
   renderDumpLoadCommands,
   renderExtractionSummary,
-  renderServerFiles,
+  renderServerOptionAndInitFiles,
   renderServerStartCommands,
 } from "./instructions.ts";
 import { DUMP_SUFFIX } from "./inventory.ts";
-import { openManifest } from "./open-manifest.ts";
-import { renderReplayFiles } from "./replay-sql.ts";
+import { decryptAndParseManifest } from "./open-manifest.ts";
+import { renderLogReplaySqlFiles } from "./replay-sql.ts";
 
-export type ExtractOptions = OfflineStorage & {
+export type ExtractBackupOptions = CliBackupStorage & {
   readonly location: string;
   /**
    * A path prefix in the storage. It is prepended to `location` unless `location` already has it.
@@ -54,7 +54,7 @@ export type ExtractOptions = OfflineStorage & {
   readonly log: Logger;
 };
 
-type StagedExtraction = ExtractOptions & { readonly staging: string };
+type StagedExtraction = ExtractBackupOptions & { readonly staging: string };
 
 const STAGING_FOLDER = "incomplete";
 /** Entries that a file system or a file manager creates in an otherwise empty folder. */
@@ -62,9 +62,9 @@ const IGNORED_ENTRIES = ["lost+found", ".DS_Store"];
 
 /** @throws on any failure; for an unreachable target the error names the last restorable time */
 export async function extractBackup(
-  options: ExtractOptions,
+  options: ExtractBackupOptions,
   signal: AbortSignal,
-): Promise<Extraction> {
+): Promise<BackupExtractionResult> {
   const { prefix } = options;
   const hasPrefix = prefix === "" || options.location.startsWith(`${prefix}/`);
   const location = hasPrefix ? options.location : `${prefix}/${options.location}`;
@@ -94,7 +94,11 @@ async function moveToOutput(staging: string, output: string): Promise<void> {
   const names = await readdir(staging);
   const taken = (await readdir(output)).find((name) => names.includes(name));
   if (taken !== undefined) {
-    throw new Error(`${join(output, taken)} was created meanwhile, and nothing is overwritten`);
+    throw new Error(
+      `${
+        join(output, taken)
+      } was created by another process during the extraction, and nothing is overwritten`,
+    );
   }
   for (const name of names.sort((a, b) => Number(a === DATA_FOLDER) - Number(b === DATA_FOLDER))) {
     await rename(join(staging, name), join(output, name));
@@ -103,13 +107,18 @@ async function moveToOutput(staging: string, output: string): Promise<void> {
   await syncFolder(output);
 }
 
-async function extractPhysical(job: StagedExtraction, signal: AbortSignal): Promise<Extraction> {
+async function extractPhysical(
+  job: StagedExtraction,
+  signal: AbortSignal,
+): Promise<BackupExtractionResult> {
   const { clock, keys, location, log, output, replaySettings, staging, store } = job;
-  const data = await store.get(manifestKey(location), signal);
+  const data = await store.get(manifestObjectKey(location), signal);
   if (data === undefined) {
-    throw new Error(`there is no complete backup at ${location}: backup list shows the locations`);
+    throw new Error(
+      `there is no complete backup at ${location}: run "backup list" to see the locations`,
+    );
   }
-  const opened = await openManifest(data, keys);
+  const opened = await decryptAndParseManifest(data, keys);
   if (opened.state === "locked") {
     const which = keys.length === 0 ? "" : " with another key";
     throw new Error(`the backup at ${location} is encrypted${which}: add its key to --key-file`);
@@ -125,12 +134,12 @@ async function extractPhysical(job: StagedExtraction, signal: AbortSignal): Prom
   await unpack(join(staging, DATA_FOLDER), manifest, place, signal);
   await chmod(join(staging, DATA_FOLDER), 0o700);
   const logs = plan?.count ?? 0;
-  const extraction: Extraction = {
+  const extraction: BackupExtractionResult = {
     type: "physical",
     location,
     output,
     serverVersion: manifest.serverVersion,
-    time: formatExactTime(plan?.time ?? Date.parse(timeOfBackup(manifest))),
+    time: formatExactTime(plan?.time ?? Date.parse(backupRecoveryPointTime(manifest))),
     gtidExecuted: plan === undefined ? manifest.gtidExecuted : String(plan.target),
     logs,
     commands: renderServerStartCommands(output, { hasLogs: logs > 0 }),
@@ -138,8 +147,8 @@ async function extractPhysical(job: StagedExtraction, signal: AbortSignal): Prom
   // The prefix "Aa1-" makes the random password satisfy every validate_password policy.
   const password = `Aa1-${randomBytes(18).toString("hex")}`;
   const files = {
-    ...renderServerFiles(manifest, { password, replaySettings }),
-    ...(plan !== undefined && logs > 0 && renderReplayFiles(plan)),
+    ...renderServerOptionAndInitFiles(manifest, { password, replaySettings }),
+    ...(plan !== undefined && logs > 0 && renderLogReplaySqlFiles(plan)),
     "README.txt": `${renderExtractionSummary(extraction)}\n`,
   };
   for (const [name, text] of Object.entries(files)) {
@@ -153,12 +162,12 @@ async function extractLogs(
   backup: Manifest,
   signal: AbortSignal,
 ): Promise<DownloadedLogs> {
-  const until = parseUntil(job.until);
-  const folder = join(job.staging, LOGS_FOLDER);
+  const until = parseRecoveryTargetText(job.until);
+  const folder = join(job.staging, BINARY_LOGS_FOLDER);
   await mkdir(folder, { mode: 0o700 });
   const fileOf = (number: number): string => join(folder, relayLogName(number));
   job.log.info("reading archived binary logs", { until: job.until });
-  const plan = await fetchLogs(
+  const plan = await downloadArchivedLogs(
     { ...job, root: archiveRootOfBackup(job.location), backup, until, fileOf },
     signal,
   );
@@ -177,7 +186,10 @@ async function extractLogs(
   return plan;
 }
 
-async function extractDump(job: StagedExtraction, signal: AbortSignal): Promise<Extraction> {
+async function extractDump(
+  job: StagedExtraction,
+  signal: AbortSignal,
+): Promise<BackupExtractionResult> {
   const { clock, location, log, output, staging, store, until } = job;
   if (until !== "") throw new Error("binary logs cannot be applied to a dump: leave out --until");
   const report = createProgressLogger({
@@ -196,7 +208,7 @@ async function extractDump(job: StagedExtraction, signal: AbortSignal): Promise<
       if (part.length < MULTIPART_PART_BYTES) return;
     }
   }
-  const tail = new DumpTail();
+  const tail = new DumpTailBuffer();
   const file = await open(join(staging, DUMP_FILE), "wx", 0o600);
   try {
     await pipeline(parts(), createGunzip(), async (text: AsyncIterable<Buffer>) => {

@@ -1,9 +1,9 @@
 // Pure: renders the commands that the user runs after `backup extract`, and their option files.
 
 import type { Manifest } from "../manifest.ts";
-import { EVENTS_FILE, REPLAY_FILE } from "./replay-sql.ts";
+import { REPLAY_SQL_FILE, SCHEDULED_EVENTS_SQL_FILE } from "./replay-sql.ts";
 
-export type Extraction =
+export type BackupExtractionResult =
   & {
     readonly location: string;
     /** The absolute path of the output folder. */
@@ -23,7 +23,7 @@ export type Extraction =
 
 /** The names of the folders and files that are created in the output folder. */
 export const DATA_FOLDER = "data";
-export const LOGS_FOLDER = "binlogs";
+export const BINARY_LOGS_FOLDER = "binlogs";
 export const DUMP_FILE = "dump.sql";
 
 /**
@@ -57,10 +57,10 @@ export function renderServerStartCommands(
     enter,
     // Copy the logs instead of moving them, because the server deletes each log that it has
     // applied.
-    `cp -R ${LOGS_FOLDER}/. ${DATA_FOLDER}`,
+    `cp -R ${BINARY_LOGS_FOLDER}/. ${DATA_FOLDER}`,
     start,
-    `${CLIENT_COMMAND} --skip-column-names --unbuffered < ${REPLAY_FILE}`,
-    `${CLIENT_COMMAND} --skip-column-names --raw < ${EVENTS_FILE} | ${CLIENT_COMMAND} --binary-mode`,
+    `${CLIENT_COMMAND} --skip-column-names --unbuffered < ${REPLAY_SQL_FILE}`,
+    `${CLIENT_COMMAND} --skip-column-names --raw < ${SCHEDULED_EVENTS_SQL_FILE} | ${CLIENT_COMMAND} --binary-mode`,
   ];
 }
 
@@ -69,7 +69,7 @@ export function renderServerStartCommands(
  * paths in the files are relative, so that the folder can be moved and the socket's path stays
  * short.
  */
-export function renderServerFiles(
+export function renderServerOptionAndInitFiles(
   { innodbPageSize, lowerCaseTableNames }: Pick<Manifest, "innodbPageSize" | "lowerCaseTableNames">,
   { password, replaySettings }: { password: string; replaySettings: readonly string[] },
 ): Record<string, string> {
@@ -110,12 +110,12 @@ export function renderServerFiles(
   };
 }
 
-export function renderExtractionSummary(extraction: Extraction): string {
+export function renderExtractionSummary(extraction: BackupExtractionResult): string {
   const { commands, location, output } = extraction;
   const indented = commands.map((command) => `  ${command}`);
   if (extraction.type === "dump") {
     const title = `Extracted ${location} to ${output}/${DUMP_FILE}.`;
-    return [title, "", "Load it into a running server:", "", ...indented].join("\n");
+    return [title, "", "Load the dump into a running server:", "", ...indented].join("\n");
   }
   const { gtidExecuted, logs, serverVersion, time } = extraction;
   const replay = logs === 0 ? "" : ` and apply the ${logs === 1 ? "log" : `${logs} logs`}`;

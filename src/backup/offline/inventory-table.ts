@@ -1,6 +1,6 @@
 // Pure: the result of `backup list` as tables for a terminal.
 
-import type { Inventory, ListedBackup, ListedCluster, ListedDump } from "./inventory.ts";
+import type { BackupInventory, ListedBackup, ListedCluster, ListedDump } from "./inventory.ts";
 import type { BackupRecoveryWindow } from "./recovery-window.ts";
 
 const EMPTY_CELL = "-";
@@ -9,12 +9,12 @@ const WINDOW_LIMIT_NOTES: Readonly<
   Record<NonNullable<BackupRecoveryWindow["limit"]>, string | undefined>
 > = {
   noArchive: undefined,
-  gap: "the archive has a gap or lacks an object after the time shown",
+  gap: "the archive has a gap or a missing object after the time in the column RESTORABLE UNTIL",
   superseded:
     "log archiving for this backup ended with a Restore, a recovery plan or the re-creation of the Cluster; to restore later writes, use a later backup",
 };
 
-export function renderInventory({ clusters, dumps }: Inventory): string {
+export function formatBackupInventory({ clusters, dumps }: BackupInventory): string {
   const sections = clusters.map(renderCluster);
   if (dumps.length > 0) sections.push(renderDumps(dumps));
   return sections.join("\n\n") ||
@@ -23,7 +23,9 @@ export function renderInventory({ clusters, dumps }: Inventory): string {
 
 function renderCluster({ backups, name, namespace, uid }: ListedCluster): string {
   const title = `Cluster ${namespace}/${name} (UID ${uid})`;
-  if (backups.length === 0) return `${title}\nIt has archived binary logs, but no backup.`;
+  if (backups.length === 0) {
+    return `${title}\nThis Cluster has archived binary logs, but no backup.`;
+  }
   // Backups with the same footnote text share one footnote number.
   const notes = [...new Set(backups.flatMap(footnotesOf))];
   const rows = backups.map((backup) => [

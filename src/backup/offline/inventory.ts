@@ -12,17 +12,17 @@ import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
 import { StoreError } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
-import { type ArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
-import { chunkName, computeChunkLayout, type Manifest, manifestKey } from "../manifest.ts";
+import { type BinaryLogArchiveIndex, readArchiveIndex } from "../point-in-time/archive-index.ts";
+import { chunkName, computeChunkLayout, type Manifest, manifestObjectKey } from "../manifest.ts";
 import {
-  markIfSuperseded,
-  readEpochsOfSameNameClusters,
-  rootWithoutUid,
-  type SameNameClusterEpoch,
+  clusterFolderWithoutUid,
+  markArchiveIfClusterRecreated,
+  readArchivesOfSameNameClusters,
+  type SameNameClusterArchiveFolder,
 } from "../point-in-time/recreated-clusters.ts";
 import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
-import type { OfflineStorage } from "./access.ts";
-import { openManifest } from "./open-manifest.ts";
+import type { CliBackupStorage } from "./access.ts";
+import { decryptAndParseManifest } from "./open-manifest.ts";
 import { type BackupRecoveryWindow, deriveRecoveryWindow } from "./recovery-window.ts";
 
 export type ListedBackup = {
@@ -64,12 +64,12 @@ export type ListedDump = {
   readonly encrypted: false;
 };
 
-export type Inventory = {
+export type BackupInventory = {
   readonly clusters: readonly ListedCluster[];
   readonly dumps: readonly ListedDump[];
 };
 
-type InventoryOptions = OfflineStorage & {
+type InventoryOptions = CliBackupStorage & {
   /** The folder of the storage to list, without a trailing slash. "" lists the entire storage. */
   readonly prefix: string;
   readonly clock: Clock;
@@ -89,10 +89,10 @@ const CLUSTER_OBJECT_KEY = new RegExp(
 );
 
 /** @throws StoreError */
-export async function readInventory(
+export async function readBackupInventory(
   options: InventoryOptions,
   signal: AbortSignal,
-): Promise<Inventory> {
+): Promise<BackupInventory> {
   const { clock, log, prefix, store } = options;
   const roots = new Map<
     string,
@@ -122,12 +122,12 @@ export async function readInventory(
     cluster.folders.set(location, (cluster.folders.get(location) ?? new Map()).set(object, bytes));
   }
   const clusters: ListedCluster[] = [];
-  const epochsByClusterName = new Map<string, SameNameClusterEpoch[]>();
+  const epochsByClusterName = new Map<string, SameNameClusterArchiveFolder[]>();
   for (const { folders, ...cluster } of roots.values()) {
     log.info("reading manifests and archive records", { cluster: cluster.root });
-    const name = rootWithoutUid(cluster.root);
+    const name = clusterFolderWithoutUid(cluster.root);
     const sameNameEpochs = epochsByClusterName.get(name) ??
-      await readEpochsOfSameNameClusters(store, cluster.root, signal);
+      await readArchivesOfSameNameClusters(store, cluster.root, signal);
     epochsByClusterName.set(name, sameNameEpochs);
     const findWindow = createWindowFinder(options, sameNameEpochs, signal);
     const backups: ListedBackup[] = [];
@@ -151,7 +151,7 @@ function parseTimeFromName(name: string | undefined): string | undefined {
 }
 
 async function readBackup(
-  { keys, store }: OfflineStorage,
+  { keys, store }: CliBackupStorage,
   { findWindow, location, sizes }: {
     location: string;
     sizes: ObjectSizes;
@@ -161,17 +161,18 @@ async function readBackup(
 ): Promise<ListedBackup> {
   const storedBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
   const listed = { location, time: parseTimeFromName(location.split("/").at(-1)), storedBytes };
-  const data = await store.get(manifestKey(location), signal);
+  const data = await store.get(manifestObjectKey(location), signal);
   if (data === undefined) {
-    const problem = "it has no manifest: it is still running, has failed, or is being removed";
+    const problem =
+      "the backup has no manifest: it is still running, has failed, or is being removed";
     return { ...listed, state: "incomplete", problem };
   }
-  const opened = await openManifest(data, keys);
+  const opened = await decryptAndParseManifest(data, keys);
   if (opened.state === "unreadable") {
     return { ...listed, state: "unusable", problem: opened.problem, encrypted: opened.isEncrypted };
   }
   if (opened.state === "locked") {
-    const problem = "its key was not given: add it to --key-file";
+    const problem = "the backup's encryption key was not given: add the key's file to --key-file";
     const locked = { ...listed, state: "locked", problem, encrypted: true } as const;
     const entry = parseCatalogEntry(await getObjectText(store, catalogKey(location), signal));
     if (entry === undefined) return locked;
@@ -206,23 +207,26 @@ function findChunkProblem({ chunks }: Manifest, sizes: ObjectSizes): string | un
  * caches the archive metadata that it reads, because many backups share an archive folder.
  */
 function createWindowFinder(
-  { store }: OfflineStorage,
-  sameNameEpochs: readonly SameNameClusterEpoch[],
+  { store }: CliBackupStorage,
+  sameNameEpochs: readonly SameNameClusterArchiveFolder[],
   signal: AbortSignal,
 ): FindRecoveryWindow {
-  const indexes = new Map<string, Promise<ArchiveIndex>>();
+  const indexes = new Map<string, Promise<BinaryLogArchiveIndex>>();
   return async (location, source) => {
     const { epoch = "none" } = source;
     const root = archiveRootOfBackup(location);
     const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal);
     indexes.set(epoch, index);
     try {
-      const history = markIfSuperseded(await index, sameNameEpochs, { ...source, root });
+      const history = markArchiveIfClusterRecreated(await index, sameNameEpochs, {
+        ...source,
+        root,
+      });
       return { window: deriveRecoveryWindow(history, source) };
     } catch (error) {
       // List the backup even if its binary log archive cannot be parsed.
       if (error instanceof StoreError || signal.aborted) throw error;
-      return { problem: `its recovery window is unknown: ${describeError(error)}` };
+      return { problem: `the backup's recovery window is unknown: ${describeError(error)}` };
     }
   };
 }

@@ -10,7 +10,7 @@ export type ManifestReadResult =
   | { readonly state: "locked" }
   | { readonly state: "unreadable"; readonly isEncrypted: boolean; readonly problem: string };
 
-export async function openManifest(
+export async function decryptAndParseManifest(
   data: Buffer,
   keys: readonly EncryptionKey[],
 ): Promise<ManifestReadResult> {
@@ -22,7 +22,7 @@ export async function openManifest(
     return { state: "open", manifest: await decodeManifest(data, key), key };
   } catch {
     const problem = Number(outer.format) > 1
-      ? `it has format ${outer.format}: use a newer mysql-operator`
+      ? `the backup has format ${outer.format}, which is too new: use a newer mysql-operator`
       : "its manifest.json is damaged";
     return { state: "unreadable", isEncrypted, problem };
   }

@@ -6,7 +6,10 @@
 import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
-import type { ArchivedLogWithMetadata, ArchiveIndex } from "../point-in-time/archive-index.ts";
+import type {
+  ArchivedLogWithMetadata,
+  BinaryLogArchiveIndex,
+} from "../point-in-time/archive-index.ts";
 import type { RecoveryBaseBackup } from "../point-in-time/recovery-chain.ts";
 import { formatExactTime } from "../point-in-time/target.ts";
 
@@ -19,8 +22,8 @@ export type BackupRecoveryWindow = {
    */
   readonly latest?: string;
   /**
-   * A time after `latest` that may also be restorable. The logs for it were archived by operator
-   * release 696730c, which stored too little metadata to confirm this without downloading them.
+   * A time after `latest` that may also be restorable. Only downloading the logs can confirm it,
+   * because an earlier operator release archived them with too little metadata.
    */
   readonly unconfirmedLatest?: string;
   /** Why the window does not reach the Cluster's last archived write. */
@@ -31,7 +34,7 @@ type GtidsAtOffset = Pick<Checkpoint, "bytes" | "gtids">;
 type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
 
 export function deriveRecoveryWindow(
-  index: ArchiveIndex,
+  index: BinaryLogArchiveIndex,
   backup: RecoveryBaseBackup,
 ): BackupRecoveryWindow {
   const start = Date.parse(backup.copiedAt);
@@ -50,7 +53,7 @@ export function deriveRecoveryWindow(
 }
 
 function findReachableTime(
-  { checkpoints, head, logs }: ArchiveIndex,
+  { checkpoints, head, logs }: BinaryLogArchiveIndex,
   backup: RecoveryBaseBackup,
   { trustsUnanchored }: { readonly trustsUnanchored: boolean },
 ): ReachedTime {
@@ -93,13 +96,12 @@ function contiguousBytes({ chunks }: ArchivedLogWithMetadata): number {
 }
 
 /**
- * Whether it is certain that no transaction is missing between the GTID set `recovered` and this
- * log.
+ * True if no transaction can be missing between the GTID set `recovered` and this log.
  *
- * Operator release 696730c recorded an empty `previous` GTID set even for a cloned server, which
- * can hide a gap. A restore uses such a log only if the log's first transaction is already
- * recovered. The metadata does not name that transaction, so this function checks the first GTID of
- * every interval in `covered`.
+ * Earlier operator releases recorded an empty `previous` GTID set even for a cloned server. That
+ * can hide a gap, so a restore accepts such a log only if its first transaction is already
+ * recovered. The metadata does not say which transaction is the first. So this function checks
+ * every candidate: the first GTID of each interval in `covered`.
  */
 function isKnownGapFree(
   { begin, end }: ArchivedLogWithMetadata,

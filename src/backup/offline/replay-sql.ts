@@ -7,8 +7,8 @@ import type { EventChange, EventName } from "../../mysql/binlog/logged-statement
 import { relayLogName } from "../point-in-time/apply-logs.ts";
 import type { RecoveryPlan } from "../point-in-time/recovery-chain.ts";
 
-export const REPLAY_FILE = "replay.sql";
-export const EVENTS_FILE = "events.sql";
+export const REPLAY_SQL_FILE = "replay.sql";
+export const SCHEDULED_EVENTS_SQL_FILE = "events.sql";
 
 /**
  * The schema for the helper table and procedures. Creating them adds no GTIDs, because the binary
@@ -32,8 +32,8 @@ const utf8 = (column: string): string => `CONVERT(${column} USING utf8mb4)`;
 const quoted = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`;
 
 /** Renders the two SQL files of a replay, keyed by file name. */
-export function renderReplayFiles(plan: RecoveryPlan): Record<string, string> {
-  return { [REPLAY_FILE]: renderReplay(plan), [EVENTS_FILE]: renderEvents(plan) };
+export function renderLogReplaySqlFiles(plan: RecoveryPlan): Record<string, string> {
+  return { [REPLAY_SQL_FILE]: renderReplay(plan), [SCHEDULED_EVENTS_SQL_FILE]: renderEvents(plan) };
 }
 
 function renderReplay({ skipped, target }: RecoveryPlan): string {
@@ -43,7 +43,7 @@ CREATE SCHEMA ${WORK_SCHEMA};
 USE ${WORK_SCHEMA};
 SET @target = '${target}';
 
--- The replay disables every event that it touches. ${EVENTS_FILE} corrects that from this table.
+-- The replay disables every event that it touches. ${SCHEDULED_EVENTS_SQL_FILE} corrects that from this table.
 CREATE TABLE states (db ${NAME_TYPE}, name ${NAME_TYPE},
   enabled BOOL NOT NULL, PRIMARY KEY (db, name));
 INSERT INTO states SELECT ${schemaKey(utf8("EVENT_SCHEMA"))},

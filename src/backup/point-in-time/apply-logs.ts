@@ -28,7 +28,7 @@ export const relayLogName = (number: number): string =>
 type ApplyOptions = { readonly dataDirectory: string; readonly clock: Clock; readonly log: Logger };
 
 /** Returns when the server has executed the target GTID set. @throws with the applier's error */
-export async function applyLogs(
+export async function applyBinaryLogs(
   session: Session,
   { count, skipped, target }: DownloadedLogs,
   options: ApplyOptions,
@@ -88,7 +88,9 @@ async function waitForTarget(
     const timeoutMs = Number(isBusy) === 1 ? BUSY_APPLIER_TIMEOUT_MS : IDLE_APPLIER_TIMEOUT_MS;
     if (clock.monotonic() - progressAt > timeoutMs) {
       throw new Error(
-        `the replay has stalled before the transactions ${describeGtidSet(String(missing))}`,
+        `the binary log replay has stalled and has not applied the transactions ${
+          describeGtidSet(String(missing))
+        }`,
       );
     }
     await clock.sleep(POLL_INTERVAL_MS, signal);
@@ -111,6 +113,6 @@ function applierError(errno: number, text: string): Error {
   const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
   if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) return new Error(message);
   return new TerminalError(
-    `${message}. until.gtid ${gtid} restores everything before it; later writes need a later backup`,
+    `${message}. Setting until.gtid ${gtid} restores everything before it (the failing transaction). To restore later writes, use a later backup`,
   );
 }

@@ -28,14 +28,14 @@ export type ArchivedLogWithMetadata = ArchivedLog & {
   readonly end: LogEnd | undefined;
 };
 
-export type ArchiveIndex = {
+export type BinaryLogArchiveIndex = {
   /** The archived logs, in the order in which their uploads began. */
   readonly logs: readonly ArchivedLogWithMetadata[];
   /** The newest checkpoint, and the older checkpoints stored in each log's `begin.json`. */
   readonly checkpoints: readonly Checkpoint[];
   /**
-   * The newest checkpoint, read from the archive object named `alive`. If an agent of operator
-   * release 696730c wrote that object, it holds only a time and no GTID set.
+   * The newest checkpoint, read from the file `alive` in the archive. Earlier operator releases
+   * wrote only a time to that file, without a GTID set.
    */
   readonly head: Checkpoint | { readonly until: string } | undefined;
   /**
@@ -46,7 +46,7 @@ export type ArchiveIndex = {
   readonly isSuperseded: boolean;
 };
 
-export type EpochLocation = {
+export type ArchiveFolderLocation = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly epoch: string;
@@ -56,16 +56,16 @@ const PARALLEL_READS = 8;
 
 /** @throws StoreError, or Error if a newer operator wrote the archive */
 export async function readArchiveIndex(
-  { epoch, root, store }: EpochLocation,
+  { epoch, root, store }: ArchiveFolderLocation,
   signal: AbortSignal,
-): Promise<ArchiveIndex> {
+): Promise<BinaryLogArchiveIndex> {
   const folder = logsFolder(root, epoch);
-  // Read the newest checkpoint before listing the logs, so that the listing includes every chunk
-  // that the checkpoint refers to.
+  // Read the newest checkpoint first, and list the logs afterwards. The listing then includes all
+  // log data that was uploaded before that checkpoint.
   const alive = await getObjectText(store, `${folder}/alive`, signal);
-  const epochs = await listEpochs(store, root, signal);
+  const epochs = await listArchiveFolders(store, root, signal);
   const position = epochs.findIndex((one) => one.epoch === epoch);
-  const logs = await readLogRecords(store, epochs[position]?.logs ?? [], signal);
+  const logs = await readArchivedLogMetadata(store, epochs[position]?.logs ?? [], signal);
   const newest = parseCheckpoint(alive);
   const checkpoints = [...logs.map(({ begin }) => begin?.checkpoint), newest]
     .filter((one): one is Checkpoint => one?.log.startsWith(`${epoch}/`) === true);
@@ -79,22 +79,22 @@ export async function readArchiveIndex(
   };
 }
 
-export type Epoch = {
+export type ArchiveFolder = {
   readonly epoch: string;
   readonly logs: readonly ArchivedLog[];
   readonly keys: readonly string[];
 };
 
 /**
- * Lists the epochs that have logs, oldest first. An epoch is one folder of the binary log archive.
- * A Cluster starts a new epoch whenever a Restore or a forced recovery replaces its data.
+ * Lists the folders (epochs) of the binary log archive that contain logs, oldest first. A Cluster
+ * starts a new folder whenever a Restore or a forced recovery replaces its data.
  * @throws StoreError
  */
-export async function listEpochs(
+export async function listArchiveFolders(
   store: ObjectStore,
   root: string,
   signal: AbortSignal,
-): Promise<Epoch[]> {
+): Promise<ArchiveFolder[]> {
   const prefix = logsFolder(root, "");
   const keysByEpoch = new Map<string, string[]>();
   for await (const { key } of store.list(prefix, signal)) {
@@ -103,7 +103,7 @@ export async function listEpochs(
     keysByEpoch.set(epoch, keys);
     keys.push(key);
   }
-  const startOf = ({ logs }: Epoch): string => logs[0]?.folder.split("/").at(-1) ?? "";
+  const startOf = ({ logs }: ArchiveFolder): string => logs[0]?.folder.split("/").at(-1) ?? "";
   return [...keysByEpoch]
     .map(([epoch, keys]) => ({
       epoch,
@@ -115,7 +115,7 @@ export async function listEpochs(
 }
 
 /** @throws StoreError, or Error if a newer operator wrote the records */
-export async function readLogRecords(
+export async function readArchivedLogMetadata(
   store: ObjectStore,
   logs: readonly ArchivedLog[],
   signal: AbortSignal,

@@ -13,9 +13,16 @@ import {
   isEncrypted,
 } from "../../objectstore/seal.ts";
 import { readArchiveIndex } from "./archive-index.ts";
-import type { LogContent } from "./log-content.ts";
-import { markIfSuperseded, readEpochsOfSameNameClusters } from "./recreated-clusters.ts";
-import { type RecoveryBaseBackup, RecoveryChain, type RecoveryPlan } from "./recovery-chain.ts";
+import type { BinaryLogTransactionCollector } from "./log-content.ts";
+import {
+  markArchiveIfClusterRecreated,
+  readArchivesOfSameNameClusters,
+} from "./recreated-clusters.ts";
+import {
+  PointInTimeRecoveryPlanner,
+  type RecoveryBaseBackup,
+  type RecoveryPlan,
+} from "./recovery-chain.ts";
 import type { Until } from "./target.ts";
 
 export type LogDownloadOptions = {
@@ -49,16 +56,16 @@ const MIN_PREFETCH_BYTES_PER_CHUNK = 1 << 20;
  * Downloads the logs, and truncates each file after its last needed transaction.
  * @throws StoreError, or TerminalError if the target cannot be reached
  */
-export async function fetchLogs(
+export async function downloadArchivedLogs(
   options: LogDownloadOptions,
   signal: AbortSignal,
 ): Promise<DownloadedLogs> {
   const { backup, clock, fileOf, log: logger, root, store, until } = options;
   const index = await readArchiveIndex({ store, root, epoch: backup.epoch ?? "none" }, signal);
   const isLatest = "time" in until && until.time === Infinity;
-  const sameNameEpochs = isLatest ? await readEpochsOfSameNameClusters(store, root, signal) : [];
-  const history = markIfSuperseded(index, sameNameEpochs, { ...backup, root });
-  const chain = new RecoveryChain(history, backup, until);
+  const sameNameEpochs = isLatest ? await readArchivesOfSameNameClusters(store, root, signal) : [];
+  const history = markArchiveIfClusterRecreated(index, sameNameEpochs, { ...backup, root });
+  const chain = new PointInTimeRecoveryPlanner(history, backup, until);
   const report = createProgressLogger({
     clock,
     log: logger,
@@ -102,7 +109,7 @@ type Chunk = ArchivedLog["chunks"][number];
  */
 async function* readChunks(
   log: ArchivedLog,
-  content: LogContent,
+  content: BinaryLogTransactionCollector,
   { keys, store }: Pick<LogDownloadOptions, "keys" | "store">,
   signal: AbortSignal,
 ): AsyncGenerator<{ data: Buffer; key: string }> {

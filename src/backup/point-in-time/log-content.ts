@@ -4,9 +4,9 @@ import { describeError } from "../../base/errors.ts";
 import { BinlogScanner, type Transaction } from "../../mysql/binlog/file.ts";
 import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import { classifyStatement, type EventChange } from "../../mysql/binlog/logged-statements.ts";
-import { isPastTarget, type Until } from "./target.ts";
+import { isPastRecoveryTarget, type Until } from "./target.ts";
 
-export class LogContent {
+export class BinaryLogTransactionCollector {
   /** Every complete transaction that was read, including those after the recovery target. */
   readonly all = new GtidSet();
   /**
@@ -15,8 +15,8 @@ export class LogContent {
    */
   readonly added = new GtidSet();
   /**
-   * The transactions in `added` that are not applied, because they change the recovery accounts or
-   * the metadata of the group that was backed up.
+   * The transactions in `added` that must not be applied. They change the old group's recovery
+   * accounts or InnoDB Cluster metadata, which the backup does not contain.
    */
   readonly skipped: Gtid[] = [];
   readonly eventChanges: EventChange[] = [];
@@ -56,7 +56,7 @@ export class LogContent {
     this.all.add(gtid);
     if (this.isCut) return;
     const isNew = !this.#recovered.has(gtid);
-    this.isCut = isNew && isPastTarget(this.#until, transaction);
+    this.isCut = isNew && isPastRecoveryTarget(this.#until, transaction);
     if (this.isCut) return;
     this.lastCommit = Math.max(this.lastCommit, committedAt);
     if (!isNew) return;

@@ -3,16 +3,20 @@
 import { archiveRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
-import { type DownloadedLogs, fetchLogs, type LogDownloadOptions } from "./download-logs.ts";
 import {
+  downloadArchivedLogs,
+  type DownloadedLogs,
+  type LogDownloadOptions,
+} from "./download-logs.ts";
+import {
+  backupRecoveryPointTime,
   decodeManifest,
   findManifestEncryptionKey,
   type Manifest,
-  manifestKey,
-  timeOfBackup,
+  manifestObjectKey,
 } from "../manifest.ts";
-import { openStore, readKeys, type StorageOptions } from "../storage.ts";
-import { parseUntil } from "./target.ts";
+import { openBackupStore, readEncryptionKeysFromSecret, type StorageOptions } from "../storage.ts";
+import { parseRecoveryTargetText } from "./target.ts";
 
 export type RecoveryTargetOptions = StorageOptions & {
   /** The backup's folder. */
@@ -49,24 +53,27 @@ export async function prepareRecovery(
   signal: AbortSignal,
 ): Promise<DownloadedLogs & { readonly backup: Manifest }> {
   const { archiveKeyDirectory, encryptionDirectory, path } = options;
-  const until = options.until === "" ? undefined : parseUntil(options.until);
-  const store = openStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const until = options.until === "" ? undefined : parseRecoveryTargetText(options.until);
+  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
-    const data = await store.get(manifestKey(path), signal);
+    const data = await store.get(manifestObjectKey(path), signal);
     if (data === undefined) throw new Error(`there is no backup at ${path}`);
-    const backupKeys = await readKeys(encryptionDirectory);
+    const backupKeys = await readEncryptionKeysFromSecret(encryptionDirectory);
     const backup = await decodeManifest(
       data,
       findManifestEncryptionKey(data, backupKeys) ?? backupKeys[0],
     );
     if (until === undefined) {
       const target = new GtidSet(backup.gtidExecuted);
-      const time = Date.parse(timeOfBackup(backup));
+      const time = Date.parse(backupRecoveryPointTime(backup));
       return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
     }
-    const keys = [...await readKeys(archiveKeyDirectory), ...backupKeys];
+    const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];
     const place = { store, root: archiveRootOfBackup(path), keys };
-    return { ...await fetchLogs({ ...options, ...place, backup, until }, signal), backup };
+    return {
+      ...await downloadArchivedLogs({ ...options, ...place, backup, until }, signal),
+      backup,
+    };
   } finally {
     await store.close();
   }

@@ -13,9 +13,9 @@ import { TerminalError } from "../../base/errors.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { EventChange } from "../../mysql/binlog/logged-statements.ts";
-import type { ArchivedLogWithMetadata, ArchiveIndex } from "./archive-index.ts";
-import { LogContent } from "./log-content.ts";
-import { type Manifest, timeOfBackup } from "../manifest.ts";
+import type { ArchivedLogWithMetadata, BinaryLogArchiveIndex } from "./archive-index.ts";
+import { BinaryLogTransactionCollector } from "./log-content.ts";
+import { backupRecoveryPointTime, type Manifest } from "../manifest.ts";
 import { formatExactTime, type Until } from "./target.ts";
 
 export type RecoveryBaseBackup = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
@@ -30,17 +30,17 @@ export type RecoveryPlan = {
   readonly eventChanges: readonly EventChange[];
 };
 
-export class RecoveryChain {
-  readonly #index: ArchiveIndex;
+export class PointInTimeRecoveryPlanner {
+  readonly #index: BinaryLogArchiveIndex;
   readonly #until: Until;
   readonly #backup: RecoveryBaseBackup;
   readonly #recovered: GtidSet;
   readonly #unread: Set<ArchivedLogWithMetadata>;
   readonly #damage = new Map<ArchivedLogWithMetadata, string>();
-  readonly #contents: LogContent[] = [];
+  readonly #contents: BinaryLogTransactionCollector[] = [];
 
   /** @throws if the target lies before the backup */
-  constructor(index: ArchiveIndex, backup: RecoveryBaseBackup, until: Until) {
+  constructor(index: BinaryLogArchiveIndex, backup: RecoveryBaseBackup, until: Until) {
     this.#index = index;
     this.#until = until;
     this.#backup = backup;
@@ -64,20 +64,20 @@ export class RecoveryChain {
   }
 
   /** Returns the next log to read and a parser for its content, or undefined if no log is left. */
-  next(): { log: ArchivedLogWithMetadata; content: LogContent } | undefined {
+  next(): { log: ArchivedLogWithMetadata; content: BinaryLogTransactionCollector } | undefined {
     if (this.#isCut) return undefined;
     // Order the logs by their GTID sets, not only by the timestamps in their names. Two primaries
     // may start uploads in the same second.
     for (const log of this.#unread) {
       if (log.begin === undefined || !this.#holds(log.begin.previous)) continue;
       this.#unread.delete(log);
-      return { log, content: new LogContent(this.#recovered, this.#until) };
+      return { log, content: new BinaryLogTransactionCollector(this.#recovered, this.#until) };
     }
     return undefined;
   }
 
   /** Adds a downloaded log's transactions. Returns how many bytes of the log must be applied. */
-  extend(log: ArchivedLogWithMetadata, content: LogContent): number {
+  extend(log: ArchivedLogWithMetadata, content: BinaryLogTransactionCollector): number {
     const records = this.#recordsOf(log);
     const contradiction = this.#findContradiction(log, content, records);
     const isShort = records.some(({ bytes }) => bytes > content.readBytes);
@@ -99,7 +99,7 @@ export class RecoveryChain {
     if (refusal !== undefined) {
       throw new TerminalError(`${refusal}. ${this.#describeLimit(reached)}`);
     }
-    const backupTime = Date.parse(timeOfBackup(this.#backup));
+    const backupTime = Date.parse(backupRecoveryPointTime(this.#backup));
     const isTime = "time" in until && until.time !== Infinity;
     return {
       target: this.#recovered,
@@ -118,8 +118,9 @@ export class RecoveryChain {
   }
 
   /**
-   * Returns pairs of a byte offset in this log and the GTID set that the log's server had executed
-   * at that offset. They come from the checkpoints and from the file `end.json`.
+   * Returns what the archive's metadata records about this log. Each record has a byte offset, and
+   * the server's executed GTID set at that offset. The records come from the checkpoints and from
+   * the log's `end.json`.
    */
   #recordsOf({ end, folder }: ArchivedLogWithMetadata): Pick<Checkpoint, "bytes" | "gtids">[] {
     const own = this.#index.checkpoints.filter(({ log }) => log === logId(folder));
@@ -129,15 +130,15 @@ export class RecoveryChain {
   /** Returns why the entire log must be rejected, or undefined. */
   #findContradiction(
     { begin, folder }: ArchivedLogWithMetadata,
-    { all, first, readBytes }: LogContent,
+    { all, first, readBytes }: BinaryLogTransactionCollector,
     records: readonly Pick<Checkpoint, "bytes" | "gtids">[],
   ): string | undefined {
-    // Operator release 696730c did not record the transactions that a server had received by clone.
-    // So a gap may precede a log archived by that release, unless the log's first transaction is
-    // already recovered.
+    // A cloned server has transactions that are not in its binary logs. Earlier operator releases
+    // did not record them, so a gap before this log would go unnoticed. Accept such a log only if
+    // its first transaction is already recovered.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
     if (isUnanchored && first !== undefined && !this.#recovered.has(first)) {
-      return `the archive may have a gap before ${folder}, which is from a cloned server`;
+      return `the archive may have a gap before ${folder}: that log is from a cloned server, whose earlier transactions were not recorded`;
     }
     for (const { gtids } of records.filter(({ bytes }) => bytes <= readBytes)) {
       const missing = new GtidSet(gtids).minus(this.#recovered).minus(all);
@@ -164,9 +165,10 @@ export class RecoveryChain {
       const gap = `the archive has a gap: it lacks the transactions ${describe(missing)}`;
       return [...this.#damage.values()].at(-1) ?? [...damage.values()].at(-1) ?? gap;
     }
-    // Every transaction that the archive's metadata lists is recovered, so only damage to the last
-    // log can hide more transactions. Damage to a log of operator release 696730c also counts,
-    // because that release recorded too little metadata to rule out a loss.
+    // All transactions that the archive's metadata lists have been recovered. More could still be
+    // lost in two places:
+    //   - a damaged last log, whose newest transactions may not be listed yet
+    //   - a damaged log from an earlier operator release, which recorded too little metadata
     const harmful = [...this.#damage].find(([log]) => log.begin?.log === undefined)?.[1];
     const hasHead = head !== undefined && ("gtids" in head || last.begin?.log === undefined);
     return damage.get(last) ?? harmful ??
@@ -197,18 +199,18 @@ export class RecoveryChain {
     }
     if (until.time !== Infinity) {
       if (reached >= until.time) return undefined;
-      const cause = obstacle ?? "the archive ends before that";
+      const cause = obstacle ?? "the archive ends before that time";
       return `cannot restore to ${formatExactTime(until.time)}: ${cause}`;
     }
     const superseded = "a Restore, a recovery plan or the re-creation of the Cluster ended this " +
-      "backup's history, and later writes need a later backup";
+      "backup's history. To restore later writes, use a later backup";
     const cause = obstacle ?? (this.#index.isSuperseded ? superseded : undefined);
     return cause && `cannot restore to the latest time: ${cause}`;
   }
 
   #describeLimit(reached: number): string {
     return reached < Date.parse(this.#backup.copiedAt)
-      ? "This backup cannot be restored to any later time: leave out until, or use another backup"
+      ? "This backup cannot be restored to any later time: leave out until (the recovery target), or use another backup"
       : `The last restorable time with this backup is ${formatExactTime(reached)}`;
   }
 }

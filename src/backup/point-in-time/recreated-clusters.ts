@@ -6,13 +6,13 @@ import { logsFolder, parseCheckpoint } from "../../api/backup/log-archive.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
-import type { ArchiveIndex } from "./archive-index.ts";
+import type { BinaryLogArchiveIndex } from "./archive-index.ts";
 
 /**
- * One folder of archived binary logs (an epoch). It belongs to the backed-up Cluster, or to an
- * earlier or later Cluster that has the backed-up Cluster's namespace and name but another UID.
+ * One folder of archived binary logs. It belongs to any Cluster with the same namespace and name as
+ * the backed-up Cluster, whatever its UID.
  */
-export type SameNameClusterEpoch = {
+export type SameNameClusterArchiveFolder = {
   readonly root: string;
   /** When the upload of the epoch's oldest log began, as YYYYMMDDhhmmss. */
   readonly startedAt: string;
@@ -21,21 +21,21 @@ export type SameNameClusterEpoch = {
 };
 
 /** Removes the UID from a Cluster's root folder, which leaves `PREFIX/NAMESPACE.CLUSTER.` */
-export const rootWithoutUid = (root: string): string => root.slice(0, root.lastIndexOf(".") + 1);
+export const clusterFolderWithoutUid = (root: string): string =>
+  root.slice(0, root.lastIndexOf(".") + 1);
 
 /**
- * Reads the binary log archive folders (epochs) of the Cluster whose storage folder is `root`. Also
- * reads those of every Cluster that differs from that Cluster only in its UID, such as a re-created
- * one.
+ * Reads the binary log archive folders of all Clusters that share one namespace and name, such as a
+ * deleted Cluster and its re-creation. `root` is the storage folder of one of these Clusters.
  * @throws StoreError
  */
-export async function readEpochsOfSameNameClusters(
+export async function readArchivesOfSameNameClusters(
   store: ObjectStore,
   root: string,
   signal: AbortSignal,
-): Promise<SameNameClusterEpoch[]> {
-  const found: SameNameClusterEpoch[] = [];
-  for (const other of await store.folders(rootWithoutUid(root), signal)) {
+): Promise<SameNameClusterArchiveFolder[]> {
+  const found: SameNameClusterArchiveFolder[] = [];
+  for (const other of await store.folders(clusterFolderWithoutUid(root), signal)) {
     for (const epoch of await store.folders(logsFolder(other, ""), signal)) {
       const checkpoint = parseCheckpoint(await getObjectText(store, `${epoch}/alive`, signal));
       const [oldest] = (await store.folders(`${epoch}/`, signal)).sort();
@@ -54,11 +54,11 @@ export async function readEpochsOfSameNameClusters(
  *   - It started archiving after the backed-up Cluster's archive ended. This rules out a copy that
  *     runs at the same time in another Kubernetes cluster.
  */
-export function markIfSuperseded(
-  index: ArchiveIndex,
-  sameNameEpochs: readonly SameNameClusterEpoch[],
+export function markArchiveIfClusterRecreated(
+  index: BinaryLogArchiveIndex,
+  sameNameEpochs: readonly SameNameClusterArchiveFolder[],
   { gtidExecuted, root }: { readonly root: string; readonly gtidExecuted: string },
-): ArchiveIndex {
+): BinaryLogArchiveIndex {
   if (index.head === undefined) return index;
   const endedAt = index.head.until.replace(/\D/g, "").slice(0, "YYYYMMDDhhmmss".length);
   const backup = new GtidSet(gtidExecuted);

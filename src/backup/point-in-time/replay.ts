@@ -1,5 +1,5 @@
 // `backup replay`: replays binary logs on a restored backup up to the recovery target, and verifies
-// the resulting GTID set. The logs are applied by a temporary mysqld, the scratch server.
+// the resulting GTID set. A temporary mysqld applies the logs.
 
 import { readFile, rename, writeFile } from "node:fs/promises";
 import {
@@ -15,24 +15,24 @@ import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../mysql/session.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
-import { applyLogs, relayLogName } from "./apply-logs.ts";
+import { applyBinaryLogs, relayLogName } from "./apply-logs.ts";
 import { prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
 import {
-  removeGroupState,
-  type ScratchServer,
-  stopScratchServer,
-  waitForScratchServer,
+  removeGroupReplicationState,
+  stopTemporaryServer,
+  type TemporaryServer,
+  waitForTemporaryServer,
 } from "../scratch-server.ts";
 import { formatExactTime } from "./target.ts";
 
-export type ReplayOptions = RecoveryTargetOptions & ScratchServer & {
+export type ReplayOptions = RecoveryTargetOptions & TemporaryServer & {
   /**
-   * The Restore's ID for an in-place restore, which downloads the backup next to the existing data.
-   * Otherwise "".
+   * The UID of the Restore if it replaces an existing Cluster's data. The backup is then downloaded
+   * next to that data. "" in all other cases.
    */
   readonly beside?: string;
   readonly volumeDirectory: string;
-  /** The scratch server's data directory, inside `volumeDirectory`. */
+  /** The temporary mysqld's data directory, inside `volumeDirectory`. */
   readonly dataDirectory: string;
 };
 
@@ -47,17 +47,17 @@ export async function replayLogs(
   const { beside = "", dataDirectory, log, path, volumeDirectory: volume } = options;
   const isInUse = beside === "" && await exists(dataDirectoryOn(volume));
   if (isInUse || await exists(restoredDirectory(volume))) {
-    log.info("the logs are already replayed");
+    log.info("the binary logs are already replayed");
     return await readRecordedPoint(volume);
   }
-  const session = await waitForScratchServer(options, signal);
+  const session = await waitForTemporaryServer(options, signal);
   try {
     const fileOf = (number: number): string => `${dataDirectory}/${relayLogName(number)}`;
     const plan = await prepareRecovery({ ...options, fileOf }, signal);
     await verifyGtids(session, new GtidSet(plan.backup.gtidExecuted), "the backup's manifest");
     const before = await readEventStates(session);
-    await applyLogs(session, plan, options, signal);
-    await removeGroupState(session);
+    await applyBinaryLogs(session, plan, options, signal);
+    await removeGroupReplicationState(session);
     const unknown = await restoreEventStates(session, { ...plan, before });
     if (unknown.length > 0) {
       log.warn("these scheduled events stay disabled, because their original status is unknown", {
@@ -67,7 +67,7 @@ export async function replayLogs(
     const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
     const point = { time: formatExactTime(plan.time), gtidExecuted };
     log.info("replayed", { logs: plan.count, ...point });
-    await stopScratchServer(session, options, signal);
+    await stopTemporaryServer(session, options, signal);
     const record = JSON.stringify({ folder: path, ...point, beside });
     await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
     await rename(dataDirectory, restoredDirectory(volume));

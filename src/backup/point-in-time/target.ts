@@ -15,7 +15,7 @@ export type Until = { readonly time: number } | { readonly gtid: string };
 const GTID_PATTERN = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:[1-9]\d*$/i;
 
 /** @throws when the text is neither a time nor a GTID */
-export function parseUntil(text: string): Until {
+export function parseRecoveryTargetText(text: string): Until {
   if (GTID_PATTERN.test(text)) return { gtid: text.toLowerCase() };
   if (text === LATEST) return { time: Infinity };
   const time = parseTime(text);
@@ -26,7 +26,7 @@ export function parseUntil(text: string): Until {
 }
 
 /** Whether the recovery stops before this transaction. */
-export function isPastTarget(until: Until, { committedAt, gtid }: GtidEvent): boolean {
+export function isPastRecoveryTarget(until: Until, { committedAt, gtid }: GtidEvent): boolean {
   return "time" in until ? committedAt > until.time : formatGtid(gtid) === until.gtid;
 }
 

@@ -10,7 +10,7 @@ import { archiveRoot, archiveRootOfBackup } from "../../api/backup/log-archive.t
 type Template = NonNullable<Backup["spec"]>;
 type Provider = Template["storageProvider"];
 
-export type ArchiveMismatch = {
+export type BackupArchiveMismatch = {
   readonly reason: "ArchiveElsewhere" | "ArchiveNotEncrypted";
   readonly message: string;
 };
@@ -19,13 +19,13 @@ export type ArchiveMismatch = {
  * Lists how a backup's storage and encryption conflict with the Cluster's binary log archive, most
  * serious first. The list is empty for a dump, and for a Cluster without an archive.
  */
-export function findArchiveMismatches(
+export function findBackupArchiveMismatches(
   backup: Template | undefined,
   cluster: Cluster | undefined,
-): ArchiveMismatch[] {
+): BackupArchiveMismatch[] {
   const archive = cluster?.spec?.archive;
   if (backup === undefined || archive === undefined || isDump(backup)) return [];
-  const found: ArchiveMismatch[] = [];
+  const found: BackupArchiveMismatch[] = [];
   if (!isSameStorage(backup.storageProvider, archive.storageProvider)) {
     found.push({
       reason: "ArchiveElsewhere",
@@ -41,7 +41,7 @@ export function findArchiveMismatches(
     found.push({
       reason: "ArchiveNotEncrypted",
       message:
-        "The backup is encrypted, but the archived binary logs, which contain every written row, are not. " +
+        "The backup is encrypted, but the archived binary logs are not. The logs contain every written row. " +
         "Set spec.archive.encryptionKeySecret in the Cluster",
     });
   }
@@ -49,7 +49,7 @@ export function findArchiveMismatches(
 }
 
 /** True if the backup is of this Cluster, and not of an earlier one with the same name. */
-export function isBackupOf({ status }: Backup, { metadata }: Cluster): boolean {
+export function isBackupOfCluster({ status }: Backup, { metadata }: Cluster): boolean {
   return archiveRootOfBackup(status?.path ?? "").endsWith(archiveRoot("", metadata));
 }
 
@@ -64,7 +64,9 @@ export function describeArchiveStorageChange(
 ): string | undefined {
   const archive = source?.spec?.archive?.storageProvider;
   const stored = backup?.spec?.storageProvider;
-  if (!backup || !source || !archive || !stored || !isBackupOf(backup, source)) return undefined;
+  if (!backup || !source || !archive || !stored || !isBackupOfCluster(backup, source)) {
+    return undefined;
+  }
   if (mayBeSameStorage(stored, archive)) return undefined;
   return `Backup ${backup.metadata.name} cannot be restored to the latest time: it is in ` +
     `${describe(stored)}, and Cluster ${source.metadata.name} archives to ${describe(archive)}. ` +

@@ -1,7 +1,6 @@
-// Detects whether this operator's Backup CRD is installed. Oracle's current MySQL operator has a
-// CRD with the same name but a different kind and version. Where both operators run, our Backup CRD
-// therefore cannot be installed. The check requests only our API version, so it never reads
-// Oracle's objects.
+// Detects whether this operator's Backup CRD is installed. The CRD cannot be installed next to
+// Oracle's current MySQL operator, whose own CRD has the same name but another kind and version.
+// The check requests only our API version, so it never reads Oracle's objects.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import { backups } from "../../api/group.ts";
@@ -51,7 +50,7 @@ type Options = {
  * Polls until the Backup CRD is installed and readable, so that installing it needs no operator
  * restart.
  */
-export class BackupAvailability {
+export class BackupCrdDetector {
   readonly #options: Options;
   readonly #checked = Promise.withResolvers<void>();
   readonly #served = Promise.withResolvers<void>();
@@ -94,7 +93,7 @@ export class BackupAvailability {
       }
     } catch (error) {
       if (!meansDisabled(error)) {
-        log.debug("cannot check whether Backups are served", errorLogFields(error));
+        log.debug("cannot check whether the Backup CRD is installed", errorLogFields(error));
         return RETRY_DELAY_MS;
       }
       if (this.#change(true)) {

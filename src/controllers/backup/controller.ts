@@ -1,5 +1,5 @@
-// The Backup controller: its watches, the condition that each reason sets, and the objects that
-// each reconcile reads.
+// The Backup controller. This file defines what it watches, which objects a reconcile reads, and
+// which condition becomes True for each status reason.
 
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { backups, clusters } from "../../api/group.ts";
@@ -16,16 +16,19 @@ import {
   ownerIndexKeysOf,
 } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
-import { missingReferences, storageReferences } from "../references.ts";
-import { podsOf } from "../jobs/storage-job.ts";
-import { findArchiveMismatches } from "./archive-match.ts";
+import { backupStorageReferences, describeMissingReferences } from "../references.ts";
+import { listPodsOfJobs } from "../jobs/storage-job.ts";
+import { findBackupArchiveMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
 /**
  * The watches of the Backup controller. The operator starts even if they fail, because the
  * installed CRDs or RBAC rules may be older than the operator.
  */
-export function backupWatches(namespaces: readonly string[], served: Promise<void>): WatchedKind[] {
+export function kindsWatchedForBackups(
+  namespaces: readonly string[],
+  served: Promise<void>,
+): WatchedKind[] {
   const watched = { namespaces, isOptional: true };
   return [
     { ...watched, type: backups, after: served },
@@ -66,7 +69,7 @@ export function createBackupController(options: ControllerOptions): Controller {
       const own = (indexed as readonly Job[]).filter((job) => isControlledBy(job, backup))
         .toSorted((a, b) => a.metadata.name.length - b.metadata.name.length);
       const references = parsed.ok && own.length === 0
-        ? storageReferences(parsed.spec, "spec")
+        ? backupStorageReferences(parsed.spec, "spec")
         : [];
       const { namespace } = backup.metadata;
       return {
@@ -74,19 +77,19 @@ export function createBackupController(options: ControllerOptions): Controller {
         backup,
         parsed,
         jobs: own,
-        pods: await podsOf(client, own.slice(-1), signal),
-        missing: await missingReferences(client, { namespace, references }, signal),
+        pods: await listPodsOfJobs(client, own.slice(-1), signal),
+        missing: await describeMissingReferences(client, { namespace, references }, signal),
       };
     },
-  }, { ...options, recorder: withArchiveWarnings(options) });
+  }, { ...options, recorder: withArchiveMismatchEvents(options) });
 }
 
 /**
- * Wraps the Event recorder so that it also warns when a completed Backup's storage or encryption
- * does not match the binary log archive. The Warning follows the Backup's "Stored" Event. Scheduled
- * Backups get no such Warning, because their BackupSchedule emits one for all of them.
+ * Wraps the Event recorder. After a Backup's "Stored" Event, the wrapper emits a Warning if the
+ * Backup and the binary log archive differ in storage or encryption. Scheduled Backups get no such
+ * Warning, because their BackupSchedule emits one for all of them.
  */
-export function withArchiveWarnings(
+export function withArchiveMismatchEvents(
   { recorder, stores }: Pick<ControllerOptions, "recorder" | "stores">,
 ): ControllerOptions["recorder"] {
   return {
@@ -95,7 +98,7 @@ export function withArchiveWarnings(
       const { metadata: { labels, namespace }, spec } = object as Backup;
       if (event.reason !== "Stored" || labels?.[SCHEDULE_LABEL] !== undefined) return;
       const cluster = stores.of(clusters).get(`${namespace}/${spec?.cluster.name}`);
-      for (const mismatch of findArchiveMismatches(spec, cluster)) {
+      for (const mismatch of findBackupArchiveMismatches(spec, cluster)) {
         recorder.emit(object, { type: "Warning", ...mismatch });
       }
     },

@@ -20,16 +20,16 @@ import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
 import { checkClusterReadyForJob, type JobPlan } from "../jobs/job-controller.ts";
-import { describeJobDelay, jobOutcome } from "../jobs/storage-job.ts";
-import { findArchiveMismatches } from "./archive-match.ts";
-import { BACKUP_CONTAINER, pathOf, renderBackupJob } from "./render-job.ts";
-import type { BackupSnapshot } from "./snapshot.ts";
+import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
+import { findBackupArchiveMismatches } from "./archive-match.ts";
+import { BACKUP_CONTAINER, backupStoragePath, renderBackupJob } from "./render-job.ts";
+import type { BackupReconcileInput } from "./snapshot.ts";
 
 export type BackupPlan = JobPlan<BackupReason> & { readonly result?: BackupResult };
 
 const RECHECK_INTERVAL_MS = 5_000;
 
-export function planBackup(snapshot: BackupSnapshot): BackupPlan {
+export function planBackup(snapshot: BackupReconcileInput): BackupPlan {
   const { jobs, parsed } = snapshot;
   if (!parsed.ok) {
     const message = `${describeIssues(parsed.issues)}. Create another Backup`;
@@ -39,13 +39,13 @@ export function planBackup(snapshot: BackupSnapshot): BackupPlan {
   return job === undefined ? beginOrWait(snapshot) : planFromJobOutcome(snapshot, job);
 }
 
-function planFromJobOutcome(snapshot: BackupSnapshot, job: Job): BackupPlan {
+function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPlan {
   const outcome = jobOutcome(job, snapshot.pods, BACKUP_CONTAINER);
   const what = `Job ${job.metadata.name}`;
   switch (outcome.state) {
     case "running": {
       const reason = outcome.failure === undefined ? "Running" : "Retrying";
-      const message = `${what} is taking the backup${describeJobDelay(outcome)}`;
+      const message = `${what} is taking the backup${describeJobProblems(outcome)}`;
       return { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS };
     }
     case "failed":
@@ -62,7 +62,7 @@ function planFromJobOutcome(snapshot: BackupSnapshot, job: Job): BackupPlan {
       const views = leftOut.length === 0
         ? ""
         : `, without the views ${leftOut.join(", ")}, whose tables or columns are gone`;
-      const warnings = findArchiveMismatches(snapshot.backup.spec, snapshot.cluster)
+      const warnings = findBackupArchiveMismatches(snapshot.backup.spec, snapshot.cluster)
         .map(({ message }) => message);
       if (hasDifferingSchemas(snapshot.cluster?.status)) {
         warnings.push(
@@ -76,7 +76,7 @@ function planFromJobOutcome(snapshot: BackupSnapshot, job: Job): BackupPlan {
   }
 }
 
-function beginOrWait(snapshot: BackupSnapshot): BackupPlan {
+function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
   const { backup, missing, parsed } = snapshot;
   const wait = (reason: BackupReason, message: string) => (
     { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
@@ -92,13 +92,14 @@ function beginOrWait(snapshot: BackupSnapshot): BackupPlan {
 
 /** Derives the Backup's status without its conditions. */
 export function deriveBackupStatus(
-  { backup, cluster, jobs, parsed }: BackupSnapshot,
+  { backup, cluster, jobs, parsed }: BackupReconcileInput,
   { create, result }: Pick<BackupPlan, "create" | "result">,
 ): Omit<BackupStatus, "conditions"> {
   const { conditions: _, ...before } = backup.status ?? {};
   const [first] = jobs;
   const timeStarted = before.timeStarted ?? first?.metadata.creationTimestamp;
-  const path = before.path ?? (parsed.ok && cluster && pathOf(backup, cluster, parsed.spec));
+  const path = before.path ??
+    (parsed.ok && cluster && backupStoragePath(backup, cluster, parsed.spec));
   const started = {
     ...before,
     ...(path && (create !== undefined || first !== undefined) && { path }),
@@ -114,13 +115,13 @@ export function deriveBackupStatus(
     timeCompleted: completedAt,
     ...(gtidExecuted !== undefined && { gtidExecuted }),
     ...(result.sha256 !== undefined && { sha256: result.sha256 }),
-    size: describeBytes(bytes),
-    storedSize: describeBytes(storedBytes),
+    size: formatByteSize(bytes),
+    storedSize: formatByteSize(storedBytes),
   };
 }
 
 /** Formats a size, such as `12.3 GiB`. */
-export function describeBytes(bytes: number): string {
+export function formatByteSize(bytes: number): string {
   const units = ["MiB", "GiB", "TiB", "PiB"];
   let amount = bytes / 2 ** 20;
   while (amount >= 1000 && units.length > 1) {

@@ -1,5 +1,6 @@
-// Metrics for alerts: each Cluster's recovery window. They are computed from the stored status at
-// each scrape, so they survive a restart of the agent or the operator.
+// Gauges for each Cluster's recovery window, the period to which it can be restored. They are
+// computed from the Cluster's status at each scrape, so they survive a restart of the agent or the
+// operator.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
@@ -12,7 +13,10 @@ import type { Stores } from "../../runtime/stores.ts";
 
 type StoreReader = Pick<Stores, "of">;
 
-export function registerRecoveryMetrics(metrics: MetricRegistry, stores: StoreReader): void {
+export function registerPointInTimeRecoveryMetrics(
+  metrics: MetricRegistry,
+  stores: StoreReader,
+): void {
   const report = (name: string, help: string, measure: () => Measure): void => {
     const gauge = metrics.gauge(name, help, ["namespace", "cluster"]);
     metrics.beforeRender(() => {

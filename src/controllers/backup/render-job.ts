@@ -9,14 +9,19 @@ import { archiveRoot, epochOf } from "../../api/backup/log-archive.ts";
 import { backupJobName } from "../../api/names.ts";
 import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
 import {
-  configContainer,
-  containerOf,
+  containerInTemplate,
+  mysqldConfigInitContainer,
   temporaryDataVolume,
   temporaryServerContainer,
 } from "../jobs/job-pod.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
-import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
-import type { BackupSnapshot } from "./snapshot.ts";
+import {
+  containerWithBackupStorage,
+  JOB_RESOURCES,
+  jobMetadata,
+  renderJob,
+} from "../jobs/storage-job.ts";
+import type { BackupReconcileInput } from "./snapshot.ts";
 
 export const BACKUP_CONTAINER = "backup";
 
@@ -28,7 +33,7 @@ export const BACKUP_CONTAINER = "backup";
 const BACKUP_JOB_TTL_SECONDS = 900;
 
 export function renderBackupJob(
-  { backup, cluster, jobs, parsed, statefulSet }: BackupSnapshot & {
+  { backup, cluster, jobs, parsed, statefulSet }: BackupReconcileInput & {
     readonly cluster: Cluster;
     readonly statefulSet: StatefulSet;
   },
@@ -36,7 +41,7 @@ export function renderBackupJob(
   if (!parsed.ok) throw new Error("cannot render a Job for an invalid Backup");
   const { spec } = parsed;
   const { template } = statefulSet.spec;
-  const path = ["--path", pathOf(backup, cluster, spec)];
+  const path = ["--path", backupStoragePath(backup, cluster, spec)];
   const name = backupJobName(backup.metadata, jobs.length);
   const metadata = jobMetadata(name, backup, cluster.metadata.name);
   const databases = spec.executor?.mysqldump?.databases.map(({ name }) => name);
@@ -48,10 +53,10 @@ export function renderBackupJob(
     });
   }
   const program = (name: string, args: readonly string[]) =>
-    storageContainer(template, {
+    containerWithBackupStorage(template, {
       name,
       args: ["backup", ...args, ...path],
-      mounts: containerOf(template, "config").volumeMounts ?? [],
+      mounts: containerInTemplate(template, "config").volumeMounts ?? [],
     }, spec);
   const { bootstrap, recovery } = cluster.status ?? {};
   const verify = spec.executor?.physical?.verify ?? "Check";
@@ -61,8 +66,8 @@ export function renderBackupJob(
   const job = renderJob(metadata, template, spec, {
     initContainers: [
       program("check", ["check"]).container, // test the storage before starting a server
-      configContainer(template, cluster.metadata.name, JOB_RESOURCES),
-      containerOf(template, "initialize"),
+      mysqldConfigInitContainer(template, cluster.metadata.name, JOB_RESOURCES),
+      containerInTemplate(template, "initialize"),
       temporaryServerContainer(template),
     ],
     containers: [container],
@@ -81,9 +86,9 @@ export function renderBackupJob(
  * oracle/mysql-operator, but also includes the namespace and part of the UID, so that several
  * namespaces or Kubernetes clusters can share a bucket.
  */
-export function pathOf(
+export function backupStoragePath(
   { metadata: { creationTimestamp = "", name, namespace, uid = "" }, status }:
-    BackupSnapshot["backup"],
+    BackupReconcileInput["backup"],
   { metadata: cluster }: Cluster,
   spec: BackupSpec,
 ): string {

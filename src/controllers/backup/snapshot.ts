@@ -4,7 +4,7 @@ import type { Backup, BackupSpec } from "../../api/backup/backup.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
 import type { ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 
-export type BackupSnapshot = ObservedClusterAndJobs & {
+export type BackupReconcileInput = ObservedClusterAndJobs & {
   readonly backup: Backup;
   readonly parsed: Parsed<BackupSpec>;
   /**

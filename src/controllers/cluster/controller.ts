@@ -18,9 +18,9 @@ import { keyOf } from "../../kube/store.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { Controller, type WatchSource } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
-import { AdmissionOverrides } from "../write/overruled.ts";
-import { RecentWrites } from "../write/recent-writes.ts";
-import { SecretKeysCache } from "../seen-secrets.ts";
+import { WebhookMutationCache } from "../write/overruled.ts";
+import { WriteResponseCache } from "../write/recent-writes.ts";
+import { SecretKeyNamesCache } from "../seen-secrets.ts";
 import { WATCHED_OWNED_KINDS } from "./model/owned-objects.ts";
 import { clusterKeyFromLabel, PODS_BY_CLUSTER_INDEX } from "./observe/observe.ts";
 import type { ClusterPlanOptions } from "./plan.ts";
@@ -50,9 +50,9 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     clock,
     options: plan,
     stores,
-    recent: new RecentWrites(clock),
-    overruled: new AdmissionOverrides(clock),
-    secrets: new SecretKeysCache(clock, plan.resyncMs),
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
+    secrets: new SecretKeyNamesCache(clock, plan.resyncMs),
   };
   const controller = new Controller({
     ...options,

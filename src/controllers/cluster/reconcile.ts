@@ -11,7 +11,7 @@ import type { Logger } from "../../base/log.ts";
 import { isAlreadyExists, isConflict } from "../../kube/api-error.ts";
 import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
-import { perform, type WriteResults } from "../write/apply.ts";
+import { type KubeWriteResults, perform } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
 import { eventsForStatusChange } from "./status/events.ts";
 import { findPendingChanges } from "./status/pending-changes.ts";
@@ -112,7 +112,7 @@ export async function reconcileCluster(
  * Returns the message of a failed write, for the Cluster's status. Returns undefined for an update
  * conflict, because a retry resolves the conflict.
  */
-function describeFailure({ failure }: WriteResults): string | undefined {
+function describeFailure({ failure }: KubeWriteResults): string | undefined {
   if (failure === undefined || isConflict(failure.error) || isAlreadyExists(failure.error)) {
     return undefined;
   }

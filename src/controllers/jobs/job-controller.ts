@@ -20,20 +20,21 @@ import type { KubeObject } from "../../kube/object.ts";
 import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
-import { type Action, perform, type WriteContext } from "../write/apply.ts";
-import { AdmissionOverrides } from "../write/overruled.ts";
+import { type KubeWrite, perform, type WriteContext } from "../write/apply.ts";
+import { WebhookMutationCache } from "../write/overruled.ts";
 import type { ControllerOptions } from "../options.ts";
-import { RecentWrites } from "../write/recent-writes.ts";
+import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 
 type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
 
 /**
- * The effect of a Backup's or Restore's status reason. The first item is the condition that becomes
- * True, or "waits" if the operation has not started. The second is the type of the Event to emit.
+ * What a status reason of a Backup or Restore leads to. The first item is the condition that
+ * becomes True, or "waits" if the operation has not started. The second item is the type of the
+ * Event to emit.
  */
-export type ReasonEffect = readonly [
+export type ConditionAndEventForReason = readonly [
   "Running" | "Complete" | "Failed" | "waits",
   "Normal" | "Warning",
 ];
@@ -43,7 +44,7 @@ export type JobPlan<R extends string> = {
   readonly message: string;
   readonly create?: Job;
   /** A patch to apply to the Cluster object in this reconcile. */
-  readonly patch?: Action;
+  readonly patch?: KubeWrite;
   /** Requeue after this delay, because the object that blocks progress is not watched. */
   readonly recheckAfterMs?: number;
 };
@@ -52,7 +53,7 @@ export type JobControllerDefinition<T extends JobOwner, S, P extends JobPlan<R>,
   {
     readonly name: string;
     readonly type: ResourceType<T>;
-    readonly verdicts: Readonly<Record<R | "ReconcileFailed", ReasonEffect>>;
+    readonly verdicts: Readonly<Record<R | "ReconcileFailed", ConditionAndEventForReason>>;
     readonly observe: (
       reconciler: JobReconcileContext,
       object: T,
@@ -97,8 +98,8 @@ export function createJobController<
   R extends string,
 >(kind: JobControllerDefinition<T, S, P, R>, options: ControllerOptions): Controller {
   const caches = {
-    recent: new RecentWrites(options.clock),
-    overruled: new AdmissionOverrides(options.clock),
+    recent: new WriteResponseCache(options.clock),
+    overruled: new WebhookMutationCache(options.clock),
   };
   const owner = `${kind.type.kind} `;
   return new Controller({
@@ -128,7 +129,7 @@ export function createJobController<
 }
 
 /** True if the object is complete, failed or being deleted. It is then never reconciled again. */
-export function isFinished({ metadata, status }: JobOwner): boolean {
+export function isFinishedOrDeleting({ metadata, status }: JobOwner): boolean {
   return metadata.deletionTimestamp !== undefined || isTrue(status?.conditions, "Complete") ||
     isTrue(status?.conditions, "Failed");
 }
@@ -140,7 +141,7 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   const { clock, recorder } = reconciler;
-  if (isFinished(object)) return {};
+  if (isFinishedOrDeleting(object)) return {};
   const { generation } = object.metadata;
   const before = object.status?.conditions;
   const snapshot = await observe(reconciler, object, signal);
@@ -194,7 +195,7 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
  * operation is waiting, running, complete or failed.
  */
 function conditionStatuses(
-  active: ReasonEffect[0],
+  active: ConditionAndEventForReason[0],
 ): { type: BackupConditionType; status: Condition["status"] }[] {
   const all: [BackupConditionType, boolean][] = [
     ["Running", active === "Running"],

@@ -1,6 +1,6 @@
-// Containers and volumes for Job Pods and the preflight Pod. Pure. They are copied from the
-// members' Pod template, so they have the same images, files and security context. They mount a
-// member's volume only if the caller adds it.
+// Renders containers and volumes for Pods that are not members, such as Job Pods. Pure. The
+// containers are copied from the members' Pod template, so they have the same images, files and
+// security context. They mount a member's data volume only if the caller adds it.
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../../api/kinds.ts";
@@ -17,7 +17,7 @@ export type Resources = NonNullable<Container["resources"]>;
  * A container that runs a POSIX sh script in the server image. Kubernetes turns `$$` in the script
  * into `$`.
  */
-export function serverContainer(
+export function mysqlImageScriptContainer(
   template: PodTemplateSpec,
   script: string,
   resources: Resources,
@@ -28,7 +28,7 @@ export function serverContainer(
     readinessProbe: _readinessProbe,
     startupProbe: _startupProbe,
     ...same
-  } = containerOf(template, "mysql");
+  } = containerInTemplate(template, "mysql");
   const path =
     'PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec"';
   return { ...same, command: ["/bin/sh", "-c", `${path}; ${script}`], resources };
@@ -37,12 +37,12 @@ export function serverContainer(
 /**
  * The init container that writes mysqld's configuration files. It uses the first member's settings.
  */
-export function configContainer(
+export function mysqldConfigInitContainer(
   template: PodTemplateSpec,
   clusterName: string,
   resources: Resources,
 ): Container {
-  const container = containerOf(template, "config");
+  const container = containerInTemplate(template, "config");
   const env = (container.env ?? []).map((one) =>
     one.name === "POD_NAME" ? { name: one.name, value: podName(clusterName, 0) } : one
   );
@@ -50,9 +50,9 @@ export function configContainer(
 }
 
 /** Finds a container in the members' template. @throws if it is missing */
-export function containerOf({ spec }: PodTemplateSpec, name: string): Container {
+export function containerInTemplate({ spec }: PodTemplateSpec, name: string): Container {
   const found = [...spec.initContainers ?? [], ...spec.containers].find((one) => one.name === name);
-  if (found === undefined) throw new Error(`the members' template has no container ${name}`);
+  if (found === undefined) throw new Error(`the members' Pod template has no container ${name}`);
   return found;
 }
 
@@ -65,7 +65,7 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
   const parsed = parseClusterSpec(cluster.spec);
   const claim = parsed.ok ? parsed.spec.volumeClaimTemplate : undefined;
   if (claim === undefined) return [];
-  const mounts = containerOf(template, "mysql").volumeMounts ?? [];
+  const mounts = containerInTemplate(template, "mysql").volumeMounts ?? [];
   const name = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
   const { accessModes, resources, storageClassName } = claim.spec;
   const spec = {
@@ -132,6 +132,6 @@ export function temporaryServerContainer(
   options: readonly string[] = [],
 ): Container {
   const resources = { requests: { cpu: "100m", memory: "640Mi" } };
-  const container = serverContainer(template, renderScratchScript(options), resources);
+  const container = mysqlImageScriptContainer(template, renderScratchScript(options), resources);
   return { ...container, restartPolicy: "Always" };
 }

@@ -3,9 +3,9 @@
 
 import type { Job, PodTemplateSpec } from "../../api/kinds.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { containerOf } from "./job-pod.ts";
-import { renderJob, storageContainer } from "./storage-job.ts";
-import type { Storage } from "./storage-volumes.ts";
+import { containerInTemplate } from "./job-pod.ts";
+import { containerWithBackupStorage, renderJob } from "./storage-job.ts";
+import type { BackupStorageSettings } from "./storage-volumes.ts";
 
 export function renderSingleContainerJob(
   metadata: ObjectMeta,
@@ -14,12 +14,12 @@ export function renderSingleContainerJob(
     /** The container's name. */
     readonly name: string;
     readonly args: readonly string[];
-    readonly storage: Storage;
+    readonly storage: BackupStorageSettings;
   },
 ): Job {
   const shared = template.spec.volumes ?? [];
-  const mounts = containerOf(template, "config").volumeMounts ?? [];
-  const { container, volumes } = storageContainer(template, {
+  const mounts = containerInTemplate(template, "config").volumeMounts ?? [];
+  const { container, volumes } = containerWithBackupStorage(template, {
     name,
     args,
     mounts: mounts.filter((mount) => shared.some((volume) => volume.name === mount.name)),

@@ -14,18 +14,18 @@ import {
 } from "../../api/backup/recovery-target.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
 import {
-  configContainer,
-  containerOf,
-  serverContainer,
+  containerInTemplate,
+  mysqldConfigInitContainer,
+  mysqlImageScriptContainer,
   temporaryServerContainer,
 } from "./job-pod.ts";
-import { provisioningAffinity } from "../placement.ts";
-import { JOB_RESOURCES, renderJob, storageContainer } from "./storage-job.ts";
-import type { Storage } from "./storage-volumes.ts";
+import { affinityForVolumeProvisioning } from "../placement.ts";
+import { containerWithBackupStorage, JOB_RESOURCES, renderJob } from "./storage-job.ts";
+import type { BackupStorageSettings } from "./storage-volumes.ts";
 
-export type RestoreSource = Storage & { readonly path: string };
+export type RestoreSource = BackupStorageSettings & { readonly path: string };
 
-export type RestoreTarget = {
+export type RestoreDestination = {
   readonly clusterName: string;
   /** The members' Pod template. */
   readonly template: PodTemplateSpec;
@@ -61,7 +61,7 @@ export const REPLAY_MYSQLD_OPTIONS = [
  */
 export function renderRestoreJob(
   metadata: ObjectMeta,
-  target: RestoreTarget,
+  target: RestoreDestination,
   source: RestoreSource,
 ): Job {
   const { claimName, clusterName, inPlace, template, until, volume } = target;
@@ -70,10 +70,10 @@ export function renderRestoreJob(
     : ["--beside", inPlace.uid, "--previous-data", inPlace.previousData];
   const args = ["--path", source.path, "--until", renderRecoveryTargetFlag(until), ...inPlaceArgs];
   const program = (name: string, command: readonly string[]) =>
-    storageContainer(template, {
+    containerWithBackupStorage(template, {
       name,
       args: ["backup", ...command],
-      mounts: containerOf(template, "config").volumeMounts ?? [],
+      mounts: containerInTemplate(template, "config").volumeMounts ?? [],
     }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
   const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
   const server = temporaryServerContainer(template, [
@@ -82,12 +82,13 @@ export function renderRestoreJob(
     ...REPLAY_MYSQLD_OPTIONS,
   ]);
   const job = renderJob(metadata, template, source, {
-    // Use the members' affinity only if a member's volume will be provisioned on this Pod's node.
-    // That is not the case for a restore test, which uses a temporary volume, or for an in-place
-    // restore, whose volume already exists.
-    ...(claimName !== "" && inPlace === undefined && { affinity: provisioningAffinity(template) }),
+    // The members' affinity is needed only if this Pod's node decides where a member's new volume
+    // is provisioned. A restore test does not need it, because its volume is temporary. An in-place
+    // restore does not need it, because its volume already exists.
+    ...(claimName !== "" && inPlace === undefined &&
+      { affinity: affinityForVolumeProvisioning(template) }),
     initContainers: [
-      configContainer(template, clusterName, JOB_RESOURCES),
+      mysqldConfigInitContainer(template, clusterName, JOB_RESOURCES),
       ...inPlace?.previousData === "Delete" ? [validateContainer(template)] : [],
       unpack.container,
       server,
@@ -111,5 +112,5 @@ export function renderRestoreJob(
  */
 function validateContainer(template: PodTemplateSpec): Container {
   const script = `exec mysqld --defaults-file=${POD_PATHS.run}/my.cnf --validate-config`;
-  return { ...serverContainer(template, script, JOB_RESOURCES), name: "validate" };
+  return { ...mysqlImageScriptContainer(template, script, JOB_RESOURCES), name: "validate" };
 }

@@ -3,7 +3,7 @@
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
-import type { Action } from "../write/apply.ts";
+import type { KubeWrite } from "../write/apply.ts";
 
 /**
  * The longest GTID set that a message includes. If the set is longer, the message refers the user
@@ -30,7 +30,7 @@ export function renderRecoveryPointPatch(point: RecoveryPoint | undefined): obje
  * Writes the recovery point to the Cluster's `status.restoredTo`. This is a merge patch, so that
  * the operator's later server-side applies of the status do not remove the field.
  */
-export function recordRecoveryPoint(cluster: Cluster, point: RecoveryPoint): Action {
+export function planRecoveryPointStatusPatch(cluster: Cluster, point: RecoveryPoint): KubeWrite {
   return {
     type: "patch",
     resource: clusters,

@@ -15,14 +15,14 @@ import { CLIENT_LABEL, CLUSTER_LABEL } from "../../api/labels.ts";
 import { controllerRef } from "../../api/owner.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
-import { containerOf, type Resources } from "./job-pod.ts";
-import { basePodSpec, inheritedPodMetadata } from "../placement.ts";
-import { failureCauseFromLog, podProblem } from "../pod-problem.ts";
-import { type Mount, type Storage, storageVolumes } from "./storage-volumes.ts";
+import { containerInTemplate, type Resources } from "./job-pod.ts";
+import { inheritedPodMetadata, memberPodBaseSpec } from "../placement.ts";
+import { describePodProblem, failureCauseFromLog } from "../pod-problem.ts";
+import { type BackupStorageSettings, backupStorageVolumes, type Mount } from "./storage-volumes.ts";
 
 /**
- * How often a Job retries after its first Pod fails. With Kubernetes' backoff, the retries take at
- * least about five minutes in total.
+ * How many times a Job retries after its first Pod fails. With Kubernetes' backoff, the retries
+ * take about five minutes or more.
  */
 const MAX_JOB_RETRIES = 4;
 /** Kubernetes stops a hung Job after 48 hours. */
@@ -36,17 +36,17 @@ export const JOB_RESOURCES: Resources = { requests: { cpu: "100m", memory: "256M
  * Renders a container that runs the operator's image and can access the backup storage. Also
  * returns the volumes that the container mounts.
  */
-export function storageContainer(
+export function containerWithBackupStorage(
   template: PodTemplateSpec,
   { name, args, mounts }: {
     readonly name: string;
     readonly args: readonly string[];
     readonly mounts: readonly Mount[];
   },
-  storage: Storage,
+  storage: BackupStorageSettings,
 ): { container: Container; volumes: Volume[] } {
-  const { mounts: more, volumes } = storageVolumes(storage);
-  const { command: _other, ...same } = containerOf(template, "config");
+  const { mounts: more, volumes } = backupStorageVolumes(storage);
+  const { command: _other, ...same } = containerInTemplate(template, "config");
   const container = {
     ...same,
     name,
@@ -73,7 +73,7 @@ export function jobMetadata(name: string, owner: KubeObject, clusterName: string
 export function renderJob(
   metadata: ObjectMeta,
   template: PodTemplateSpec,
-  { storageProvider: { s3 } }: Storage,
+  { storageProvider: { s3 } }: BackupStorageSettings,
   pod: Partial<PodSpec>,
 ): Job {
   const account = s3?.serviceAccountName;
@@ -92,7 +92,7 @@ export function renderJob(
           ...(Object.keys(annotations).length > 0 && { annotations }),
         },
         spec: {
-          ...basePodSpec(template),
+          ...memberPodBaseSpec(template),
           // No container needs a graceful shutdown.
           terminationGracePeriodSeconds: 5,
           ...(account !== undefined && { serviceAccountName: account }),
@@ -129,7 +129,7 @@ export function isRunningOrFailed({ status }: Job): boolean {
 }
 
 /** Lists the Pods of the given Jobs from the API server, because they are not watched. */
-export async function podsOf(
+export async function listPodsOfJobs(
   client: KubeClient,
   jobs: readonly Job[],
   signal: AbortSignal,
@@ -160,7 +160,7 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
     end?.exitCode || pod.status?.phase === "Failed"
   );
   const cause = failed?.end && failureCauseFromLog(failed.end.message ?? "");
-  const failure = failed && (cause || podProblem(failed.pod) || "its Pod has failed");
+  const failure = failed && (cause || describePodProblem(failed.pod) || "its Pod has failed");
   const end = is("Failed");
   if (end !== undefined) {
     const fallback = end.message ?? end.reason ?? "no cause was reported";
@@ -169,7 +169,7 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   // Kubernetes is about to mark the Job as failed, so do not report that it is retrying.
   if (failed !== undefined && isPermanentFailure(job, failed.pod)) return { state: "running" };
   const last = attempts.at(-1)?.pod;
-  const problem = last === failed?.pod ? undefined : last && podProblem(last);
+  const problem = last === failed?.pod ? undefined : last && describePodProblem(last);
   // Ignore this scheduler message: it appears briefly for every Pod with an ephemeral volume.
   const obstacle = problem?.includes("waiting for ephemeral volume controller")
     ? undefined
@@ -194,10 +194,12 @@ function isPermanentFailure({ spec }: Job, { status }: Pod): boolean {
 }
 
 /**
- * Returns the text to append to the status message of a running Job. It gives the last failed
- * attempt's error and the reason why the current Pod is blocked, if there are any.
+ * Returns a suffix for the status message of a running Job. The suffix gives the error of the last
+ * failed attempt, and why the current Pod is blocked. It is empty if there is no problem.
  */
-export function describeJobDelay({ failure, obstacle }: JobOutcome & { state: "running" }): string {
+export function describeJobProblems(
+  { failure, obstacle }: JobOutcome & { state: "running" },
+): string {
   return [
     failure === undefined ? "" : `; retrying after the error: ${failure}`,
     obstacle === undefined ? "" : `; blocked: ${obstacle}`,

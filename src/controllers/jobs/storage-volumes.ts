@@ -8,7 +8,7 @@ import type { StorageProvider } from "../../api/backup/storage-provider.ts";
 
 export type Mount = NonNullable<Container["volumeMounts"]>[number];
 
-export type Storage = {
+export type BackupStorageSettings = {
   readonly storageProvider: StorageProvider;
   readonly encryptionKeySecret?: { readonly name: string } | undefined;
   /** True if the Pod may start without the encryption key's Secret. */
@@ -17,8 +17,9 @@ export type Storage = {
   readonly archiveKeySecret?: { readonly name: string } | undefined;
 };
 
-export function storageVolumes(
-  { archiveKeySecret, encryptionKeySecret, isKeyOptional = false, storageProvider }: Storage,
+export function backupStorageVolumes(
+  { archiveKeySecret, encryptionKeySecret, isKeyOptional = false, storageProvider }:
+    BackupStorageSettings,
 ): { readonly mounts: Mount[]; readonly volumes: Volume[] } {
   const { persistentVolumeClaim: claim, s3 } = storageProvider;
   const mounts: Mount[] = [];

@@ -1,5 +1,5 @@
-// The Restore controller: its watch, the condition that each reason sets, and the objects that each
-// reconcile reads.
+// The Restore controller. This file defines what it watches, which objects a reconcile reads, and
+// which condition becomes True for each status reason.
 
 import { clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup/backup.ts";
@@ -14,16 +14,20 @@ import type { WatchedKind } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
 import { createJobController, lookUpClusterObjects } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
-import { archiveKeyReferences, missingReferences, storageReferences } from "../references.ts";
-import { podsOf } from "../jobs/storage-job.ts";
+import {
+  archiveKeySecretReferences,
+  backupStorageReferences,
+  describeMissingReferences,
+} from "../references.ts";
+import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { recoveryTargetWithDefaults } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
 
 /**
- * The watch of the Restore controller. The operator starts even if it fails, because the installed
- * CRDs or RBAC rules may be older than the operator.
+ * The kinds that the Restore controller watches. The operator starts even if this watch fails,
+ * because the installed CRDs or RBAC rules may be older than the operator.
  */
-export function restoreWatches(namespaces: readonly string[]): WatchedKind[] {
+export function kindsWatchedForRestores(namespaces: readonly string[]): WatchedKind[] {
   return [{ namespaces, isOptional: true, type: restores }];
 }
 
@@ -70,8 +74,8 @@ export function createRestoreController(options: ControllerOptions): Controller 
         : "its Cluster's spec.archive";
       const references = own.length === 0 && backupSpec.ok
         ? [
-          ...storageReferences(backupSpec.spec, "its Backup's spec"),
-          ...archiveKeyReferences(recoveryTargetWithDefaults(spec, cluster), keyField),
+          ...backupStorageReferences(backupSpec.spec, "its Backup's spec"),
+          ...archiveKeySecretReferences(recoveryTargetWithDefaults(spec, cluster), keyField),
         ]
         : [];
       const { statefulSet } = lookUpClusterObjects(reconciler, restore, spec.cluster.name);
@@ -86,8 +90,8 @@ export function createRestoreController(options: ControllerOptions): Controller 
         statefulSet,
         members,
         jobs: own,
-        pods: await podsOf(client, own, signal),
-        missing: await missingReferences(client, { namespace, references }, signal),
+        pods: await listPodsOfJobs(client, own, signal),
+        missing: await describeMissingReferences(client, { namespace, references }, signal),
       };
     },
   }, options);

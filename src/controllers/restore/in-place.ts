@@ -19,17 +19,17 @@ import { POD_PATHS, previousDataDirectory } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
-import type { Action } from "../write/apply.ts";
-import { podProblem } from "../pod-problem.ts";
+import type { KubeWrite } from "../write/apply.ts";
+import { describePodProblem } from "../pod-problem.ts";
 import { renderRestoreJob, RESTORE_CONTAINER, type RestoreSource } from "../jobs/restore-job.ts";
 import { describeRecoveryPoint, renderRecoveryPointPatch } from "../jobs/restored-point.ts";
-import { describeJobDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
-import { describePreviousData } from "./previous-data.ts";
+import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import { describeWhetherOldDataSurvived } from "./previous-data.ts";
 import {
   RECHECK_INTERVAL_MS,
   type RestorePlan,
-  type RestoreSnapshot,
-  RETRY_ADVICE,
+  type RestoreReconcileInput,
+  RETRY_RESTORE_ADVICE,
 } from "./snapshot.ts";
 
 const MEMBERS_STARTING = "The data is restored, and the members are starting";
@@ -39,7 +39,9 @@ const running = (message: string, more: Partial<RestorePlan> = {}): RestorePlan 
 );
 
 /** True once the Cluster's status tells its members to start on this Restore's data. */
-export function isStartupRequested({ cluster, restore }: RestoreSnapshot): boolean {
+export function isClusterToldToStartOnRestore(
+  { cluster, restore }: RestoreReconcileInput,
+): boolean {
   const requested = cluster?.status?.bootstrap?.restore;
   return requested !== undefined && requested.uid === restore.metadata.uid;
 }
@@ -62,12 +64,16 @@ export function recoveryTargetWithDefaults(
   return encryptionKeySecret === undefined ? until : { ...until, encryptionKeySecret };
 }
 
-export function planStartupAfterRestore(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan {
+export function planStartupAfterRestore(
+  snapshot: RestoreReconcileInput,
+  spec: RestoreSpec,
+): RestorePlan {
   const { cluster, members, restore } = snapshot;
   const { bootstrap, conditions, instances = [], restoredTo } = cluster?.status ?? {};
   if (bootstrap?.groupName !== undefined && bootstrap.groupName === bootstrap.restore?.endedGroup) {
-    const message = "The members have restarted the previous group, so the Cluster runs on its " +
-      `previous data and not on the backup: ${RETRY_ADVICE}`;
+    const message =
+      "The members have restarted the group from before the Restore, so the Cluster runs on its " +
+      `previous data and not on the backup: ${RETRY_RESTORE_ADVICE}`;
     return { reason: "JobFailed", message };
   }
   // Wait for the first member, because only its volume has the restored data.
@@ -85,7 +91,7 @@ export function planStartupAfterRestore(snapshot: RestoreSnapshot, spec: Restore
     ? ""
     : `, restored to ${describeRecoveryPoint(restoredTo)}`;
   const others = instances.some(({ state }) => state !== "Online")
-    ? ". The other members are cloned next. Until the Cluster is Ready, it tolerates fewer failures"
+    ? ". The other members are cloned next. Until the Cluster is Ready, it tolerates fewer member failures"
     : "";
   return {
     reason: "Restored",
@@ -111,7 +117,7 @@ const TRANSIENT_REASONS: readonly string[] = [
  */
 function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): RestorePlan {
   const problems = members.flatMap((pod) => {
-    const problem = podProblem(pod);
+    const problem = describePodProblem(pod);
     return problem === undefined ? [] : [`${pod.metadata.name}: ${problem}`];
   });
   const ready = findCondition(cluster?.status?.conditions, "Ready");
@@ -123,12 +129,12 @@ function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): R
     );
   }
   const message = `The data is restored, but the Cluster does not run on it yet: ${cause}. ` +
-    `Remove the cause, or ${RETRY_ADVICE}`;
+    `Remove the cause, or ${RETRY_RESTORE_ADVICE}`;
   return { reason: "ClusterNotReady", message, recheckAfterMs: RECHECK_INTERVAL_MS };
 }
 
 export function planPhysicalRestoreProgress(
-  snapshot: RestoreSnapshot,
+  snapshot: RestoreReconcileInput,
   job: Job,
   { previousData }: RestoreSpec,
 ): RestorePlan {
@@ -136,19 +142,23 @@ export function planPhysicalRestoreProgress(
   const outcome = jobOutcome(job, pods, RESTORE_CONTAINER);
   const what = `Job ${job.metadata.name}`;
   const fail = (why: string): RestorePlan => {
-    const message = `${why}. ${describePreviousData(previousData, job, pods)}`;
+    const message = `${why}. ${describeWhetherOldDataSurvived(previousData, job, pods)}`;
     return { reason: "JobFailed", message };
   };
   if (outcome.state === "failed") {
-    return fail(`${what} has failed: ${outcome.failure}. Fix the cause and ${RETRY_ADVICE}`);
+    return fail(
+      `${what} has failed: ${outcome.failure}. Fix the cause and ${RETRY_RESTORE_ADVICE}`,
+    );
   }
   if (cluster === undefined || cluster.metadata.annotations?.[RESTORE_ANNOTATION] !== name) {
     return fail(
-      `The members are no longer held stopped: the annotation ${RESTORE_ANNOTATION} was removed`,
+      `The Cluster's annotation ${RESTORE_ANNOTATION} was removed, but the Restore needs it to keep the members stopped`,
     );
   }
   if (outcome.state === "running") {
-    return running(`${what} is restoring the data to the first member${describeJobDelay(outcome)}`);
+    return running(
+      `${what} is restoring the data to the first member${describeJobProblems(outcome)}`,
+    );
   }
   if (members.length > 0) return running("The data is restored; waiting for all members to stop");
   const { groupName, restore } = cluster.status?.bootstrap ?? {};
@@ -158,20 +168,20 @@ export function planPhysicalRestoreProgress(
   // Copy the point in time that the restore reached into the Cluster's status, so that it is still
   // known after the Job is deleted.
   const restoredTo = renderRecoveryPointPatch(parseRecoveryPoint(outcome.message));
-  const patch: Action = {
+  const patch: KubeWrite = {
     type: "patch",
     resource: clusters,
     object: cluster,
     subresource: "status",
     body: { status: { bootstrap, recovery: null, restoredTo } },
-    reason: `it restarts on the data of Restore ${name}`,
+    reason: `the Cluster must restart on the data of Restore ${name}`,
   };
   return running(MEMBERS_STARTING, { patch });
 }
 
 /** Stops the members, and creates the restore Job once all their Pods are gone. */
-export function startPhysicalRestore(
-  snapshot: RestoreSnapshot,
+export function planPhysicalRestoreStart(
+  snapshot: RestoreReconcileInput,
   spec: RestoreSpec,
   source: RestoreSource,
 ): RestorePlan {
@@ -196,12 +206,12 @@ export function startPhysicalRestore(
   const { name, uid = "" } = restore.metadata;
   const holder = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   if (holder === undefined) {
-    const patch: Action = {
+    const patch: KubeWrite = {
       type: "patch",
       resource: clusters,
       object: cluster,
       body: { metadata: { annotations: { [RESTORE_ANNOTATION]: name } } },
-      reason: `its members stop for Restore ${name}`,
+      reason: `the Cluster's members must be stopped for Restore ${name}`,
     };
     return running(`Stopping the members of ${what}`, { patch });
   }
@@ -217,8 +227,8 @@ export function startPhysicalRestore(
     claimName: dataClaimName(volume, podName(clusterName, 0)),
     inPlace: { uid, previousData: spec.previousData },
   }, source);
-  // The Job is never deleted automatically, because the operator relies on it to know that this
-  // Restore has already run. The Job retries only once, because the Cluster is down meanwhile.
+  // Remove the Job's TTL, because the Job's existence tells the operator that this Restore has
+  // already run. Allow only one retry, because the Cluster is down while the Job runs.
   const { ttlSecondsAfterFinished: _, ...kept } = job.spec;
   return running(`Job ${metadata.name} is restoring the data to the first member`, {
     create: { ...job, spec: { ...kept, backoffLimit: 1 } },

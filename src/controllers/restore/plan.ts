@@ -23,30 +23,30 @@ import { describeArchiveStorageChange } from "../backup/archive-match.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
-import { describeJobDelay, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import {
+  isClusterToldToStartOnRestore,
   isPhysicalRestoreJob,
-  isStartupRequested,
   planPhysicalRestoreProgress,
+  planPhysicalRestoreStart,
   planStartupAfterRestore,
-  startPhysicalRestore,
 } from "./in-place.ts";
 import {
   RECHECK_INTERVAL_MS,
   type RestorePlan,
-  type RestoreSnapshot,
-  RETRY_ADVICE,
+  type RestoreReconcileInput,
+  RETRY_RESTORE_ADVICE,
 } from "./snapshot.ts";
 
 const LOAD_CONTAINER = "load";
 const START_DEADLINE_MS = 3_600_000;
 
-export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan {
+export function planRestore(snapshot: RestoreReconcileInput, now: number): RestorePlan {
   const { jobs: [job], parsed, restore: { metadata, status } } = snapshot;
   const refuse = (message: string): RestorePlan => ({ reason: "Refused", message });
-  if (!parsed.ok) return refuse(`${describeIssues(parsed.issues)}. Then ${RETRY_ADVICE}`);
+  if (!parsed.ok) return refuse(`${describeIssues(parsed.issues)}. Then ${RETRY_RESTORE_ADVICE}`);
   const { spec } = parsed;
-  if (isStartupRequested(snapshot)) return planStartupAfterRestore(snapshot, spec);
+  if (isClusterToldToStartOnRestore(snapshot)) return planStartupAfterRestore(snapshot, spec);
   if (status?.restoredTo !== undefined) {
     const message =
       "The data was restored, but the Cluster never ran on it: a later Restore replaced the " +
@@ -60,36 +60,36 @@ export function planRestore(snapshot: RestoreSnapshot, now: number): RestorePlan
   }
   if (status?.timeStarted !== undefined) {
     const risk = spec.previousData === "Delete"
-      ? ". The first member's previous data may be gone, if its volume was too small to hold " +
-        "the restored data as well"
+      ? ". The first member's previous data may be gone. With previousData: Delete, the Job " +
+        "deletes the previous data if the volume has no space for the backup"
       : "";
     const message =
       "The Restore's Job was deleted, so it is unknown how much was restored: check the " +
       "data, and " +
-      `${RETRY_ADVICE}${risk}`;
+      `${RETRY_RESTORE_ADVICE}${risk}`;
     return { reason: "JobFailed", message };
   }
   if (spec.scheduledMember !== undefined) {
     return refuse(
-      `spec.scheduledMember shows that another operator started this Restore: ${RETRY_ADVICE}`,
+      `spec.scheduledMember shows that another operator started this Restore: ${RETRY_RESTORE_ADVICE}`,
     );
   }
   const problem = describeRecoveryTargetProblem(spec.until, "spec.until");
-  if (problem !== undefined) return refuse(`${problem}. Then ${RETRY_ADVICE}`);
+  if (problem !== undefined) return refuse(`${problem}. Then ${RETRY_RESTORE_ADVICE}`);
   const next = beginOrWait(snapshot, spec);
   if (now - (parseTime(metadata.creationTimestamp) ?? 0) <= START_DEADLINE_MS) return next;
   const why = next.create === undefined ? `. ${next.message}` : "";
   return refuse(
-    `The Restore expired because it could not start within an hour: ${RETRY_ADVICE}${why}`,
+    `The Restore expired because it could not start within an hour: ${RETRY_RESTORE_ADVICE}${why}`,
   );
 }
 
-function planFromJobOutcome({ pods }: RestoreSnapshot, job: Job): RestorePlan {
+function planFromJobOutcome({ pods }: RestoreReconcileInput, job: Job): RestorePlan {
   const outcome = jobOutcome(job, pods, LOAD_CONTAINER);
   const what = `Job ${job.metadata.name}`;
   switch (outcome.state) {
     case "running": {
-      const message = `${what} is loading the dump${describeJobDelay(outcome)}`;
+      const message = `${what} is loading the dump${describeJobProblems(outcome)}`;
       return { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS };
     }
     case "succeeded":
@@ -98,12 +98,12 @@ function planFromJobOutcome({ pods }: RestoreSnapshot, job: Job): RestorePlan {
       return {
         reason: "JobFailed",
         message: `${what} has failed, and the dump may be partly loaded: ${outcome.failure}. Fix ` +
-          `the cause and ${RETRY_ADVICE}`,
+          `the cause and ${RETRY_RESTORE_ADVICE}`,
       };
   }
 }
 
-function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan {
+function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): RestorePlan {
   const { backup, missing, restore } = snapshot;
   const { namespace } = restore.metadata;
   const wait = (reason: RestoreReason, message: string): RestorePlan => (
@@ -113,7 +113,8 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
   if (snapshot.areBackupsDisabled) return wait("BackupsDisabled", BACKUPS_DISABLED_MESSAGE);
   if (backup === undefined) return wait("BackupNotReady", `${source} does not exist`);
   const { conditions, outcome, sha256 } = backup.status ?? {};
-  const backupMessage = findCondition(conditions, "Complete")?.message ?? "it has no status yet";
+  const backupMessage = findCondition(conditions, "Complete")?.message ??
+    "the Backup has no status yet";
   if (isTrue(conditions, "Failed")) {
     return {
       reason: "Refused",
@@ -130,15 +131,15 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
   if (!isDump(backupSpec.spec)) {
     const moved = spec.until?.latest &&
       describeArchiveStorageChange(backup, snapshot.sourceCluster);
-    if (moved) return { reason: "Refused", message: `${moved}. Then ${RETRY_ADVICE}` };
-    return startPhysicalRestore(snapshot, spec, { ...backupSpec.spec, path: outcome.location });
+    if (moved) return { reason: "Refused", message: `${moved}. Then ${RETRY_RESTORE_ADVICE}` };
+    return planPhysicalRestoreStart(snapshot, spec, { ...backupSpec.spec, path: outcome.location });
   }
   if (spec.until !== undefined) {
     const message =
       `${source} is a dump, which does not support point-in-time recovery: remove spec.until`;
     return {
       reason: "Refused",
-      message: `${message}, or use a physical backup. Then ${RETRY_ADVICE}`,
+      message: `${message}, or use a physical backup. Then ${RETRY_RESTORE_ADVICE}`,
     };
   }
   const ready = checkClusterReadyForJob(snapshot, `${namespace}/${spec.cluster.name}`);
@@ -165,7 +166,7 @@ function beginOrWait(snapshot: RestoreSnapshot, spec: RestoreSpec): RestorePlan 
 
 /** Derives the Restore's status without its conditions. */
 export function deriveRestoreStatus(
-  { jobs: [job], restore: { status = {} } }: RestoreSnapshot,
+  { jobs: [job], restore: { status = {} } }: RestoreReconcileInput,
   plan: Pick<RestorePlan, "reason" | "restoredTo">,
 ): Omit<RestoreStatus, "conditions"> {
   const timeStarted = status.timeStarted ?? job?.metadata.creationTimestamp;

@@ -4,14 +4,15 @@ import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
 import { PREVIOUS_DATA_DELETED_MESSAGE, type PreviousData } from "../../api/backup/restore.ts";
 import { DOWNLOAD_CONTAINER } from "../jobs/restore-job.ts";
 
-const OTHER_MEMBERS = "Other members, if there are any, still have their copies; " +
-  "the Cluster's conditions say whether it can start from them";
+const OTHER_MEMBERS =
+  "Other members, if there are any, still have their copies of the previous data; " +
+  "the Cluster's conditions say whether the Cluster can start from those copies";
 
 /**
  * Returns a sentence for a failed Restore's message that says whether the Cluster's previous data
  * still exists. It claims that the data is kept only if that is certain.
  */
-export function describePreviousData(
+export function describeWhetherOldDataSurvived(
   previousData: PreviousData,
   job: Job,
   pods: readonly Pod[],
@@ -23,7 +24,9 @@ export function describePreviousData(
   }
   const tries = (job.status?.failed ?? 0) + (job.status?.succeeded ?? 0);
   const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive);
-  if (previousData === "Keep" || isKnown) return "The Cluster keeps the data of its members";
+  if (previousData === "Keep" || isKnown) {
+    return "The Cluster keeps the data of its members from before the Restore";
+  }
   return "The first member's previous data may be gone: it is deleted if the volume cannot hold " +
     "both the previous and the restored data. The Job's Pods do not report whether that " +
     `happened. ${OTHER_MEMBERS}`;

@@ -9,7 +9,7 @@ import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore, RestoreSpec } from "../../api/backup/restore.ts";
 import type { JobPlan, ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 
-export type RestoreSnapshot = ObservedClusterAndJobs & {
+export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly restore: Restore;
   readonly parsed: Parsed<RestoreSpec>;
   readonly backup?: Backup | undefined;
@@ -27,4 +27,4 @@ export type RestorePlan = JobPlan<RestoreReason> & {
 };
 
 export const RECHECK_INTERVAL_MS = 5_000;
-export const RETRY_ADVICE = "create another Restore";
+export const RETRY_RESTORE_ADVICE = "create another Restore";

@@ -22,16 +22,16 @@ import type { WatchedKind } from "../../runtime/stores.ts";
 import { perform, type WriteContext } from "../write/apply.ts";
 import { JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
-import { AdmissionOverrides } from "../write/overruled.ts";
-import { RecentWrites } from "../write/recent-writes.ts";
+import { WebhookMutationCache } from "../write/overruled.ts";
+import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
-import { isRunningOrFailed, podsOf } from "../jobs/storage-job.ts";
-import { deriveDisabledStatus } from "./disabled.ts";
+import { isRunningOrFailed, listPodsOfJobs } from "../jobs/storage-job.ts";
+import { deriveBackupsDisabledStatus } from "./disabled.ts";
 import { isTestResultInStatus, latestRestoreTestJobs } from "./drills.ts";
-import { eventsOf } from "./events.ts";
+import { eventsForConditionChanges } from "./events.ts";
 import { lastScheduledTimesFromStatus, planSchedule } from "./plan.ts";
 import { compareByCreationTime } from "./removals.ts";
-import type { ScheduleSnapshot } from "./snapshot.ts";
+import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
 /**
@@ -41,21 +41,25 @@ import { deriveScheduleStatus } from "./status.ts";
 const MAX_REQUEUE_DELAY_MS = 30_000;
 const CACHE_SYNC_POLL_INTERVAL_MS = 500;
 
-export function scheduleWatches(namespaces: readonly string[]): WatchedKind[] {
+export function kindsWatchedForSchedules(namespaces: readonly string[]): WatchedKind[] {
   return [{ namespaces, isOptional: true, type: backupSchedules }];
 }
 
 export function createScheduleController(options: ControllerOptions): Controller {
   const { availability, clock, stores } = options;
-  const caches = { recent: new RecentWrites(clock), overruled: new AdmissionOverrides(clock) };
+  const caches = {
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
+  };
   const controller = new Controller({
     ...options,
     name: "backupschedule",
     sources: [
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
       { type: jobs, keys: schedulesOf },
-      // Changes to Clusters and StatefulSets trigger no reconcile. They are listed only so that the
-      // controller waits for their caches, which it reads before it deletes expired backups.
+      // A change to a Cluster or StatefulSet triggers no reconcile. These two entries only make the
+      // controller wait until both caches are filled. It reads them before it deletes expired
+      // backups.
       { type: clusters, keys: () => [] },
       { type: statefulSets, keys: () => [] },
     ],
@@ -65,7 +69,12 @@ export function createScheduleController(options: ControllerOptions): Controller
       const schedule = caches.recent.latest(stored);
       const reconciler = { ...options, ...caches, log };
       if (availability.isDisabled) {
-        await publish(reconciler, schedule, deriveDisabledStatus(schedule, clock.now()), signal);
+        await publish(
+          reconciler,
+          schedule,
+          deriveBackupsDisabledStatus(schedule, clock.now()),
+          signal,
+        );
         return { requeueAfterMs: MAX_REQUEUE_DELAY_MS };
       }
       // Wait until all Backups are listed. With an incomplete list, the wrong ones could be
@@ -131,12 +140,14 @@ async function publish(
 ): Promise<void> {
   if (sameJson(schedule.status ?? {}, status)) return;
   await writeStatus(reconciler, { type: backupSchedules, object: schedule, status }, signal);
-  for (const event of eventsOf(schedule.status, status)) reconciler.recorder.emit(schedule, event);
+  for (const event of eventsForConditionChanges(schedule.status, status)) {
+    reconciler.recorder.emit(schedule, event);
+  }
 }
 
 /**
- * To report why deleting expired backups fails, the controller reads the Pods of at most this many
- * Jobs, newest first. A few are enough, because these Jobs usually fail for the same cause.
+ * The maximum number of backup removal Jobs whose Pods are read to find the cause of a failure. A
+ * few of the newest Jobs are enough, because they usually all fail for the same reason.
  */
 const MAX_INSPECTED_REMOVAL_JOBS = 3;
 
@@ -144,7 +155,7 @@ async function observe(
   { client, stores }: Reconciler,
   schedule: BackupSchedule,
   signal: AbortSignal,
-): Promise<ScheduleSnapshot> {
+): Promise<ScheduleReconcileInput> {
   const parsed = parseScheduleSpec(schedule.spec);
   const { name, namespace } = schedule.metadata;
   const own = stores.of(jobs).byIndex(
@@ -161,7 +172,7 @@ async function observe(
     ...finished === undefined || isTestResultInStatus(finished, schedule.status) ? [] : [finished],
     ...running === undefined ? [] : [running],
   ];
-  const pods = await podsOf(client, reported, signal);
+  const pods = await listPodsOfJobs(client, reported, signal);
   return {
     schedule,
     parsed,

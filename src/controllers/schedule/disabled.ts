@@ -10,7 +10,7 @@ import {
 import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
 
 /** Sets Healthy=False and Stalled=True. The status fields about earlier backups are kept. */
-export function deriveDisabledStatus(
+export function deriveBackupsDisabledStatus(
   { metadata: { generation }, status }: BackupSchedule,
   now: number,
 ): ScheduleStatus {

@@ -13,32 +13,34 @@ import type { Job } from "../../api/kinds.ts";
 import { isRestoreTestJobName } from "../../api/names.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { parseTime } from "../../base/clock.ts";
-import { isBackupOf, isSameStorage } from "../backup/archive-match.ts";
-import { describeJobDelay, jobOutcome } from "../jobs/storage-job.ts";
-import { belongsToCurrentHistory } from "./history.ts";
+import { isBackupOfCluster, isSameStorage } from "../backup/archive-match.ts";
+import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
+import { isAfterLastBootstrapOrRecovery } from "./history.ts";
 import {
   RESTORE_TEST_ANNOTATIONS,
   type RestoreTest,
   restoreTestContainerName,
 } from "./render-jobs.ts";
-import { completedAt } from "./retention.ts";
-import type { ScheduleSnapshot } from "./snapshot.ts";
+import { backupCompletionTime } from "./retention.ts";
+import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
 /** Picks the next restore test. Undefined if no backup is complete or a test is running. */
 export function chooseRestoreTest(
-  snapshot: ScheduleSnapshot,
+  snapshot: ScheduleReconcileInput,
   removing: readonly Backup[],
 ): RestoreTest | undefined {
   const { backups, cluster, jobs } = snapshot;
   if (latestRestoreTestJobs(jobs).running !== undefined) return undefined;
   const complete = backups
     .filter((backup) => isTrue(backup.status?.conditions, "Complete") && !removing.includes(backup))
-    .toSorted((a, b) => completedAt(a) - completedAt(b));
+    .toSorted((a, b) => backupCompletionTime(a) - backupCompletionTime(b));
   const newest = complete.at(-1);
   if (newest === undefined) return undefined;
   const earliest = parseTime(cluster?.status?.recoveryWindow?.earliest) ?? Infinity;
-  const oldest = complete.find((one) => completedAt(one) >= earliest && canReplay(one, cluster));
+  const oldest = complete.find((one) =>
+    backupCompletionTime(one) >= earliest && canReplay(one, cluster)
+  );
   const isOldestNext = deriveRestoreTestResult(snapshot).lastVerifiedFrom === "Newest";
   return isOldestNext && oldest !== undefined && oldest !== newest
     ? { backup: oldest, from: "Oldest", replays: true }
@@ -47,14 +49,15 @@ export function chooseRestoreTest(
 
 /**
  * True if the Cluster's archived binary logs can be replayed on the backup. The backup must be in
- * the archive's storage, and belong to this Cluster's current transaction history.
+ * the same storage as the logs. It must also be a backup of this Cluster, taken after the last
+ * Restore or forced recovery.
  */
 function canReplay(backup: Backup, cluster: Cluster | undefined): boolean {
   const archive = cluster?.spec?.archive;
   if (cluster === undefined || archive === undefined || backup.spec === undefined) return false;
   return isSameStorage(backup.spec.storageProvider, archive.storageProvider) &&
-    isBackupOf(backup, cluster) &&
-    belongsToCurrentHistory(backup, cluster);
+    isBackupOfCluster(backup, cluster) &&
+    isAfterLastBootstrapOrRecovery(backup, cluster);
 }
 
 export function latestRestoreTestJobs(
@@ -78,7 +81,7 @@ export type RestoreTestResult = Pick<ScheduleStatus, "lastVerified" | "lastVerif
  * Derives the condition Verified from the restore test Jobs. A test's result stays in the status
  * after its Job is deleted. It is replaced when the next test passes, fails or is blocked.
  */
-export function deriveRestoreTestResult(snapshot: ScheduleSnapshot): RestoreTestResult {
+export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): RestoreTestResult {
   const { jobs, pods, schedule: { spec, status } } = snapshot;
   const { finished, running } = latestRestoreTestJobs(jobs);
   const hasPassed = finished !== undefined && jobOutcome(finished, [], "").state === "succeeded";
@@ -92,9 +95,11 @@ export function deriveRestoreTestResult(snapshot: ScheduleSnapshot): RestoreTest
   const stored = spec?.drill === undefined ? undefined : storedVerdict(snapshot);
   const result = finished === undefined ? stored : deriveFinishedTestCondition(snapshot, finished);
   const outcome = running && jobOutcome(running, pods, restoreTestContainerName(running));
-  if (outcome?.state === "running" && (result === undefined || describeJobDelay(outcome) !== "")) {
+  if (
+    outcome?.state === "running" && (result === undefined || describeJobProblems(outcome) !== "")
+  ) {
     const message = `Job ${running?.metadata.name} is running a restore test${
-      describeJobDelay(outcome)
+      describeJobProblems(outcome)
     }`;
     return { ...passed, verdict: { status: "False", reason: "Running", message } };
   }
@@ -107,9 +112,9 @@ export function deriveRestoreTestResult(snapshot: ScheduleSnapshot): RestoreTest
 }
 
 /**
- * The first words of the condition Verified's message, which name the restore test's Job. The
- * controller parses them to find out whether it has already recorded that Job's result, so the
- * format must not change.
+ * The result message of a restore test starts with this prefix, which names the test's Job. The
+ * controller looks for the prefix in the status to see whether the result is already recorded. Do
+ * not change the format.
  */
 const resultPrefix = ({ metadata }: Job): string => `Job ${metadata.name}`;
 
@@ -120,13 +125,18 @@ export function isTestResultInStatus(job: Job, status: ScheduleStatus | undefine
     [" ", ":"].some((separator) => message.startsWith(resultPrefix(job) + separator));
 }
 
-function storedVerdict({ schedule: { status } }: ScheduleSnapshot): ScheduleCondition | undefined {
+function storedVerdict(
+  { schedule: { status } }: ScheduleReconcileInput,
+): ScheduleCondition | undefined {
   const { message = "", reason } = findCondition(status?.conditions, "Verified") ?? {};
   if (reason === "DrillPassed") return { status: "True", reason, message };
   return reason === "DrillFailed" ? { status: "False", reason, message } : undefined;
 }
 
-function deriveFinishedTestCondition(snapshot: ScheduleSnapshot, job: Job): ScheduleCondition {
+function deriveFinishedTestCondition(
+  snapshot: ScheduleReconcileInput,
+  job: Job,
+): ScheduleCondition {
   const stored = storedVerdict(snapshot);
   if (stored !== undefined && isTestResultInStatus(job, snapshot.schedule.status)) return stored;
   const { annotations = {} } = job.metadata;
@@ -140,7 +150,7 @@ function deriveFinishedTestCondition(snapshot: ScheduleSnapshot, job: Job): Sche
   const reached = parseRecoveryPoint(outcome.message)?.time;
   const rest = annotations[RESTORE_TEST_ANNOTATIONS.replays] === "true"
     ? `replayed the archive to ${reached ?? "its end"}`
-    : "started a server on it, without replaying an archive";
+    : "started a server on the restored data, without replaying an archive";
   const message = `${resultPrefix(job)} restored ${backup} and ${rest}`;
   return { status: "True", reason: "DrillPassed", message };
 }

@@ -29,7 +29,7 @@ const EVENT_TYPES: Record<ScheduleConditionType, EventTypes> = {
   Stalled: {},
 };
 
-export function eventsOf(
+export function eventsForConditionChanges(
   before: ScheduleStatus | undefined,
   after: ScheduleStatus,
 ): EventContent[] {

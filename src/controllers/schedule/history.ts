@@ -10,21 +10,21 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import { parseTime } from "../../base/clock.ts";
 
 /**
- * On a scheduled Backup: the start time of the Cluster's transaction history when the Backup was
- * created. A history starts when the group is created, restored or rebooted by a recovery plan.
+ * An annotation on each scheduled Backup. It records when the Cluster's group was last created,
+ * restored or rebooted by a recovery plan before that Backup.
  */
-export const HISTORY_START_ANNOTATION = "mysql.oracle.com/history-since";
+export const DATA_HISTORY_START_ANNOTATION = "mysql.oracle.com/history-since";
 /**
- * Marks a Backup that was taken outside the schedule, because the binary log archive had no backup
- * to replay from. The value is the Cluster's epoch (the ID of its transaction history).
+ * Marks a Backup that was taken outside the schedule, because point-in-time recovery had no backup
+ * to start from. The value identifies the Cluster's binary log archive folder (epoch) at that time.
  */
-export const EXTRA_BACKUP_ANNOTATION = "mysql.oracle.com/out-of-turn";
+export const UNSCHEDULED_BACKUP_ANNOTATION = "mysql.oracle.com/out-of-turn";
 
 /**
  * When the group was last created, restored or rebooted by a recovery plan, in Unix milliseconds.
  * This starts a new transaction history. Undefined while there is no group.
  */
-export function currentHistoryStartTime(cluster: Cluster | undefined): number | undefined {
+export function lastBootstrapOrRecoveryTime(cluster: Cluster | undefined): number | undefined {
   const { bootstrap, recovery } = cluster?.status ?? {};
   const created = parseTime(bootstrap?.at);
   const restarted = parseTime(recovery?.restarts?.at(-1)?.at) ?? 0;
@@ -35,12 +35,15 @@ export function currentHistoryStartTime(cluster: Cluster | undefined): number | 
  * When a backup started. A backup that started before a Restore counts as a backup of the old data,
  * even if it finished afterwards.
  */
-export function startedAt({ metadata, status }: Backup): number {
+export function backupStartTime({ metadata, status }: Backup): number {
   return parseTime(status?.timeStarted ?? metadata.creationTimestamp) ?? 0;
 }
 
-export function belongsToCurrentHistory(backup: Backup, cluster: Cluster | undefined): boolean {
-  return startedAt(backup) >= (currentHistoryStartTime(cluster) ?? Infinity);
+export function isAfterLastBootstrapOrRecovery(
+  backup: Backup,
+  cluster: Cluster | undefined,
+): boolean {
+  return backupStartTime(backup) >= (lastBootstrapOrRecoveryTime(cluster) ?? Infinity);
 }
 
 /**
@@ -48,17 +51,17 @@ export function belongsToCurrentHistory(backup: Backup, cluster: Cluster | undef
  * oldest first. The Cluster's status has only the latest time, so the earlier ones are read from
  * the Backups' annotations.
  */
-export function historyStartTimes(
+export function bootstrapAndRecoveryTimes(
   backups: readonly Backup[],
   cluster: Cluster | undefined,
 ): number[] {
   const noted = backups.map(({ metadata }) =>
-    parseTime(metadata.annotations?.[HISTORY_START_ANNOTATION])
+    parseTime(metadata.annotations?.[DATA_HISTORY_START_ANNOTATION])
   );
-  return [...new Set([...noted, currentHistoryStartTime(cluster)])]
+  return [...new Set([...noted, lastBootstrapOrRecoveryTime(cluster)])]
     .filter((start) => start !== undefined).toSorted((a, b) => a - b);
 }
 
-export function isExtraBackup({ metadata }: Backup): boolean {
-  return metadata.annotations?.[EXTRA_BACKUP_ANNOTATION] !== undefined;
+export function isUnscheduledBackup({ metadata }: Backup): boolean {
+  return metadata.annotations?.[UNSCHEDULED_BACKUP_ANNOTATION] !== undefined;
 }

@@ -15,28 +15,28 @@ import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { epochOf } from "../../api/backup/log-archive.ts";
 import { scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
-import type { Action } from "../write/apply.ts";
+import type { KubeWrite } from "../write/apply.ts";
 import { mayBeSameStorage } from "../backup/archive-match.ts";
-import { isFinished } from "../jobs/job-controller.ts";
+import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { chooseRestoreTest } from "./drills.ts";
 import {
-  belongsToCurrentHistory,
-  currentHistoryStartTime,
-  EXTRA_BACKUP_ANNOTATION,
-  HISTORY_START_ANNOTATION,
+  DATA_HISTORY_START_ANNOTATION,
+  isAfterLastBootstrapOrRecovery,
+  lastBootstrapOrRecoveryTime,
+  UNSCHEDULED_BACKUP_ANNOTATION,
 } from "./history.ts";
-import { planRemovals } from "./removals.ts";
+import { planBackupRemovals } from "./removals.ts";
 import { renderRestoreTestJob } from "./render-jobs.ts";
-import { completedAt } from "./retention.ts";
-import type { ScheduleSnapshot } from "./snapshot.ts";
-import { type DueTimes, parseSchedule } from "./times.ts";
+import { backupCompletionTime } from "./retention.ts";
+import type { ScheduleReconcileInput } from "./snapshot.ts";
+import { parseSchedule, type ScheduleDueTimes } from "./times.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
 export type SchedulePlan = {
-  readonly actions: readonly Action[];
+  readonly actions: readonly KubeWrite[];
   /**
-   * The scheduled times of the most recent backup and restore test that have been started or
-   * skipped. This plan's own actions are included.
+   * When the last backup and the last restore test were due. Only those count that were started or
+   * skipped, by this plan or an earlier one.
    */
   readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
@@ -54,10 +54,7 @@ export function newestCompleteBackup(backups: readonly Backup[]): Backup | undef
     .toSorted((a, b) => timeOf(a) < timeOf(b) ? -1 : 1).at(-1);
 }
 
-/**
- * Reads from the status the scheduled times of the most recent backup and restore test that have
- * been started or skipped.
- */
+/** Returns when the last backup and the last restore test were due, as the status records it. */
 export function lastScheduledTimesFromStatus({ status }: BackupSchedule): SchedulePlan["handled"] {
   const { lastBackup, lastDrill, outOfTurnFor } = status ?? {};
   return {
@@ -67,7 +64,7 @@ export function lastScheduledTimesFromStatus({ status }: BackupSchedule): Schedu
   };
 }
 
-export function planSchedule(snapshot: ScheduleSnapshot, now: number): SchedulePlan {
+export function planSchedule(snapshot: ScheduleReconcileInput, now: number): SchedulePlan {
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
   const handled = lastScheduledTimesFromStatus(schedule);
@@ -77,8 +74,8 @@ export function planSchedule(snapshot: ScheduleSnapshot, now: number): ScheduleP
   if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], handled };
   const { spec } = parsed;
   const since = parseTime(metadata.creationTimestamp) ?? now;
-  let times: DueTimes;
-  let drills: DueTimes | undefined;
+  let times: ScheduleDueTimes;
+  let drills: ScheduleDueTimes | undefined;
   try {
     times = parseSchedule(spec.schedule, { timeZone: spec.timeZone, since });
     drills = spec.drill === undefined
@@ -91,7 +88,7 @@ export function planSchedule(snapshot: ScheduleSnapshot, now: number): ScheduleP
       refusal: error instanceof Error ? error.message : String(error),
     };
   }
-  const removals = planRemovals(snapshot, spec, now);
+  const removals = planBackupRemovals(snapshot, spec, now);
   if (spec.suspend) return { actions: removals.actions, handled, pruned: removals.verdict };
   const due = dueBackup(snapshot, { spec, times, since, now });
   const drill = dueDrill(snapshot, drills?.lastDue(now), removals.removing);
@@ -108,10 +105,11 @@ type Due = Pick<SchedulePlan, "actions" | "handled" | "late">;
 const NOTHING: Due = { actions: [], handled: {} };
 
 /**
- * The minimum time between any backup and an unscheduled one. The primary's agent needs this time
- * to find the new backup and to report that point-in-time recovery is possible again.
+ * After any backup, the operator waits this long before it takes an unscheduled one. The primary's
+ * agent needs the time to find the new backup and to report that point-in-time recovery works
+ * again.
  */
-const EXTRA_BACKUP_DELAY_MS = 600_000;
+const UNSCHEDULED_BACKUP_DELAY_MS = 600_000;
 /**
  * The time that the primary's agent normally needs to notice and report a new backup, in addition
  * to spec.archive.intervalSeconds.
@@ -119,7 +117,7 @@ const EXTRA_BACKUP_DELAY_MS = 600_000;
 const REPORT_DELAY_MS = 30_000;
 
 /** True if the Cluster has no backup on which its archived binary logs can be replayed. */
-export function lacksBackup(cluster: Cluster | undefined): boolean {
+export function lacksBackupForLogReplay(cluster: Cluster | undefined): boolean {
   return findCondition(cluster?.status?.conditions, "Archiving")?.reason === "NoBackup";
 }
 
@@ -128,30 +126,35 @@ export function lacksBackup(cluster: Cluster | undefined): boolean {
  * replayed. Only one such backup is taken until the problem clears. If that backup does not solve
  * the problem, further ones would not either.
  */
-function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: number): Due {
+function planUnscheduledBackup(
+  snapshot: ScheduleReconcileInput,
+  spec: ScheduleSpec,
+  now: number,
+): Due {
   const { backups, cluster, schedule: { status } } = snapshot;
   const { backupTemplate: template } = spec;
   const { bootstrap, recovery } = cluster?.status ?? {};
   const epoch = epochOf({ bootstrap, restarts: recovery?.restarts });
   const archive = cluster?.spec?.archive;
-  if (!lacksBackup(cluster) || epoch === undefined || epoch === status?.outOfTurnFor) {
+  if (!lacksBackupForLogReplay(cluster) || epoch === undefined || epoch === status?.outOfTurnFor) {
     return NOTHING;
   }
   if (archive === undefined || isDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
-  // A recent backup may solve the problem once the primary's agent notices it, so wait for that.
-  // Backups that the agent already knew when it reported "NoBackup" are no reason to wait.
+  // The primary's agent may not have noticed the newest backup yet, so give it time. Do not wait if
+  // the agent reported "NoBackup" even though it already knew that backup.
   const archiving = findCondition(cluster?.status?.conditions, "Archiving");
   const failedAt = parseTime(archiving?.lastTransitionTime) ?? -Infinity;
   const seenUntil = failedAt - REPORT_DELAY_MS - (archive.intervalSeconds ?? 0) * 1000;
   const isRecent = (time: number): boolean =>
-    now - time <= EXTRA_BACKUP_DELAY_MS && time >= seenUntil;
-  // Check the status too, because the watch may not have delivered the last Backup yet.
+    now - time <= UNSCHEDULED_BACKUP_DELAY_MS && time >= seenUntil;
+  // Also use the time of the last backup from the schedule's status, because the watch cache may
+  // not have that Backup yet.
   const last = parseTime(status?.lastBackup) ?? now;
-  const mayHelpYet = isRecent(last) && last >= (currentHistoryStartTime(cluster) ?? 0) ||
+  const mayHelpYet = isRecent(last) && last >= (lastBootstrapOrRecoveryTime(cluster) ?? 0) ||
     backups.some((backup) =>
-      !isFinished(backup) ||
-      belongsToCurrentHistory(backup, cluster) && isRecent(completedAt(backup))
+      !isFinishedOrDeleting(backup) ||
+      isAfterLastBootstrapOrRecovery(backup, cluster) && isRecent(backupCompletionTime(backup))
     );
   if (mayHelpYet) return NOTHING;
   const action = createBackup(snapshot, { spec, slot: now, outOfTurnFor: epoch });
@@ -159,10 +162,10 @@ function planExtraBackup(snapshot: ScheduleSnapshot, spec: ScheduleSpec, now: nu
 }
 
 function dueBackup(
-  snapshot: ScheduleSnapshot,
+  snapshot: ScheduleReconcileInput,
   { now, since, spec, times }: {
     readonly spec: ScheduleSpec;
-    readonly times: DueTimes;
+    readonly times: ScheduleDueTimes;
     readonly since: number;
     readonly now: number;
   },
@@ -171,16 +174,16 @@ function dueBackup(
   const done = parseTime(status?.lastBackup);
   const slot = done === undefined ? since : times.lastDue(now);
   if (slot === undefined || done !== undefined && slot <= done) {
-    return planExtraBackup(snapshot, spec, now);
+    return planUnscheduledBackup(snapshot, spec, now);
   }
   const deadlineMs = (spec.startingDeadlineSeconds ?? Infinity) * 1000;
   if (now - slot > deadlineMs) {
     const late = `The backup due at ${
       formatTime(slot)
-    } was skipped: it missed spec.startingDeadlineSeconds`;
+    } was skipped: it did not start within spec.startingDeadlineSeconds`;
     return { actions: [], handled: { lastBackup: formatTime(slot) }, late };
   }
-  const running = backups.find((backup) => !isFinished(backup));
+  const running = backups.find((backup) => !isFinishedOrDeleting(backup));
   if (running !== undefined) {
     const late = `The backup due at ${
       formatTime(slot)
@@ -192,15 +195,15 @@ function dueBackup(
 }
 
 function createBackup(
-  { cluster, schedule }: ScheduleSnapshot,
+  { cluster, schedule }: ScheduleReconcileInput,
   { outOfTurnFor, slot, spec }: {
     readonly spec: ScheduleSpec;
     readonly slot: number;
     readonly outOfTurnFor?: string;
   },
-): Action {
+): KubeWrite {
   const { name, namespace } = schedule.metadata;
-  const start = currentHistoryStartTime(cluster);
+  const start = lastBootstrapOrRecoveryTime(cluster);
   const object: Backup = {
     apiVersion: `${backupType.group}/${backupType.version}`,
     kind: backupType.kind,
@@ -209,18 +212,20 @@ function createBackup(
       ...(namespace !== undefined && { namespace }),
       labels: { [SCHEDULE_LABEL]: name },
       annotations: {
-        ...(start !== undefined && { [HISTORY_START_ANNOTATION]: formatTime(start) }),
-        ...(outOfTurnFor !== undefined && { [EXTRA_BACKUP_ANNOTATION]: outOfTurnFor }),
+        ...(start !== undefined && { [DATA_HISTORY_START_ANNOTATION]: formatTime(start) }),
+        ...(outOfTurnFor !== undefined && { [UNSCHEDULED_BACKUP_ANNOTATION]: outOfTurnFor }),
       },
     },
     spec: spec.backupTemplate,
   };
-  const reason = outOfTurnFor === undefined ? "it is due" : "the archive has no usable backup";
+  const reason = outOfTurnFor === undefined
+    ? "a scheduled backup is due"
+    : "the archive has no usable backup";
   return { type: "create", resource: backupType, object, reason, mayExist: true };
 }
 
 function dueDrill(
-  snapshot: ScheduleSnapshot,
+  snapshot: ScheduleReconcileInput,
   slot: number | undefined,
   removing: readonly Backup[],
 ): Due {

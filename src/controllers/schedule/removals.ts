@@ -10,18 +10,24 @@ import { backups as backupType } from "../../api/group.ts";
 import { type Job, jobs as jobType } from "../../api/kinds.ts";
 import { removalJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
-import type { Action } from "../write/apply.ts";
-import { isFinished } from "../jobs/job-controller.ts";
+import type { KubeWrite } from "../write/apply.ts";
+import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { jobOutcome } from "../jobs/storage-job.ts";
-import { currentHistoryStartTime, historyStartTimes } from "./history.ts";
-import { isRestoreTestOf, REMOVAL_CONTAINER, renderRemovalJob } from "./render-jobs.ts";
-import { findExpiredBackups, keptUntil } from "./retention.ts";
-import type { ScheduleSnapshot } from "./snapshot.ts";
+import { bootstrapAndRecoveryTimes, lastBootstrapOrRecoveryTime } from "./history.ts";
+import {
+  BACKUP_REMOVAL_CONTAINER,
+  isRestoreTestOf,
+  renderBackupRemovalJob,
+} from "./render-jobs.ts";
+import { extendedRetentionEnd, findExpiredBackups } from "./retention.ts";
+import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
-export type RemovalPlan = {
-  readonly actions: readonly Action[];
-  /** Backups that are being removed, or will be once they are no longer in use. */
+export type BackupRemovalPlan = {
+  readonly actions: readonly KubeWrite[];
+  /**
+   * The expired Backups that are being deleted, or that will be deleted once no restore needs them.
+   */
   readonly removing: readonly Backup[];
   /** The condition Pruned. */
   readonly verdict: ScheduleCondition;
@@ -33,28 +39,30 @@ export type RemovalPlan = {
  */
 const FIRST_RETRY_DELAY_MS = 600_000;
 /**
- * The number of Job names reserved for deleting one Backup's data. Retries do not use them up: the
- * retry delay triples each time, and Kubernetes deletes a finished Job after a day, which frees its
- * name.
+ * The maximum number of removal Jobs that can exist for one Backup at the same time. Retries never
+ * reach this limit, because their delay triples each time and Kubernetes deletes a finished Job
+ * after a day.
  */
 const MAX_REMOVAL_JOBS = 8;
 const REMOVAL_TIMEOUT_MS = 3_600_000;
-const REMOVAL_REASON = "it has expired under spec.retention";
+const REMOVAL_REASON = "the Backup has expired under spec.retention";
 
-export function planRemovals(
-  snapshot: ScheduleSnapshot,
+export function planBackupRemovals(
+  snapshot: ScheduleReconcileInput,
   { retention }: ScheduleSpec,
   now: number,
-): RemovalPlan {
+): BackupRemovalPlan {
   const { backups, cluster } = snapshot;
-  const starts = historyStartTimes(backups, cluster);
+  const starts = bootstrapAndRecoveryTimes(backups, cluster);
   const expired = findExpiredBackups(backups, { retention, now });
   const jobsByName = new Map(snapshot.jobs.map((job) => [job.metadata.name, job]));
   const jobsOf = (backup: Backup): Job[] =>
     jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(compareByCreationTime);
   // Backups from before a Restore or a recovery plan are kept for 30 days even if they have
   // expired. This does not apply if a Job has already started to delete the backup's data.
-  const kept = expired.filter((one) => keptUntil(one, starts) > now && jobsOf(one).length === 0);
+  const kept = expired.filter((one) =>
+    extendedRetentionEnd(one, starts) > now && jobsOf(one).length === 0
+  );
   const removing = expired.filter((backup) => !kept.includes(backup));
   const inUse = findInUse(snapshot);
   const due = removing.filter((backup) => !inUse(backup));
@@ -66,7 +74,7 @@ export function planRemovals(
   const verdict = derivePrunedCondition({
     failures,
     obstacle: due.length > 0 ? obstacle : undefined,
-    keptUntil: kept.map((backup) => keptUntil(backup, starts)),
+    keptUntil: kept.map((backup) => extendedRetentionEnd(backup, starts)),
   });
   return { actions, removing, verdict };
 }
@@ -79,7 +87,7 @@ function jobNames({ metadata: { name, uid } }: Backup): string[] {
 }
 
 function planRemoval(
-  snapshot: ScheduleSnapshot,
+  snapshot: ScheduleReconcileInput,
   { backup, jobs, mayStart, now }: {
     readonly backup: Backup;
     /** The Jobs that delete this Backup's data, oldest first. */
@@ -87,8 +95,8 @@ function planRemoval(
     readonly mayStart: boolean;
     readonly now: number;
   },
-): Action[] {
-  const states = jobs.map((job) => jobOutcome(job, [], REMOVAL_CONTAINER).state);
+): KubeWrite[] {
+  const states = jobs.map((job) => jobOutcome(job, [], BACKUP_REMOVAL_CONTAINER).state);
   if (states.includes("succeeded") || backup.status?.path === undefined) {
     return [{ type: "delete", resource: backupType, object: backup, reason: REMOVAL_REASON }];
   }
@@ -100,7 +108,7 @@ function planRemoval(
   }
   const name = jobNames(backup).find((one) => jobs.every(({ metadata }) => metadata.name !== one));
   if (name === undefined) return [];
-  const object = renderRemovalJob(snapshot, {
+  const object = renderBackupRemovalJob(snapshot, {
     backup,
     statefulSet,
     name,
@@ -114,19 +122,19 @@ function planRemoval(
  * is appended to the message "Expired backups are kept until".
  */
 function findObstacle(
-  { cluster, areRestoresSynced, statefulSet }: ScheduleSnapshot,
+  { cluster, areRestoresSynced, statefulSet }: ScheduleReconcileInput,
 ): string | undefined {
   if (!areRestoresSynced) {
-    return "the operator has listed all Restores; check its permissions and CRDs if this lasts";
+    return "the operator has listed all Restores. If this message stays, check the operator's RBAC rules and CRDs";
   }
-  if (statefulSet === undefined || currentHistoryStartTime(cluster) === undefined) {
+  if (statefulSet === undefined || lastBootstrapOrRecoveryTime(cluster) === undefined) {
     return "the Cluster exists and has a group";
   }
   // Wait for a primary, because only its agent updates status.recoveryWindow. Otherwise the status
   // would keep offering restore times whose backup has been deleted.
   const { primary, recoveryWindow } = cluster?.status ?? {};
   return recoveryWindow !== undefined && primary === undefined
-    ? "the Cluster has a primary, which keeps its recovery window up to date"
+    ? "the Cluster has a primary, because only the primary can update status.recoveryWindow"
     : undefined;
 }
 
@@ -135,14 +143,14 @@ function findObstacle(
  * Restore or a restore test needs it, even before that restore starts. Objects in other namespaces
  * refer to a backup by its storage path, so paths are compared as well as names.
  */
-function findInUse(snapshot: ScheduleSnapshot): (backup: Backup) => boolean {
+function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolean {
   const { allBackups, clusters, jobs, restores } = snapshot;
   const starting = clusters.filter(({ status }) => status?.bootstrap?.at === undefined);
   const names = new Set([
     ...starting.map(({ metadata, spec }) =>
       `${metadata.namespace}/${spec?.initFrom?.backup?.name}`
     ),
-    ...restores.filter((restore) => !isFinished(restore))
+    ...restores.filter((restore) => !isFinishedOrDeleting(restore))
       .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.backup.name}`),
   ]);
   const locations = new Set([
@@ -175,16 +183,16 @@ type Failure = { readonly at: number; readonly message: string };
  * even while a retry Job is running.
  */
 function describeFailure(
-  { pods }: ScheduleSnapshot,
+  { pods }: ScheduleReconcileInput,
   jobs: readonly Job[],
   now: number,
 ): Failure | undefined {
   for (const job of jobs.toReversed()) {
-    const outcome = jobOutcome(job, pods, REMOVAL_CONTAINER);
+    const outcome = jobOutcome(job, pods, BACKUP_REMOVAL_CONTAINER);
     if (outcome.state === "succeeded") return undefined;
     const isStalled = outcome.state === "running" && now - createdAt(job) > REMOVAL_TIMEOUT_MS;
     const cause = outcome.failure ??
-      (isStalled ? outcome.obstacle ?? "it has not finished within an hour" : undefined);
+      (isStalled ? outcome.obstacle ?? "the Job has not finished within an hour" : undefined);
     if (cause !== undefined) {
       return { at: createdAt(job), message: `Job ${job.metadata.name}: ${cause}` };
     }
@@ -215,7 +223,11 @@ function derivePrunedCondition({ failures, keptUntil, obstacle }: {
       }`;
     return { status: "True", reason: "HistoryKept", message };
   }
-  return { status: "True", reason: "AsExpected", message: "No removal is overdue" };
+  return {
+    status: "True",
+    reason: "AsExpected",
+    message: "No expired backup is overdue for removal",
+  };
 }
 
 export function compareByCreationTime(a: Job, b: Job): number {

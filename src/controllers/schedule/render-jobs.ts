@@ -6,15 +6,24 @@ import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { restoreTestJobName } from "../../api/names.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { ObjectMeta } from "../../kube/object.ts";
-import { configContainer, containerOf, temporaryDataVolume } from "../jobs/job-pod.ts";
+import {
+  containerInTemplate,
+  mysqldConfigInitContainer,
+  temporaryDataVolume,
+} from "../jobs/job-pod.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { renderRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
-import { JOB_RESOURCES, jobMetadata, renderJob, storageContainer } from "../jobs/storage-job.ts";
-import type { ScheduleSnapshot } from "./snapshot.ts";
+import {
+  containerWithBackupStorage,
+  JOB_RESOURCES,
+  jobMetadata,
+  renderJob,
+} from "../jobs/storage-job.ts";
+import type { ScheduleReconcileInput } from "./snapshot.ts";
 
 const SERVER_RESOURCES = { requests: { cpu: "100m", memory: "640Mi" } };
 
-export const REMOVAL_CONTAINER = "remove";
+export const BACKUP_REMOVAL_CONTAINER = "remove";
 
 /**
  * Annotations on a restore test's Job. They record which Backup is tested, whether it is the newest
@@ -38,7 +47,7 @@ export type RestoreTest = {
 type Subject = { readonly backup: Backup; readonly statefulSet: StatefulSet };
 
 export function renderRestoreTestJob(
-  snapshot: ScheduleSnapshot,
+  snapshot: ScheduleReconcileInput,
   drill: RestoreTest & Subject & { readonly at: string },
 ): Job {
   const { schedule } = snapshot;
@@ -66,10 +75,10 @@ export function restoreTestContainerName({ metadata }: Job): string {
  */
 function renderTestWithReplay(
   metadata: ObjectMeta,
-  { cluster }: ScheduleSnapshot,
+  { cluster }: ScheduleReconcileInput,
   { backup, statefulSet: { spec: { template } } }: Subject,
 ): Job {
-  const mounts = containerOf(template, "mysql").volumeMounts ?? [];
+  const mounts = containerInTemplate(template, "mysql").volumeMounts ?? [];
   const volume = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
   const until = { latest: true, encryptionKeySecret: cluster?.spec?.archive?.encryptionKeySecret };
   const job = renderRestoreJob(
@@ -81,7 +90,7 @@ function renderTestWithReplay(
     ? temporaryDataVolume(template, cluster)
     : [];
   const pod = job.spec.template?.spec;
-  if (pod === undefined) throw new Error("the restore Job has no Pod");
+  if (pod === undefined) throw new Error("the rendered restore Job has no Pod spec");
   const volumes = (pod.volumes ?? []).map((one) => one.name === volume ? scratch : one);
   const withScratch = { ...job.spec.template, spec: { ...pod, volumes } };
   return { ...job, spec: { ...job.spec, template: withScratch } };
@@ -89,19 +98,22 @@ function renderTestWithReplay(
 
 function renderTestWithoutReplay(
   metadata: ObjectMeta,
-  { cluster }: ScheduleSnapshot,
+  { cluster }: ScheduleReconcileInput,
   { backup, statefulSet }: Subject,
 ): Job {
   const { template } = statefulSet.spec;
   const storage = storageOf(backup);
-  const server = containerOf(template, "initialize");
-  const { container, volumes } = storageContainer(template, {
+  const server = containerInTemplate(template, "initialize");
+  const { container, volumes } = containerWithBackupStorage(template, {
     name: "restore",
     args: ["backup", "restore", "--path", backup.status?.outcome?.location ?? ""],
     mounts: server.volumeMounts ?? [],
   }, storage);
   return renderJob(metadata, template, storage, {
-    initContainers: [configContainer(template, clusterOf(backup), JOB_RESOURCES), container],
+    initContainers: [
+      mysqldConfigInitContainer(template, clusterOf(backup), JOB_RESOURCES),
+      container,
+    ],
     containers: [{ ...server, resources: SERVER_RESOURCES }],
     volumes: [
       ...template.spec.volumes ?? [],
@@ -115,8 +127,8 @@ function renderTestWithoutReplay(
 export const isRestoreTestOf = ({ spec }: Job, location: string): boolean =>
   spec.template?.spec?.initContainers?.some(({ args }) => args?.includes(location)) ?? false;
 
-export function renderRemovalJob(
-  { schedule }: ScheduleSnapshot,
+export function renderBackupRemovalJob(
+  { schedule }: ScheduleReconcileInput,
   { backup, isRetry, name, statefulSet }: Subject & {
     readonly name: string;
     readonly isRetry: boolean;
@@ -124,18 +136,18 @@ export function renderRemovalJob(
 ): Job {
   const metadata = jobMetadata(name, schedule, clusterOf(backup));
   const job = renderSingleContainerJob(metadata, statefulSet.spec.template, {
-    name: REMOVAL_CONTAINER,
+    name: BACKUP_REMOVAL_CONTAINER,
     args: ["backup", "remove", "--path", backup.status?.path ?? ""],
     storage: { ...storageOf(backup), isKeyOptional: true },
   });
-  // A retry Job runs only one Pod, so that a lasting failure does not fill the namespace with
-  // failed Pods.
+  // A Job that retries a failed removal gets only one attempt. Otherwise a lasting failure would
+  // fill the namespace with failed Pods.
   return isRetry ? { ...job, spec: { ...job.spec, backoffLimit: 0 } } : job;
 }
 
 const clusterOf = ({ spec }: Backup): string => spec?.cluster.name ?? "";
 
-function storageOf({ spec }: Backup): Parameters<typeof storageContainer>[2] {
+function storageOf({ spec }: Backup): Parameters<typeof containerWithBackupStorage>[2] {
   if (spec === undefined) throw new Error("the Backup has no spec, so its storage is unknown");
-  return spec as Parameters<typeof storageContainer>[2];
+  return spec as Parameters<typeof containerWithBackupStorage>[2];
 }

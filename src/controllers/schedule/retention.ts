@@ -9,14 +9,14 @@ import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import { isTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
-import { isExtraBackup, startedAt } from "./history.ts";
+import { backupStartTime, isUnscheduledBackup } from "./history.ts";
 
 const DAY_MS = 86_400_000;
 const ENDED_HISTORY_RETENTION_MS = 30 * DAY_MS;
 
 /**
  * The Backups that have expired under `keepLast` and `keepDays`. Some may still be kept, because
- * they precede a Restore or a recovery plan; see keptUntil().
+ * they precede a Restore or a recovery plan; see extendedRetentionEnd().
  */
 export function findExpiredBackups(
   backups: readonly Backup[],
@@ -24,11 +24,12 @@ export function findExpiredBackups(
 ): Backup[] {
   if (retention === undefined) return [];
   const complete = backups.filter(({ status }) => isTrue(status?.conditions, "Complete"))
-    .toSorted((a, b) => completedAt(b) - completedAt(a));
+    .toSorted((a, b) => backupCompletionTime(b) - backupCompletionTime(a));
   const { keepDays = 0, keepLast } = retention;
-  const lastKept = complete.filter((backup) => !isExtraBackup(backup))[Math.max(1, keepLast) - 1];
+  const lastKept =
+    complete.filter((backup) => !isUnscheduledBackup(backup))[Math.max(1, keepLast) - 1];
   const surplus = lastKept === undefined ? [] : complete.slice(complete.indexOf(lastKept) + 1);
-  const old = surplus.filter((backup) => completedAt(backup) < now - keepDays * DAY_MS);
+  const old = surplus.filter((backup) => backupCompletionTime(backup) < now - keepDays * DAY_MS);
   // A failed Backup is kept for its error message until a later one completes.
   const [newest] = complete;
   const failed = backups.filter((backup) =>
@@ -43,13 +44,16 @@ export function findExpiredBackups(
  * after that event. Returns the end of that period. Returns 0 if no such event followed the backup,
  * or if the backup is not complete.
  */
-export function keptUntil(backup: Backup, historyStartTimes: readonly number[]): number {
-  const endedAt = historyStartTimes.find((start) => start > startedAt(backup));
+export function extendedRetentionEnd(
+  backup: Backup,
+  bootstrapAndRecoveryTimes: readonly number[],
+): number {
+  const endedAt = bootstrapAndRecoveryTimes.find((start) => start > backupStartTime(backup));
   const isComplete = isTrue(backup.status?.conditions, "Complete");
   return endedAt === undefined || !isComplete ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
 }
 
-export function completedAt(backup: Backup): number {
+export function backupCompletionTime(backup: Backup): number {
   return parseTime(backup.status?.timeCompleted) ?? createdAt(backup);
 }
 

@@ -7,7 +7,7 @@ import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
 import type { Parsed } from "../../api/parse-spec.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 
-export type ScheduleSnapshot = {
+export type ScheduleReconcileInput = {
   readonly schedule: BackupSchedule;
   readonly parsed: Parsed<ScheduleSpec>;
   /** The Backups that the schedule created. */

@@ -14,10 +14,10 @@ import {
 } from "../../api/conditions.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { formatTime } from "../../base/clock.ts";
-import { findArchiveMismatches } from "../backup/archive-match.ts";
+import { findBackupArchiveMismatches } from "../backup/archive-match.ts";
 import { deriveRestoreTestResult } from "./drills.ts";
-import { lacksBackup, newestCompleteBackup, type SchedulePlan } from "./plan.ts";
-import type { ScheduleSnapshot } from "./snapshot.ts";
+import { lacksBackupForLogReplay, newestCompleteBackup, type SchedulePlan } from "./plan.ts";
+import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
 const INVALID_SPEC: ScheduleCondition = {
@@ -27,7 +27,7 @@ const INVALID_SPEC: ScheduleCondition = {
 };
 
 export function deriveScheduleStatus(
-  snapshot: ScheduleSnapshot,
+  snapshot: ScheduleReconcileInput,
   plan: SchedulePlan,
   now: number,
 ): ScheduleStatus {
@@ -37,9 +37,12 @@ export function deriveScheduleStatus(
   const pruned = plan.pruned ?? INVALID_SPEC;
   const matches = deriveArchiveCondition(snapshot);
   const backedUp = deriveBackupHealth(snapshot, plan);
-  // Even if backups complete, Healthy is False when expired backups cannot be deleted, or when
-  // point-in-time recovery has no backup because the schedule uses a different storage.
-  const isArchiveUnusable = matches.reason === "ArchiveElsewhere" && lacksBackup(snapshot.cluster);
+  // Two problems make Healthy False even though the backups succeed:
+  //   - Expired backups cannot be deleted.
+  //   - Point-in-time recovery has no backup to start from, because the backups are not in the same
+  //     storage as the archived binary logs.
+  const isArchiveUnusable = matches.reason === "ArchiveElsewhere" &&
+    lacksBackupForLogReplay(snapshot.cluster);
   const trouble = isArchiveUnusable
     ? matches
     : pruned.reason === "RemovalFailed"
@@ -76,7 +79,7 @@ export function deriveScheduleStatus(
 }
 
 function deriveBackupHealth(
-  { backups, parsed }: ScheduleSnapshot,
+  { backups, parsed }: ScheduleReconcileInput,
   plan: SchedulePlan,
 ): ScheduleCondition {
   const no = (reason: ScheduleReason, message: string): ScheduleCondition => (
@@ -105,14 +108,14 @@ function deriveBackupHealth(
   return { status: "True", reason: "Stored", message: `Backup ${last.metadata.name} is complete` };
 }
 
-function deriveArchiveCondition({ cluster, parsed }: ScheduleSnapshot): ScheduleCondition {
+function deriveArchiveCondition({ cluster, parsed }: ScheduleReconcileInput): ScheduleCondition {
   if (!parsed.ok) return INVALID_SPEC;
   const { backupTemplate } = parsed.spec;
   if (cluster?.spec?.archive === undefined || isDump(backupTemplate)) {
     const message = "Point-in-time recovery needs physical backups and a Cluster with spec.archive";
     return { status: "False", reason: "NoArchive", message };
   }
-  const mismatches = findArchiveMismatches(backupTemplate, cluster);
+  const mismatches = findBackupArchiveMismatches(backupTemplate, cluster);
   const [mostSerious] = mismatches;
   if (mostSerious === undefined) {
     const message = "The backups are in the same storage as the Cluster's archive";

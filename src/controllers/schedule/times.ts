@@ -4,7 +4,7 @@ import { Cron } from "croner";
 import { parseDurationMs } from "../../base/duration.ts";
 
 /** The due times of a schedule, in Unix milliseconds. */
-export type DueTimes = {
+export type ScheduleDueTimes = {
   /** The latest due time at or before `now`; undefined if there has been none. */
   lastDue(now: number): number | undefined;
   nextAfter(now: number): number | undefined;
@@ -19,7 +19,7 @@ const MIN_INTERVAL_MS = 60_000;
 export function parseSchedule(
   text: string,
   { timeZone, since }: { readonly timeZone: string; readonly since: number },
-): DueTimes {
+): ScheduleDueTimes {
   const [, every] = /^@every\s+(\S+)$/.exec(text.trim()) ?? [];
   if (every !== undefined) return readEvery(every, since);
   const cron = readCron(text.trim(), timeZone);
@@ -31,7 +31,7 @@ export function parseSchedule(
   };
 }
 
-function readEvery(text: string, since: number): DueTimes {
+function readEvery(text: string, since: number): ScheduleDueTimes {
   const ms = parseDurationMs(text) ?? 0;
   if (ms < MIN_INTERVAL_MS) {
     throw new Error(`"@every ${text}" needs a duration of a minute or more, such as 90m or 6h`);

@@ -1,4 +1,4 @@
-// One condition of a BackupSchedule, without its type and times.
+// The status, reason and message of one BackupSchedule condition.
 
 import type { ScheduleReason } from "../../api/conditions.ts";
 

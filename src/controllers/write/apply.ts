@@ -11,15 +11,15 @@ import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import type { KubeRequest } from "../../kube/request.ts";
 import { resourcePath, type ResourceType } from "../../kube/resource.ts";
-import { firstDifference } from "./difference.ts";
+import { describeFirstDifference } from "./difference.ts";
 import { APPLIED_HASH_ANNOTATION } from "./fingerprint.ts";
-import type { AdmissionOverrides } from "./overruled.ts";
-import type { RecentWrites } from "./recent-writes.ts";
+import type { WebhookMutationCache } from "./overruled.ts";
+import type { WriteResponseCache } from "./recent-writes.ts";
 
 export const FIELD_MANAGER = "mysql-operator";
 
 type PatchBody = { readonly metadata?: object; readonly spec?: object; readonly status?: object };
-export type Action = {
+export type KubeWrite = {
   /**
    * `create` fails if the object exists. `apply` is a server-side apply. `patch`, `delete` and
    * `evict` have the observed UID and resourceVersion as preconditions, so they do nothing if the
@@ -43,8 +43,8 @@ export type Action = {
   /** For `patch`: a fallback patch to send if the API server rejects or does not support `body`. */
   readonly refused?: PatchBody;
   /**
-   * For `patch`: identifies the requested change. If an admission webhook alters the patch, this ID
-   * is remembered in `AdmissionOverrides`, so that the same patch is not sent again.
+   * For `patch`: an ID for the requested change. If an admission webhook alters the patch, the
+   * operator remembers this ID and does not send the same patch again.
    */
   readonly intent?: string;
   /** For `create`: treats AlreadyExists as success. */
@@ -57,15 +57,15 @@ export type Action = {
   readonly skipAfterFailure?: boolean;
 };
 
-export type WriteResults = {
-  readonly done: readonly Action[];
-  readonly failure?: { readonly action: Action; readonly error: unknown };
+export type KubeWriteResults = {
+  readonly done: readonly KubeWrite[];
+  readonly failure?: { readonly action: KubeWrite; readonly error: unknown };
 };
 
 export type WriteContext = {
   readonly client: KubeClient;
-  readonly recent: RecentWrites;
-  readonly overruled: AdmissionOverrides;
+  readonly recent: WriteResponseCache;
+  readonly overruled: WebhookMutationCache;
   readonly log: Logger;
 };
 
@@ -78,13 +78,13 @@ const PAST_TENSE = {
 } as const;
 
 export async function perform(
-  actions: readonly Action[],
+  actions: readonly KubeWrite[],
   context: WriteContext,
   signal: AbortSignal,
-): Promise<WriteResults> {
+): Promise<KubeWriteResults> {
   const { log } = context;
-  const done: Action[] = [];
-  let failure: WriteResults["failure"];
+  const done: KubeWrite[] = [];
+  let failure: KubeWriteResults["failure"];
   for (const action of actions) {
     if (action.skipAfterFailure && failure !== undefined) continue;
     const { type, reason, object: { kind, metadata: { name } } } = action;
@@ -103,7 +103,7 @@ export async function perform(
 
 /** Returns false if the action changed nothing. */
 async function performOne(
-  action: Action,
+  action: KubeWrite,
   context: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -134,7 +134,7 @@ async function performOne(
 const REJECTION_STATUSES = [403, 404, 405, 422];
 
 async function patch(
-  { body = {}, intent, object, reason, refused, resource, subresource }: Action,
+  { body = {}, intent, object, reason, refused, resource, subresource }: KubeWrite,
   { client, log, overruled, recent }: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -143,7 +143,7 @@ async function patch(
     const options = { ...how, body: guardedBody };
     const result = await client.of(resource).patch(object.metadata, options, signal);
     recent.note(result);
-    if (intent !== undefined && firstDifference(rest, result) !== undefined) {
+    if (intent !== undefined && describeFirstDifference(rest, result) !== undefined) {
       overruled.note(result, intent);
     }
   };
@@ -159,7 +159,7 @@ async function patch(
 }
 
 async function apply(
-  { resource, object, live }: Action,
+  { resource, object, live }: KubeWrite,
   { client, recent, overruled, log }: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -167,7 +167,7 @@ async function apply(
   if (live !== undefined && overruled.intentOf(live) === intent) return false;
   const result = await client.of(resource).apply(object, { fieldManager: FIELD_MANAGER }, signal);
   recent.note(result);
-  const difference = firstDifference(object, result);
+  const difference = describeFirstDifference(object, result);
   if (difference !== undefined) {
     overruled.note(result, intent);
     const { kind, metadata: { name } } = object;
@@ -181,7 +181,7 @@ async function apply(
 }
 
 async function evict(
-  { anyVersion = false, object: pod }: Action,
+  { anyVersion = false, object: pod }: KubeWrite,
   { client, recent }: WriteContext,
   signal: AbortSignal,
 ): Promise<boolean> {

@@ -27,7 +27,7 @@ const MERGE_KEYS: Readonly<Record<string, readonly string[]>> = {
  * Describes the first difference, such as `spec.replicas 1 → 3`. Returns undefined if the live
  * object has all desired values.
  */
-export function firstDifference(desired: object, live: object): string | undefined {
+export function describeFirstDifference(desired: object, live: object): string | undefined {
   return compare(desired, live, "");
 }
 

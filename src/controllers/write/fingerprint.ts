@@ -1,8 +1,9 @@
-// The fingerprint is a hash of an object as the operator applied it, stored in an annotation on the
-// object. It does not depend on the order of keys.
+// An object's fingerprint is a hash of the content that the operator applied. It is stored in an
+// annotation on the object.
 //
-// It detects that a field was removed from the desired object. A comparison with the live object
-// cannot detect that, because the live object also has defaults and other writers' fields.
+// A changed fingerprint reveals that the operator no longer wants a field that it applied earlier.
+// Comparing the desired object with the live one cannot reveal that: an extra field in the live
+// object could also be a default, or belong to another writer.
 
 import { shortHash } from "../../base/hash.ts";
 import type { KubeObject } from "../../kube/object.ts";
@@ -10,7 +11,7 @@ import type { KubeObject } from "../../kube/object.ts";
 export const APPLIED_HASH_ANNOTATION = "mysql.oracle.com/applied";
 
 /** The object with its fingerprint as an annotation. */
-export function withFingerprint<T extends KubeObject>(object: T): T {
+export function withAppliedHashAnnotation<T extends KubeObject>(object: T): T {
   const { metadata } = object;
   const annotations = { ...metadata.annotations, [APPLIED_HASH_ANNOTATION]: fingerprint(object) };
   return { ...object, metadata: { ...metadata, annotations } };
@@ -30,7 +31,7 @@ function ordered(value: unknown): unknown {
   return inOrder;
 }
 
-/** The fingerprint that withFingerprint() has put on an object. */
-export function fingerprintOf(object: KubeObject | undefined): string | undefined {
+/** The fingerprint that withAppliedHashAnnotation() has put on an object. */
+export function appliedHashOf(object: KubeObject | undefined): string | undefined {
   return object?.metadata.annotations?.[APPLIED_HASH_ANNOTATION];
 }

@@ -12,7 +12,7 @@ const ENTRY_TTL_MS = 600_000;
 
 type Entry = { readonly intent: string; readonly content: string; readonly at: number };
 
-export class AdmissionOverrides {
+export class WebhookMutationCache {
   readonly #clock: Clock;
   /** Keyed by UID, oldest entry first. */
   readonly #known = new Map<string, Entry>();

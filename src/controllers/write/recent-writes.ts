@@ -15,7 +15,7 @@ const ENTRY_TTL_MS = 60_000;
 
 type Write = { readonly result: KubeObject; readonly at: number };
 
-export class RecentWrites {
+export class WriteResponseCache {
   readonly #clock: Clock;
   /** Keyed by UID, oldest entry first. */
   readonly #writes = new Map<string, Write>();

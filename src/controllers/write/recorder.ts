@@ -20,16 +20,17 @@ export type EventContent = {
   readonly message: string;
 };
 
-export type RecorderOptions = {
+export type EventRecorderOptions = {
   client: KubeClient;
-  component: string; // which program reports, e.g. mysql-operator
-  instance: string; // which replica, e.g. the Pod's name
+  component: string; // the program that reports the Events, e.g. mysql-operator
+  instance: string; // the replica of that program, e.g. its Pod's name
   clock: Clock;
   log: Logger;
 };
 
 const MAX_QUEUE_LENGTH = 256;
-// Per object and reason: ten Events at once, then one every ten minutes.
+// The rate limit for each pair of object and Event reason: a burst of ten Events, then one every
+// ten minutes.
 const RATE_LIMIT = { burst: 10, everyMs: 600_000 };
 const MAX_RATE_LIMITERS = 1024;
 const MAX_MESSAGE_BYTES = 1024;
@@ -38,7 +39,7 @@ const MAX_ATTEMPTS = 12; // covers an API server outage of two minutes
 const RETRY_DELAY_MS = 10_000;
 
 export class EventRecorder {
-  readonly #options: RecorderOptions;
+  readonly #options: EventRecorderOptions;
   readonly #stop = new AbortController();
   /** Rate limiters by object and reason, least recently used first. */
   readonly #limiters = new Map<string, TokenBucket>();
@@ -46,7 +47,7 @@ export class EventRecorder {
   #sending: Promise<void> | undefined;
   #serial: number;
 
-  constructor(options: RecorderOptions) {
+  constructor(options: EventRecorderOptions) {
     this.#options = options;
     this.#serial = Math.floor(options.clock.random() * 0x1000);
   }

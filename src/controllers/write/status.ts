@@ -6,9 +6,9 @@ import { isNotFound } from "../../kube/api-error.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import type { ResourceType } from "../../kube/resource.ts";
 import { FIELD_MANAGER } from "./apply.ts";
-import type { RecentWrites } from "./recent-writes.ts";
+import type { WriteResponseCache } from "./recent-writes.ts";
 
-type Writer = { readonly client: KubeClient; readonly recent: RecentWrites };
+type Writer = { readonly client: KubeClient; readonly recent: WriteResponseCache };
 
 /** Returns false if the object has been deleted. */
 export async function writeStatus<T extends KubeObject & { status?: object }>(

@@ -3,8 +3,8 @@
 import t, { type Test } from "tap";
 import { BackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
 import { encodeManifest, type Manifest } from "../../../src/backup/manifest.ts";
-import { registerBackup } from "../../../src/backup/catalog.ts";
-import { pruneLogs } from "../../../src/backup/prune.ts";
+import { addBackupToCatalog } from "../../../src/backup/catalog.ts";
+import { pruneArchivedLogs } from "../../../src/backup/prune.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { listObjectKeys, toUploadBody } from "../../../src/objectstore/object-store.ts";
@@ -42,10 +42,13 @@ function storage(t: Test) {
       const body = toUploadBody(await encodeManifest(manifest, how.key));
       await store.put(`${folder}/manifest.json`, body, signal);
       if (how.isOld) await put(`c/logs/${epoch}/backup`, { until: timeOf(at) });
-      else await registerBackup({ store, key: how.key }, { folder, manifest }, signal);
+      else await addBackupToCatalog({ store, key: how.key }, { folder, manifest }, signal);
     },
     async prune() {
-      await pruneLogs({ store, root: "c", key: undefined, clock: new FakeClock(), log }, signal);
+      await pruneArchivedLogs(
+        { store, root: "c", key: undefined, clock: new FakeClock(), log },
+        signal,
+      );
       const keys = await listObjectKeys(store, "c/logs/", signal);
       return keys.flatMap((key) => /(\d+)-aa.*end.json/.exec(key)?.[1] ?? []).sort().join();
     },

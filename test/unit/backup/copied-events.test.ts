@@ -2,8 +2,8 @@
 
 import t from "tap";
 import {
-  decideEnabledEvents,
   type ScheduledEventVersion,
+  selectScheduledEventsToEnable,
 } from "../../../src/backup/create/copied-events.ts";
 
 const state = (status: string) => (alteredAt: number): ScheduledEventVersion[] => [
@@ -37,7 +37,7 @@ t.test("an event runs in the copy if it ran at the copy's point in time", async 
     ["it came by replication and was never enabled", replicated(1), 1, replicated(1), false],
   ];
   for (const [name, before, copiedAt, after, runs] of rows) {
-    const running = decideEnabledEvents({ before, after, copy: replicated(copiedAt) });
+    const running = selectScheduledEventsToEnable({ before, after, copy: replicated(copiedAt) });
     t.strictSame(running, runs ? ["shop.e"] : [], name);
   }
 });

@@ -1,7 +1,7 @@
 // Where an archived log is cut: random logs, broken off anywhere, and read in pieces of any size.
 
 import t from "tap";
-import { LogContent } from "../../../src/backup/point-in-time/log-content.ts";
+import { BinaryLogTransactionCollector } from "../../../src/backup/point-in-time/log-content.ts";
 import { GtidSet } from "../../../src/mysql/replication/gtid-set.ts";
 import { Chance } from "../../model/chance.ts";
 import { buildLog, UUID, type Written } from "./binlog-builder.ts";
@@ -35,7 +35,7 @@ t.test("a log is cut between transactions, wherever it breaks off", async (t) =>
     const { bytes, ends } = buildLog(written);
     const size = chance.is(0.5) ? bytes.length : chance.below(bytes.length);
     const until = START + chance.below(written.at(-1)!.time - START + 2_000);
-    const content = new LogContent(new GtidSet(), { time: until });
+    const content = new BinaryLogTransactionCollector(new GtidSet(), { time: until });
     for (let at = 0; at < size;) {
       content.push(bytes.subarray(at, at = Math.min(size, at + 1 + chance.below(200))), "key");
     }
@@ -57,7 +57,7 @@ t.test("bytes that are missing from the middle of a log are damage", async (t) =
     const written = [...drawLog(chance), { number: 2 ** 53 - 1, time: START, rows: 2_000 }];
     const { bytes, ends } = buildLog(written);
     const from = chance.below(ends.at(-2)! - 60);
-    const content = new LogContent(new GtidSet(), { time: Infinity });
+    const content = new BinaryLogTransactionCollector(new GtidSet(), { time: Infinity });
     content.push(bytes.subarray(0, from), "key");
     content.push(bytes.subarray(from + 1 + chance.below(50)), "key");
     if (content.damage === undefined) unnoticed.push(seed);

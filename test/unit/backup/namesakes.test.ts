@@ -1,10 +1,10 @@
 // Whether a re-created Cluster has continued a backup's history under another root.
 
 import t from "tap";
-import type { ArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
+import type { BinaryLogArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
 import {
-  markIfSuperseded,
-  readEpochsOfSameNameClusters,
+  markArchiveIfClusterRecreated,
+  readArchivesOfSameNameClusters,
 } from "../../../src/backup/point-in-time/recreated-clusters.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { putJsonObject } from "../../../src/objectstore/records.ts";
@@ -14,7 +14,7 @@ const signal = new AbortController().signal;
 const ROOT = "team/db.main.11111111";
 const OTHER_UUID = "bbbbbbbb-0000-0000-0000-000000000000";
 const head = { until: "2026-01-02T10:00:00.500Z" };
-const index: ArchiveIndex = { logs: [], checkpoints: [], head, isSuperseded: false };
+const index: BinaryLogArchiveIndex = { logs: [], checkpoints: [], head, isSuperseded: false };
 
 const rows: [string, { root: string; start: string; gtids: string }, boolean][] = [
   ["on kept volumes", { root: "team/db.main.2", start: "100000", gtids: `${UUID}:1-20` }, true],
@@ -35,8 +35,8 @@ for (const [name, { gtids, root, start }, expected] of rows) {
     await put(`${log}/begin.json`, { format: 1, previous: "" });
     await put("e-0/20260103000000-0a1b2c3d.000002/begin.json", { format: 1, previous: "" });
     await put("e-0/alive", { until: "2026-01-03T00:00:00Z", gtids, log, bytes: 0 });
-    const namesakes = await readEpochsOfSameNameClusters(store, ROOT, signal);
+    const namesakes = await readArchivesOfSameNameClusters(store, ROOT, signal);
     const backup = { root: ROOT, gtidExecuted: `${UUID}:1-10` };
-    t.equal(markIfSuperseded(index, namesakes, backup).isSuperseded, expected);
+    t.equal(markArchiveIfClusterRecreated(index, namesakes, backup).isSuperseded, expected);
   });
 }

@@ -4,9 +4,9 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { catalogKey } from "../../../src/api/backup/log-archive.ts";
-import { encodeManifest, manifestKey } from "../../../src/backup/manifest.ts";
+import { encodeManifest, manifestObjectKey } from "../../../src/backup/manifest.ts";
 import { parseCredentials } from "../../../src/backup/offline/access.ts";
-import { pack } from "../../../src/backup/pack.ts";
+import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { type OfflineCommand, parseCommandLine } from "../../../src/cli/config.ts";
@@ -58,9 +58,9 @@ async function stage(t: Test) {
       copiedAt,
       completeUntil: copiedAt.replace("09Z", "02Z"),
       completedAt: copiedAt,
-      ...await pack(`${home}/source`, { store, folder, key }, signal),
+      ...await uploadDataDirectory(`${home}/source`, { store, folder, key }, signal),
     };
-    await put(manifestKey(folder), await encodeManifest(manifest, key));
+    await put(manifestObjectKey(folder), await encodeManifest(manifest, key));
     await put(catalogKey(folder), { epoch: "e-0", until: copiedAt, gtids });
   };
   await backUp(PLAIN, "2026-01-01T03:00:09Z");
@@ -94,8 +94,8 @@ t.test("the table shows every backup, also without its key, and reads no chunk",
     `${PLAIN} | 2026-01-01T03:00:09Z | SIZE | 8.4.6 | no | complete | 2026-01-05T00:00:00.250Z`,
     `${SEALED} | 2026-01-02T03:00:09Z | SIZE | - | yes | locked | 2026-01-05T00:00:00.250Z | [1]`,
     `${ROOT}/backups/20260103T030000Z-33333333-a | 2026-01-03T03:00:00Z | SIZE | - | - | incomplete | - | [2]`,
-    "[1] its key was not given: add it to --key-file",
-    "[2] it has no manifest: it is still running, has failed, or is being removed",
+    "[1] the backup's encryption key was not given: add the key's file to --key-file",
+    "[2] the backup has no manifest: it is still running, has failed, or is being removed",
     "",
     "Dumps",
     "LOCATION | TIME | STORED | ENCRYPTED",
@@ -117,7 +117,7 @@ t.test("damage marks one backup and hides no other", async (t) => {
     { state: "incomplete", problem: "data/000000 is missing", window: undefined },
     { state: "complete", serverVersion: "8.4.6", bytes: 5, problem: /window is unknown.*format 2/ },
   ]);
-  await put(manifestKey(PLAIN), Buffer.from('{"format":1,"made'));
+  await put(manifestObjectKey(PLAIN), Buffer.from('{"format":1,"made'));
   await put(`${SEALED}/data/000000`, {});
   t.match(await backups(), [
     { state: "unusable", problem: "its manifest.json is damaged" },
@@ -168,7 +168,7 @@ t.test("a profile of a credentials file is read however it is laid out", async (
   t.strictSame([...results], ["ID a/b+c#d== token="]);
   t.throws(() => parseCredentials("[a]\n[b]", "dr"), /set --profile to one of a, b$/);
   t.throws(() => parseCredentials("[dr]\nrole_arn = x", "dr"), /needs aws_access_key_id/);
-  t.throws(() => parseCredentials("ID:secret", "dr"), /it is not an AWS credentials file$/);
+  t.throws(() => parseCredentials("ID:secret", "dr"), /the file is not an AWS credentials file$/);
 });
 
 t.test("a backup becomes a data directory, and a second run overwrites nothing", async (t) => {

@@ -6,7 +6,7 @@ import t from "tap";
 import type { Manifest } from "../../../src/backup/manifest.ts";
 import { sha256 } from "../../../src/base/hash.ts";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
-import { pack, unpack } from "../../../src/backup/pack.ts";
+import { unpack, uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
@@ -53,7 +53,7 @@ t.test("files come back as they were, without what belongs to one server", async
   });
   for (const key of [undefined, deriveEncryptionKey("a text of more than 32 characters")]) {
     const place = { store: new FolderStore(join(data, "store")), folder: `b${key?.id}`, key };
-    const packed = await pack(join(data, "data"), place, signal);
+    const packed = await uploadDataDirectory(join(data, "data"), place, signal);
     const manifest = packed as Manifest;
     await unpack(join(data, "restored"), manifest, place, signal);
     t.strictSame(contentOf(join(data, "restored")), contentOf(join(data, "expected")));
@@ -77,7 +77,7 @@ t.test("pack and unpack log the bytes done and the total", async (t) => {
   let nowMs = 0;
   const clock = Object.assign(new FakeClock(), { monotonic: () => nowMs += 10_000 });
   const place = { store: new FolderStore(join(data, "store")), folder: "b", log, clock };
-  const manifest = await pack(join(data, "data"), place, signal) as Manifest;
+  const manifest = await uploadDataDirectory(join(data, "data"), place, signal) as Manifest;
   await unpack(join(data, "restored"), manifest, place, signal);
   const steps = (activity: string) => [
     [activity, { bytes: 8 * MIB, total: 16 * MIB, percent: 50 }],

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import t from "tap";
-import { findUnneededLogs } from "../../../src/backup/prune.ts";
+import { findUnneededArchivedLogs } from "../../../src/backup/prune.ts";
 import { Chance } from "../../model/chance.ts";
 
 /** What one log has, in transactions counted from 1; the sets of servers and backups are all that came before a number. */
@@ -29,7 +29,7 @@ t.test("no stored backup misses a log", async (t) => {
   let wrong: object | undefined;
   for (let run = 0; run < 2_000; run++) {
     const { backups, logs } = aHistory(chance);
-    const gone = findUnneededLogs(logs);
+    const gone = findUnneededArchivedLogs(logs);
     removed += gone.length;
     const stays = (log: Log | undefined) => log === undefined || !gone.includes(log);
     const oldest = Math.min(...backups);

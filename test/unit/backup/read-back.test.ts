@@ -1,7 +1,7 @@
 // What a storage accepted is read back before anything reports success.
 
 import t from "tap";
-import { checkStorage } from "../../../src/backup/create/create.ts";
+import { checkBackupStorageAccess } from "../../../src/backup/create/create.ts";
 import { describeChunkUploadProblem } from "../../../src/backup/create/read-back.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
@@ -29,14 +29,14 @@ t.test("backup check fails unless its object can be read and listed", async (t) 
     [[{ status: 200, body: "other" }], /returns different content/],
     [
       [{ status: 200, body: '{"at":"1970-01-01T00:00:00Z"}' }, empty],
-      /does not list what it has stored: b-a\/begun is missing; check that the endpoint/,
+      /does not list an object that was just uploaded: b-a\/begun is missing; check that the endpoint/,
     ],
   ];
   const keysDirectory = t.testdir({ accessKey: "a", secretKey: "s" });
   for (const [afterPut, message] of rows) {
     const { origin: endpoint } = await serveScript(t, [empty, { status: 200 }, ...afterPut]);
     const credentialsSecret = { name: "keys" };
-    const checked = checkStorage({
+    const checked = checkBackupStorageAccess({
       storage: {
         s3: { bucket: "b", region: "r", endpoint, forcePathStyle: true, credentialsSecret },
       },

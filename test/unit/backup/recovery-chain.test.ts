@@ -1,8 +1,8 @@
 // Which set a recovery must reach, or why it is refused. Transaction N is committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
-import type { ArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
-import { RecoveryChain } from "../../../src/backup/point-in-time/recovery-chain.ts";
+import type { BinaryLogArchiveIndex } from "../../../src/backup/point-in-time/archive-index.ts";
+import { PointInTimeRecoveryPlanner } from "../../../src/backup/point-in-time/recovery-chain.ts";
 import { buildLog, UUID } from "./binlog-builder.ts";
 
 const iso = (second: number) => new Date(second * 1000).toISOString();
@@ -51,7 +51,7 @@ function recover({ alive, isSuperseded = false, logs, until }: Case): string {
   const isOld = logs.at(-1)?.old !== undefined;
   const checkpoints = alive === undefined || isOld ? [] : [built.at(-1)!.checkpoint];
   const head = isOld && alive !== undefined ? { until: iso(alive) } : checkpoints[0];
-  const index: ArchiveIndex = {
+  const index: BinaryLogArchiveIndex = {
     logs: built.map(({ log }) => log),
     checkpoints,
     head,
@@ -59,7 +59,7 @@ function recover({ alive, isSuperseded = false, logs, until }: Case): string {
   };
   try {
     const backup = { gtidExecuted: upTo(10), copiedAt: iso(10) };
-    const chain = new RecoveryChain(index, backup, { time: until * 1000 });
+    const chain = new PointInTimeRecoveryPlanner(index, backup, { time: until * 1000 });
     for (let next = chain.next(); next; next = chain.next()) {
       next.content.push(built[next.log.number]!.bytes, "key");
       chain.extend(next.log, next.content);

@@ -5,10 +5,10 @@ import t from "tap";
 import type { Checkpoint } from "../../../src/api/backup/log-archive.ts";
 import type {
   ArchivedLogWithMetadata,
-  ArchiveIndex,
+  BinaryLogArchiveIndex,
 } from "../../../src/backup/point-in-time/archive-index.ts";
 import { deriveRecoveryWindow } from "../../../src/backup/offline/recovery-window.ts";
-import { RecoveryChain } from "../../../src/backup/point-in-time/recovery-chain.ts";
+import { PointInTimeRecoveryPlanner } from "../../../src/backup/point-in-time/recovery-chain.ts";
 import { buildLog, UUID } from "./binlog-builder.ts";
 
 type Log = {
@@ -62,7 +62,7 @@ function build({ alive, isSuperseded = false, logs }: Archive) {
   );
   const newest = logs.at(-1)?.old ? { until: iso(alive ?? 0) } : checkpoints.at(-1);
   const head = alive === undefined ? undefined : newest;
-  const index: ArchiveIndex = { logs: indexed, checkpoints, head, isSuperseded };
+  const index: BinaryLogArchiveIndex = { logs: indexed, checkpoints, head, isSuperseded };
   return { index, contents };
 }
 
@@ -72,7 +72,7 @@ function refusalOf(
   time: number,
 ): string | undefined {
   try {
-    const chain = new RecoveryChain(index, BACKUP, { time });
+    const chain = new PointInTimeRecoveryPlanner(index, BACKUP, { time });
     for (let next = chain.next(); next; next = chain.next()) {
       const bytes = contents[next.log.number]!;
       next.content.push(bytes, "key");
@@ -86,7 +86,7 @@ function refusalOf(
   }
 }
 
-/** Checks the promise against RecoveryChain, and describes the window in seconds. */
+/** Checks the promise against PointInTimeRecoveryPlanner, and describes the window in seconds. */
 function judge(archive: Archive): { window: string; refusals: string[] } {
   const built = build(archive);
   const { earliest, latest, limit, unconfirmedLatest } = deriveRecoveryWindow(built.index, BACKUP);

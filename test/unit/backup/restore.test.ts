@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import fs from "node:fs/promises";
 import t, { type Test } from "tap";
-import { encodeManifest, type Manifest, manifestKey } from "../../../src/backup/manifest.ts";
-import { pack } from "../../../src/backup/pack.ts";
+import { encodeManifest, type Manifest, manifestObjectKey } from "../../../src/backup/manifest.ts";
+import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { describeIncompatibility } from "../../../src/backup/preflight.ts";
 import { restoreBackup, type RestoreOptions } from "../../../src/backup/restore.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
@@ -40,9 +40,9 @@ async function stage(t: Test) {
     gtidExecuted: "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5",
     copiedAt: TIME,
     completedAt: TIME,
-    ...await pack(`${root}/source`, { store, folder: PATH }, signal),
+    ...await uploadDataDirectory(`${root}/source`, { store, folder: PATH }, signal),
   };
-  await store.put(manifestKey(PATH), toUploadBody(await encodeManifest(manifest)), signal);
+  await store.put(manifestObjectKey(PATH), toUploadBody(await encodeManifest(manifest)), signal);
   const reports: boolean[] = [];
   let free = (): number => Infinity;
   const limitFreeSpace = (limit: () => number) => free = limit;
@@ -183,17 +183,21 @@ t.test("a backup is read with a former key of its Secret", async (t) => {
   const [former, current] = ["f", "c"].map((letter) => letter.repeat(32)) as [string, string];
   const key = deriveEncryptionKey(former);
   const store = new FolderStore(`${root}/storage`);
-  const plain = JSON.parse(readFileSync(`${root}/storage/${manifestKey(PATH)}`, "utf8"));
+  const plain = JSON.parse(readFileSync(`${root}/storage/${manifestObjectKey(PATH)}`, "utf8"));
   const manifest = {
     ...plain,
-    ...await pack(`${root}/source`, { store, folder: PATH, key }, signal),
+    ...await uploadDataDirectory(`${root}/source`, { store, folder: PATH, key }, signal),
   };
-  await store.put(manifestKey(PATH), toUploadBody(await encodeManifest(manifest, key)), signal);
+  await store.put(
+    manifestObjectKey(PATH),
+    toUploadBody(await encodeManifest(manifest, key)),
+    signal,
+  );
   const encryptionDirectory = `${root}/secret`;
   mkdirSync(encryptionDirectory);
   writeFileSync(`${encryptionDirectory}/key`, current);
   await t.rejects(restore({ ...DELETE, encryptionDirectory }), {
-    cause: { message: /lacks: add it/ },
+    cause: { message: /lacks: add the key/ },
   });
   writeFileSync(`${encryptionDirectory}/former`, former);
   await restore({ ...DELETE, encryptionDirectory });

@@ -4,10 +4,14 @@
 import t from "tap";
 import { type Pod, pods, type Service, services } from "../../../src/api/kinds.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
-import { type Action, perform, type WriteContext } from "../../../src/controllers/write/apply.ts";
-import { withFingerprint } from "../../../src/controllers/write/fingerprint.ts";
-import { AdmissionOverrides } from "../../../src/controllers/write/overruled.ts";
-import { RecentWrites } from "../../../src/controllers/write/recent-writes.ts";
+import {
+  type KubeWrite,
+  perform,
+  type WriteContext,
+} from "../../../src/controllers/write/apply.ts";
+import { withAppliedHashAnnotation } from "../../../src/controllers/write/fingerprint.ts";
+import { WebhookMutationCache } from "../../../src/controllers/write/overruled.ts";
+import { WriteResponseCache } from "../../../src/controllers/write/recent-writes.ts";
 import { ApiError } from "../../../src/kube/api-error.ts";
 import type { KubeClient } from "../../../src/kube/client.ts";
 import type { PatchOptions } from "../../../src/kube/objects.ts";
@@ -18,7 +22,7 @@ const MINUTE = 60_000;
 const never = new AbortController().signal;
 
 const service = (type: string, more: object = {}): Service =>
-  withFingerprint({
+  withAppliedHashAnnotation({
     apiVersion: "v1",
     kind: "Service",
     metadata: { name: "main", namespace: "db", uid: "u" },
@@ -43,12 +47,12 @@ function start(decreed?: string) {
   };
   const performer: WriteContext = {
     client: { of: () => ({ apply }) } as unknown as KubeClient,
-    recent: new RecentWrites(clock),
-    overruled: new AdmissionOverrides(clock),
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
     log,
   };
   const pass = async (object: Service) => {
-    const action: Action = {
+    const action: KubeWrite = {
       ...{ type: "apply", resource: services, object, reason: "differs" },
       live: live(),
     };
@@ -97,8 +101,8 @@ t.test("nothing is removed that was not read from the API server", async (t) => 
       of: () => ({ delete: async (...request: unknown[]) => asked.push(request) > 0 }),
       raw: async (request: unknown) => asked.push(request),
     } as unknown as KubeClient,
-    recent: new RecentWrites(clock),
-    overruled: new AdmissionOverrides(clock),
+    recent: new WriteResponseCache(clock),
+    overruled: new WebhookMutationCache(clock),
     log,
   };
   const made: Pod = {
@@ -132,9 +136,9 @@ t.test("what Kubernetes cannot change in place is noted, other failures are not"
     };
     const performer: WriteContext = {
       client: { of: () => ({ patch }) } as unknown as KubeClient,
-      ...{ recent: new RecentWrites(clock), overruled: new AdmissionOverrides(clock), log },
+      ...{ recent: new WriteResponseCache(clock), overruled: new WebhookMutationCache(clock), log },
     };
-    const action: Action = {
+    const action: KubeWrite = {
       ...{ type: "patch", resource: pods, object, subresource: "resize", reason: "differs" },
       ...{ body: { spec: {} }, refused: { metadata: {} } },
     };

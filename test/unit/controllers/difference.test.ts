@@ -1,11 +1,11 @@
 // When a live object counts as different from the desired one, and how that is said.
 
 import t from "tap";
-import { firstDifference } from "../../../src/controllers/write/difference.ts";
+import { describeFirstDifference } from "../../../src/controllers/write/difference.ts";
 import {
   APPLIED_HASH_ANNOTATION,
   fingerprint,
-  withFingerprint,
+  withAppliedHashAnnotation,
 } from "../../../src/controllers/write/fingerprint.ts";
 import type { KubeObject } from "../../../src/kube/object.ts";
 
@@ -63,8 +63,8 @@ const rows: [string, object, object, string | undefined][] = [
 ];
 
 for (const [name, desired, live, expected] of rows) {
-  t.test(`firstDifference() ${name}`, async (t) => {
-    t.equal(firstDifference(desired, live), expected);
+  t.test(`describeFirstDifference() ${name}`, async (t) => {
+    t.equal(describeFirstDifference(desired, live), expected);
   });
 }
 
@@ -83,7 +83,7 @@ t.test("fingerprint() changes with every field and not with the order of keys", 
   t.equal(fingerprint(reordered), fingerprint(object));
   t.not(fingerprint({ ...object, metadata: { name: "a" } }), fingerprint(object));
   t.equal(
-    withFingerprint(object).metadata.annotations?.[APPLIED_HASH_ANNOTATION],
+    withAppliedHashAnnotation(object).metadata.annotations?.[APPLIED_HASH_ANNOTATION],
     fingerprint(object),
   );
 });

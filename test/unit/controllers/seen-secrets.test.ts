@@ -3,7 +3,7 @@
 import t from "tap";
 import { type Secret, secrets } from "../../../src/api/kinds.ts";
 import type { KubeClient } from "../../../src/kube/client.ts";
-import { SecretKeysCache } from "../../../src/controllers/seen-secrets.ts";
+import { SecretKeyNamesCache } from "../../../src/controllers/seen-secrets.ts";
 import { FakeClock } from "../base/fake-clock.ts";
 
 const never = new AbortController().signal;
@@ -29,7 +29,7 @@ t.test("a Secret that was there is not asked for again for a while", async (t) =
       },
     }),
   } as unknown as KubeClient;
-  const seen = new SecretKeysCache(clock, 10 * MINUTE);
+  const seen = new SecretKeyNamesCache(clock, 10 * MINUTE);
   const get = (name: string, bypassCache = false) =>
     seen.get(client, { namespace: "db", name, bypassCache }, never);
 

@@ -14,10 +14,10 @@ import { formatTime } from "../../../base/clock.ts";
 import { isOlderView } from "../../../mysql/replication/view-id.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
 import {
+  areAllContainersReady,
   containerStatusOf,
-  containersWereReady,
-  podProblem,
-  readyCondition,
+  describePodProblem,
+  podReadyCondition,
 } from "../../pod-problem.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 import { findEvidenceThatMysqldExited, membersMarkedAbsentInRecoveryPlans } from "./stop-proof.ts";
@@ -131,7 +131,7 @@ function deriveFromPod(
     const problem = warning === undefined ? {} : { problem: warning };
     return { ...identity, state: "Down", message: message.join(": "), ...problem };
   }
-  const known = [podProblem(pod), warning].filter((part) => part !== undefined);
+  const known = [describePodProblem(pod), warning].filter((part) => part !== undefined);
   const problem = known.length === 0 ? undefined : known.join("; ");
   const { state, message } = report === undefined
     ? { state: "Starting" as const, message: problem ?? "its agent has not reported yet" }
@@ -181,10 +181,10 @@ function stateOfUnreadyOnlineInstance(
   report: InstanceReport,
   problem = "its Pod is not Ready yet",
 ): ReportedState {
-  const unreadyAt = readyCondition(pod)?.lastTransitionTime ?? "";
+  const unreadyAt = podReadyCondition(pod)?.lastTransitionTime ?? "";
   // Both times are RFC 3339 in UTC. Compare whole seconds, as Kubernetes stores no fractions.
   const isReportNewer = report.observedAt.slice(0, 19) >= unreadyAt.slice(0, 19);
-  if (isReportNewer && !containersWereReady(pod)) {
+  if (isReportNewer && !areAllContainersReady(pod)) {
     return { state: "Recovering", message: `the member is in the group; ${problem}` };
   }
   return { state: "Unknown", message: "the member was Online, but its Pod is no longer Ready" };

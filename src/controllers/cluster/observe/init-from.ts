@@ -10,9 +10,9 @@ import { dataClaimName, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { findBackup } from "../../backup/availability.ts";
 import {
-  archiveKeyReferences,
+  archiveKeySecretReferences,
+  backupStorageReferences,
   describeMissingReferences,
-  storageReferences,
 } from "../../references.ts";
 import { listPodsOfJobs } from "../../jobs/storage-job.ts";
 import {
@@ -46,11 +46,11 @@ export async function fetchObjectsForInitFromBackup(
     );
   const source = findBackupLocation(spec, backup);
   const references = source === undefined ? [] : [
-    ...storageReferences(
+    ...backupStorageReferences(
       source,
       initFrom?.location ? "spec.initFrom.location" : "its Backup's spec",
     ),
-    ...archiveKeyReferences(initFrom?.until, "spec.initFrom.until"),
+    ...archiveKeySecretReferences(initFrom?.until, "spec.initFrom.until"),
   ];
   const sourceName = initFrom?.until?.latest ? backup?.spec?.cluster.name : undefined;
   return {

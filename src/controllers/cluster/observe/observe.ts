@@ -33,9 +33,9 @@ import {
 import type { ResourceType } from "../../../kube/resource.ts";
 import type { Store } from "../../../kube/store.ts";
 import type { KubeObject } from "../../../kube/object.ts";
-import type { AdmissionOverrides } from "../../write/overruled.ts";
-import type { RecentWrites } from "../../write/recent-writes.ts";
-import type { SecretKeysCache } from "../../seen-secrets.ts";
+import type { WebhookMutationCache } from "../../write/overruled.ts";
+import type { WriteResponseCache } from "../../write/recent-writes.ts";
+import type { SecretKeyNamesCache } from "../../seen-secrets.ts";
 import { METRICS_EXPORTER_NAME } from "../render/exporter.ts";
 import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
 import { desiredSizesOfClaimsToExpand } from "../operations/expand-volumes.ts";
@@ -52,7 +52,7 @@ import {
   type ObjectIdentity,
   requiredOwnedObjects,
 } from "../model/owned-objects.ts";
-import { podProblem } from "../../pod-problem.ts";
+import { describePodProblem } from "../../pod-problem.ts";
 import type { ClusterSnapshot, ConfigMapTimestamps } from "../model/snapshot.ts";
 import { fetchClaimsToDelete, fetchNamedClaims, fetchPodsBlockingClaimDeletion } from "./claims.ts";
 import { reasonToRestart } from "../operations/rolling-restart.ts";
@@ -70,9 +70,9 @@ export type ClusterSnapshotSources = {
   readonly clock: Pick<Clock, "now">;
   readonly client: KubeClient;
   readonly stores: ClusterWatchCaches;
-  readonly recent: RecentWrites;
-  readonly overruled: AdmissionOverrides;
-  readonly secrets: SecretKeysCache;
+  readonly recent: WriteResponseCache;
+  readonly overruled: WebhookMutationCache;
+  readonly secrets: SecretKeyNamesCache;
 };
 
 /** The name of the Pod cache index that finds Pods by their Cluster's `namespace/name`. */
@@ -271,7 +271,7 @@ async function observeConfigChanges(
   { cluster: { metadata: { name, namespace } }, pods }: Pick<ClusterSnapshot, "cluster" | "pods">,
   { spec, signal }: ReferenceCheckContext,
 ): Promise<ConfigMapTimestamps[]> {
-  if (!pods.some((pod) => podProblem(pod) !== undefined)) return [];
+  if (!pods.some((pod) => describePodProblem(pod) !== undefined)) return [];
   const names = [configMapName(name), ...spec.config === undefined ? [] : [spec.config.name]];
   const found = await Promise.all(names.map(async (name) => {
     const configMap = await client.of(configMaps).get({ namespace, name }, signal);

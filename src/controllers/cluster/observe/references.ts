@@ -14,9 +14,9 @@ import { PASSWORD_KEY } from "../../../api/names.ts";
 import { decodeText } from "../../../base/text.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import {
+  backupStorageReferences,
   describeMissingReferences,
   type SpecObjectReference,
-  storageReferences,
 } from "../../references.ts";
 import { describeArchiveAccessModeProblem } from "../model/archive-claim.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
@@ -69,7 +69,7 @@ function referencesOf(spec: ClusterSpec): SpecObjectReference[] {
     ...of("rootPasswordSecret", secrets, [PASSWORD_KEY]),
     ...of("sslSecret", secrets, ["ca.crt", "tls.crt", "tls.key"]),
     ...of("config", configMaps, ["my.cnf"]),
-    ...spec.archive === undefined ? [] : storageReferences(spec.archive, "spec.archive"),
+    ...spec.archive === undefined ? [] : backupStorageReferences(spec.archive, "spec.archive"),
   ];
 }
 

@@ -5,8 +5,8 @@ import { isControlledBy } from "../../../api/owner.ts";
 import type { Secret } from "../../../base/secret.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import type { KubeWrite } from "../../write/apply.ts";
-import { firstDifference } from "../../write/difference.ts";
-import { fingerprintOf, withFingerprint } from "../../write/fingerprint.ts";
+import { describeFirstDifference } from "../../write/difference.ts";
+import { appliedHashOf, withAppliedHashAnnotation } from "../../write/fingerprint.ts";
 import {
   disabledOptionalObjects,
   exporterSecretNames,
@@ -82,14 +82,14 @@ function missingSecrets(
 }
 
 export function planApplyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObject): KubeWrite[] {
-  const object = withFingerprint(desired);
+  const object = withAppliedHashAnnotation(desired);
   const live = snapshot.live.get(kindAndNameOf(desired));
   const reason = live === undefined
     ? "missing"
     : isControlledBy(live, snapshot.cluster)
-    ? firstDifference(desired, live) ?? describeRemovedField(object, live)
+    ? describeFirstDifference(desired, live) ?? describeRemovedField(object, live)
     : "its owner reference is missing";
-  const intent = fingerprintOf(object);
+  const intent = appliedHashOf(object);
   // Skip the server-side apply if the existing object already matches. Also skip it if the operator
   // has sent the same object before and admission control altered it, because the result would be
   // the same again.
@@ -108,7 +108,7 @@ export function planApplyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObj
  * object differs from the last applied hash, a field must have been removed.
  */
 function describeRemovedField(object: KubeObject, live: KubeObject): string | undefined {
-  return fingerprintOf(object) === fingerprintOf(live)
+  return appliedHashOf(object) === appliedHashOf(live)
     ? undefined
     : "a field was removed from the desired object";
 }

@@ -8,7 +8,7 @@ import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { serverImage } from "../../../api/names.ts";
 import type { StatefulSet } from "../../../api/kinds.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../backup/availability.ts";
-import { firstDifference } from "../../write/difference.ts";
+import { describeFirstDifference } from "../../write/difference.ts";
 import { claimTemplatesWithLiveSizeAndLabels } from "./expand-volumes.ts";
 import { planScaleDown } from "./scale-down.ts";
 import { CLUSTER_DOMAIN_ENV_NAME } from "../render/containers.ts";
@@ -138,11 +138,11 @@ function keepExistingClaimTemplates(
   const { volumeClaimTemplates: wanted = [], ...spec } = effective.statefulSet.spec;
   const { volumeClaimTemplates: live = [] } = running.spec;
   const same = claimTemplatesWithLiveSizeAndLabels(wanted, live);
-  const change = firstDifference({ template: same }, { template: live });
+  const change = describeFirstDifference({ template: same }, { template: live });
   // The comparison above finds only added and changed fields. To find a label that the user
   // removed, also check that the desired templates have every existing label.
   const difference = change ??
-    firstDifference({ labels: labelsOf(live) }, { labels: labelsOf(wanted) });
+    describeFirstDifference({ labels: labelsOf(live) }, { labels: labelsOf(wanted) });
   const refusal = difference &&
     `spec.volumeClaimTemplate: the volumes of a running Cluster can only become larger ` +
       `(${difference}); revert the change`;

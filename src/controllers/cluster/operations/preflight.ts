@@ -11,14 +11,14 @@ import { controllerRef } from "../../../api/owner.ts";
 import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import {
-  configContainer,
   emptyDirsForClaimTemplates,
-  serverContainer,
+  mysqldConfigInitContainer,
+  mysqlImageScriptContainer,
 } from "../../jobs/job-pod.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 import { kindAndNameKey } from "../model/owned-objects.ts";
-import { basePodSpec, inheritedPodMetadata } from "../../placement.ts";
-import { containerStatusOf, podProblem } from "../../pod-problem.ts";
+import { inheritedPodMetadata, memberPodBaseSpec } from "../../placement.ts";
+import { containerStatusOf, describePodProblem } from "../../pod-problem.ts";
 import { type RestartBlocker, type Rollout, waitingRestartBlocker } from "./rolling-restart.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
@@ -71,7 +71,7 @@ export function planRestartPreflightCheck(
   if (preflightPod.metadata.annotations?.[PREFLIGHT_HASH_ANNOTATION] !== of) {
     return { trial: running, actions: evictPreflightPod(preflightPod), blocker };
   }
-  const problem = podProblem(preflightPod);
+  const problem = describePodProblem(preflightPod);
   // Use the mysql container's exit code, not only the Pod's phase. A container that a webhook
   // injected may keep the Pod running, or may fail for unrelated reasons.
   const exitCode = containerStatusOf(preflightPod, "mysql")?.state?.terminated?.exitCode;
@@ -154,9 +154,11 @@ function renderPreflightPod(snapshot: ClusterSnapshot, statefulSet: StatefulSet,
       ownerReferences: [controllerRef(snapshot.cluster)],
     },
     spec: {
-      ...basePodSpec(spec.template),
-      initContainers: [configContainer(spec.template, name, PREFLIGHT_POD_RESOURCES)],
-      containers: [serverContainer(spec.template, VALIDATE_COMMAND, PREFLIGHT_POD_RESOURCES)],
+      ...memberPodBaseSpec(spec.template),
+      initContainers: [mysqldConfigInitContainer(spec.template, name, PREFLIGHT_POD_RESOURCES)],
+      containers: [
+        mysqlImageScriptContainer(spec.template, VALIDATE_COMMAND, PREFLIGHT_POD_RESOURCES),
+      ],
       volumes: [...spec.template.spec.volumes ?? [], ...emptyDirsForClaimTemplates(statefulSet)],
     },
   };

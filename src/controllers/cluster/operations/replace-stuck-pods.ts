@@ -10,8 +10,8 @@
 import { type Container, type Pod, pods as podResource } from "../../../api/kinds.ts";
 import { AGENT_IMAGE_ANNOTATION, SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
-import { firstDifference } from "../../write/difference.ts";
-import { containerStatusOf, podProblem, sidecarsOf } from "../../pod-problem.ts";
+import { describeFirstDifference } from "../../write/difference.ts";
+import { containerStatusOf, describePodProblem, sidecarsOf } from "../../pod-problem.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 
 export type OutdatedPod = {
@@ -103,7 +103,7 @@ export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boo
   const { [AGENT_IMAGE_ANNOTATION]: _agent, ...annotations } = all;
   if (pod.metadata.annotations?.[SERVER_IMAGE_ANNOTATION] === undefined) {
     delete annotations[SERVER_IMAGE_ANNOTATION];
-    return firstDifference({ metadata: { annotations, labels } }, pod) !== undefined;
+    return describeFirstDifference({ metadata: { annotations, labels } }, pod) !== undefined;
   }
   const comparableSpec = {
     containers: spec.containers.map(comparablePart),
@@ -111,7 +111,10 @@ export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boo
     securityContext: spec.securityContext,
     volumes: spec.volumes,
   };
-  return firstDifference({ metadata: { annotations, labels }, spec: comparableSpec }, pod) !==
+  return describeFirstDifference(
+    { metadata: { annotations, labels }, spec: comparableSpec },
+    pod,
+  ) !==
     undefined;
 }
 
@@ -146,7 +149,7 @@ function remedyFor({ metadata: { namespace, name } }: Pod, { parsed }: ClusterSn
  * is not enough, because another container may fail while mysqld runs.
  */
 function doesNotStart(pod: Pod): boolean {
-  return podProblem(pod) !== undefined && !containerStatusOf(pod, "mysql")?.started;
+  return describePodProblem(pod) !== undefined && !containerStatusOf(pod, "mysql")?.started;
 }
 
 function isTerminating({ metadata }: Pod): boolean {

@@ -18,7 +18,7 @@ import { quantityValue } from "../../../api/quantity.ts";
 import { hasDifferingSchemas } from "../../../api/agent/switchover.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
-import { podProblem, sidecarsOf } from "../../pod-problem.ts";
+import { describePodProblem, sidecarsOf } from "../../pod-problem.ts";
 import { canBeResizedInPlace } from "./resize-resources.ts";
 import {
   changePreventsRejoin,
@@ -293,7 +293,7 @@ function isFailing({ pod, report }: Instance): boolean {
     "TooManyConnections",
   ];
   // The member is in the group, but another container, such as the metrics exporter, is failing.
-  if (report?.state === "Online" && pod && podProblem(pod) !== undefined) return true;
+  if (report?.state === "Online" && pod && describePodProblem(pod) !== undefined) return true;
   return failureReasons.includes(report?.waiting?.reason ?? "");
 }
 

@@ -15,7 +15,7 @@ import {
 } from "../../../api/names.ts";
 import type { Container, StatefulSet, Volume } from "../../../api/kinds.ts";
 import { POD_PATHS } from "../../../api/agent/pod-paths.ts";
-import { storageVolumes } from "../../jobs/storage-volumes.ts";
+import { backupStorageVolumes } from "../../jobs/storage-volumes.ts";
 import type { RenderContext } from "./context.ts";
 import { exporterMounts, exporterVolumes } from "./exporter.ts";
 
@@ -39,7 +39,7 @@ export function renderVolumes(context: RenderContext): Volume[] {
     apiTokenVolume(),
     ...exporterVolumes(context),
   ];
-  if (spec.archive !== undefined) volumes.push(...storageVolumes(spec.archive).volumes);
+  if (spec.archive !== undefined) volumes.push(...backupStorageVolumes(spec.archive).volumes);
   if (spec.volumeClaimTemplate === undefined) {
     volumes.unshift({ name: DEFAULT_DATA_VOLUME, emptyDir: {} });
   }
@@ -118,7 +118,7 @@ export function agentMounts(context: RenderContext): Mount[] {
     { name: "api-token", mountPath: TOKEN_PATH, readOnly: true },
     ...exporterMounts(context),
   ];
-  if (spec.archive !== undefined) mounts.push(...storageVolumes(spec.archive).mounts);
+  if (spec.archive !== undefined) mounts.push(...backupStorageVolumes(spec.archive).mounts);
   const backup = spec.backupVolumeClaimTemplate;
   if (backup !== undefined) {
     const name = backup.metadata.name;

@@ -6,7 +6,7 @@ import { type Condition, type ConditionType, findCondition } from "../../../api/
 import { FINDING_REASONS, isFindingReason } from "../../../api/agent/findings.ts";
 import { sameJson } from "../../../base/json.ts";
 import type { EventContent } from "../../write/recorder.ts";
-import type { KubeWrite, WriteResults } from "../../write/apply.ts";
+import type { KubeWrite, KubeWriteResults } from "../../write/apply.ts";
 import { describeChangedSettings, type PendingChanges } from "./pending-changes.ts";
 import { type ClusterClassification, describeNameConflict } from "../model/verdict.ts";
 import type { OperatorOwnedStatus } from "./status.ts";
@@ -85,7 +85,7 @@ export type ClusterStatusChange = {
   readonly before: ClusterStatus | undefined;
   readonly after: OperatorOwnedStatus;
   readonly verdict: ClusterClassification;
-  readonly performed: WriteResults;
+  readonly performed: KubeWriteResults;
   readonly pending: PendingChanges;
 };
 

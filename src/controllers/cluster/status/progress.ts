@@ -5,7 +5,7 @@
 
 import type { NewCondition, Reason } from "../../../api/conditions.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
-import { fingerprintOf } from "../../write/fingerprint.ts";
+import { appliedHashOf } from "../../write/fingerprint.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
 import { describeRollout } from "./pending-changes.ts";
@@ -40,7 +40,7 @@ export function planUpdatesStatefulSet({ actions }: ClusterPlan): boolean {
   // altered the stored one. That is not an update, so compare with the hash of the last applied
   // StatefulSet.
   return actions.some(({ live, object }) =>
-    object.kind === "StatefulSet" && fingerprintOf(object) !== fingerprintOf(live)
+    object.kind === "StatefulSet" && appliedHashOf(object) !== appliedHashOf(live)
   );
 }
 

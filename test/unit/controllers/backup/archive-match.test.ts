@@ -3,7 +3,7 @@
 import t from "tap";
 import { parseBackupSpec, renderBackupResult } from "../../../../src/api/backup/backup.ts";
 import { isSameStorage } from "../../../../src/controllers/backup/archive-match.ts";
-import { withArchiveWarnings } from "../../../../src/controllers/backup/controller.ts";
+import { withArchiveMismatchEvents } from "../../../../src/controllers/backup/controller.ts";
 import { planBackup } from "../../../../src/controllers/backup/plan.ts";
 import type { EventContent } from "../../../../src/controllers/write/recorder.ts";
 import { aJob, aTry } from "../jobs.ts";
@@ -59,7 +59,7 @@ t.test("a single Backup gets a Warning for each, a scheduled one leaves that to 
   const seen: string[] = [];
   const emit = (_: unknown, { reason, type }: EventContent) => void seen.push(`${type} ${reason}`);
   const stores = { of: () => new Map([["db/main", cluster]]) };
-  const recorder = withArchiveWarnings({ recorder: { emit }, stores: stores as never });
+  const recorder = withArchiveMismatchEvents({ recorder: { emit }, stores: stores as never });
   const stored = { type: "Normal", reason: "Stored", message: "" } as const;
   const labels = { "backup-schedule": "nightly" };
   recorder.emit(backup, { ...stored, reason: "Running" });

@@ -9,10 +9,10 @@ import {
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
 import {
   deriveBackupStatus,
-  describeBytes,
+  formatByteSize,
   planBackup,
 } from "../../../../src/controllers/backup/plan.ts";
-import type { BackupSnapshot } from "../../../../src/controllers/backup/snapshot.ts";
+import type { BackupReconcileInput } from "../../../../src/controllers/backup/snapshot.ts";
 import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
 import { aJob, aTry, unscheduled } from "../jobs.ts";
 
@@ -46,7 +46,7 @@ function aBackup(spec: object = {}, status?: Backup["status"]): Backup {
   };
 }
 
-function snapshot(changes: Partial<BackupSnapshot> = {}): BackupSnapshot {
+function snapshot(changes: Partial<BackupReconcileInput> = {}): BackupReconcileInput {
   const backup = changes.backup ?? aBackup();
   const parsed = parseBackupSpec(backup.spec);
   return { backup, parsed, cluster, statefulSet, missing: [], jobs: [], pods: [], ...changes };
@@ -54,14 +54,14 @@ function snapshot(changes: Partial<BackupSnapshot> = {}): BackupSnapshot {
 
 const aDump = (name = "shop", more: object = {}) =>
   aBackup({ executor: { mysqldump: { databases: [{ name }] } }, ...more });
-const ran = (end: Parameters<typeof aJob>[1], pods: BackupSnapshot["pods"] = []) =>
+const ran = (end: Parameters<typeof aJob>[1], pods: BackupReconcileInput["pods"] = []) =>
   snapshot({ jobs: [aJob("nightly-backup", end)], pods });
 const failed = aTry("backup", 1, [1, "cannot list bucket b: 403"]);
 
 t.test("planBackup()", async (t) => {
   const rows: [
     string,
-    BackupSnapshot,
+    BackupReconcileInput,
     { reason: string; message: RegExp; create?: string },
   ][] = [
     ["nothing is in the way", snapshot(), {
@@ -176,7 +176,7 @@ t.test("the status has what the Job said, and keeps when it began", async (t) =>
   });
   const long = renderBackupResult({ ...result, gtidExecuted: "u:1-5,".repeat(1000) });
   t.ok(long.length < 4096, "what Kubernetes keeps of it is whole");
-  t.equal(describeBytes(1023 * 2 ** 30), "1.0 TiB");
+  t.equal(formatByteSize(1023 * 2 ** 30), "1.0 TiB");
 });
 
 t.test("its Job has a server of the members on a volume of its own, and no password in sight", async (t) => {

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
-import { registerRecoveryMetrics } from "../../../../src/controllers/backup/recovery-metrics.ts";
+import { registerPointInTimeRecoveryMetrics } from "../../../../src/controllers/backup/recovery-metrics.ts";
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 const metadata = { namespace: "db", name: "main" };
@@ -18,7 +18,7 @@ function samples(spec: object, status: object, others: Record<string, object[]> 
   const objects: Record<string, object[]> = { Cluster: [cluster], ...others };
   const stores = { of: ({ kind }: { kind: string }) => ({ list: () => objects[kind] ?? [] }) };
   const metrics = new MetricRegistry();
-  registerRecoveryMetrics(metrics, stores as never);
+  registerPointInTimeRecoveryMetrics(metrics, stores as never);
   return [
     ...metrics.render().matchAll(
       /^mysql_operator_(\w+?)(?:_seconds)?\{namespace="db",cluster="main"\} (\d+)$/gm,
@@ -27,7 +27,7 @@ function samples(spec: object, status: object, others: Record<string, object[]> 
     .map(([, name, value]) => `${name} ${value}`).sort();
 }
 
-t.test("registerRecoveryMetrics()", async (t) => {
+t.test("registerPointInTimeRecoveryMetrics()", async (t) => {
   const recoveryWindow = { earliest: at(20), latest: at(30) };
   const reason = (type: string, reason: string) => ({ conditions: [{ type, reason }] });
   const rows: [string, string[], string[]][] = [

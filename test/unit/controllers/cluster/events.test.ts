@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import type { ClusterStatus, InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
 import type { ConditionType, Reason } from "../../../../src/api/conditions.ts";
-import type { WriteResults } from "../../../../src/controllers/write/apply.ts";
+import type { KubeWriteResults } from "../../../../src/controllers/write/apply.ts";
 import type { ClusterClassification } from "../../../../src/controllers/cluster/model/verdict.ts";
 import {
   CLUSTER_EVENT_DEFINITIONS,
@@ -58,7 +58,7 @@ type Row = {
   readonly before?: ClusterStatus;
   readonly after: OperatorOwnedStatus;
   readonly verdict?: ClusterClassification;
-  readonly performed?: WriteResults;
+  readonly performed?: KubeWriteResults;
   readonly events: readonly string[];
 };
 

@@ -3,7 +3,10 @@
 import t from "tap";
 import type { ContainerStatus, Event, Pod, StatefulSet } from "../../../../src/api/kinds.ts";
 import { deriveInstances } from "../../../../src/controllers/cluster/model/instances.ts";
-import { failureCauseFromLog, podProblem } from "../../../../src/controllers/pod-problem.ts";
+import {
+  describePodProblem,
+  failureCauseFromLog,
+} from "../../../../src/controllers/pod-problem.ts";
 import {
   fetchPodWarningEvents,
   latestWarningEventByObject,
@@ -39,7 +42,7 @@ const ended = (exitCode: number, reason: string, message = "") => ({
 const server = (status: Partial<ContainerStatus>): Pod =>
   aPod(0, { containers: status, agent: { started: true, state: { running: {} }, lastState: {} } });
 
-t.test("podProblem() says the same between two tries", async (t) => {
+t.test("describePodProblem() says the same between two tries", async (t) => {
   const why = /^its Pod's container mysql exited with code 1: MY-000067 unknown variable/;
   const last = ended(1, "Error", UNKNOWN);
   const tries: Partial<ContainerStatus>[] = [
@@ -50,13 +53,13 @@ t.test("podProblem() says the same between two tries", async (t) => {
     },
     { state: { running: {} }, started: false, lastState: last },
   ];
-  for (const status of tries) t.match(podProblem(server(status)), why);
+  for (const status of tries) t.match(describePodProblem(server(status)), why);
   t.equal(
-    podProblem(server({ state: { running: {} }, started: true, lastState: last })),
+    describePodProblem(server({ state: { running: {} }, started: true, lastState: last })),
     undefined,
   );
   const killed = server({ state: { waiting: {} }, lastState: ended(137, "OOMKilled") });
-  t.match(podProblem(killed), /mysql was killed because it exceeded its memory limit/);
+  t.match(describePodProblem(killed), /mysql was killed because it exceeded its memory limit/);
 });
 
 const event = (

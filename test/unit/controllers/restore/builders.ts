@@ -3,7 +3,7 @@
 import type { Backup } from "../../../../src/api/backup/backup.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
 import { parseRestoreSpec, type Restore } from "../../../../src/api/backup/restore.ts";
-import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
+import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
 
 export const cluster = aCluster(DATA_VOLUME, bootstrapped({ onlineMembers: 3 }));
@@ -45,7 +45,7 @@ export function aBackup(status: object = holds("Complete"), more: object = {}): 
   };
 }
 
-export function snapshot(changes: Partial<RestoreSnapshot> = {}): RestoreSnapshot {
+export function snapshot(changes: Partial<RestoreReconcileInput> = {}): RestoreReconcileInput {
   const restore = changes.restore ?? aRestore();
   const parsed = parseRestoreSpec(restore.spec);
   const none = { missing: [], jobs: [], pods: [], members: [] };

@@ -2,7 +2,7 @@
 
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Job, Pod } from "../../../../src/api/kinds.ts";
-import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
+import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { aCluster, bootstrapped, DATA_VOLUME } from "../cluster/builders.ts";
 import { aJob, type End } from "../jobs.ts";
@@ -29,5 +29,5 @@ export function aCopy(end: End): Job {
   return { ...aJob("back-load", end), spec: { template: { spec: { containers } } } } as Job;
 }
 
-export const given = (changes: Partial<RestoreSnapshot>) =>
+export const given = (changes: Partial<RestoreReconcileInput>) =>
   snapshot({ backup: physical, ...changes });

@@ -12,7 +12,7 @@ import {
   planRestoreAnnotationRemoval,
 } from "../../../../src/controllers/cluster/operations/restore/in-place.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
-import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
+import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { liveObjects } from "../cluster/builders.ts";
 import { aTry } from "../jobs.ts";
@@ -29,7 +29,13 @@ import {
 } from "./in-place-builders.ts";
 
 t.test("a Cluster begins anew, step by step", async (t) => {
-  const rows: [string, RestoreSnapshot, string, RegExp, "Job" | "annotation" | "status" | ""][] = [
+  const rows: [
+    string,
+    RestoreReconcileInput,
+    string,
+    RegExp,
+    "Job" | "annotation" | "status" | "",
+  ][] = [
     ["no Cluster", given({ cluster: undefined }), "ClusterNotReady", /does not exist/, ""],
     [
       "it is paused",
@@ -86,7 +92,7 @@ t.test("a Cluster begins anew, step by step", async (t) => {
     [
       "somebody has let the members start meanwhile",
       given({ jobs: [aCopy("complete")] }),
-      ...["JobFailed", /no longer held stopped.*keeps the data/, ""] as const,
+      ...["JobFailed", /was removed, but the Restore needs it.*keeps the data/, ""] as const,
     ],
     [
       "the data is there, and so is a member",

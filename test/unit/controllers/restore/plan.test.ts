@@ -2,16 +2,16 @@
 
 import t from "tap";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
-import { isFinished } from "../../../../src/controllers/jobs/job-controller.ts";
+import { isFinishedOrDeleting } from "../../../../src/controllers/jobs/job-controller.ts";
 import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/restore/plan.ts";
-import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
+import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { aCluster, DATA_VOLUME } from "../cluster/builders.ts";
 import { aJob, aTry } from "../jobs.ts";
 import { aBackup, aRestore, holds, MADE, snapshot } from "./builders.ts";
 
 t.test("planRestore()", async (t) => {
   const minutes = 60_000;
-  const rows: [string, RestoreSnapshot, string, RegExp, number?][] = [
+  const rows: [string, RestoreReconcileInput, string, RegExp, number?][] = [
     ["nothing is in the way", snapshot(), "Running", /^Job back-load is loading the dump$/],
     ["no Backup", snapshot({ backup: undefined }), "BackupNotReady", /db\/nightly does not exist/],
     [
@@ -106,7 +106,7 @@ t.test("a dump is loaded once: its Job tries nothing again, and stays", async (t
   });
 });
 
-t.test("isFinished()", async (t) => {
+t.test("isFinishedOrDeleting()", async (t) => {
   const deleted = aRestore();
   deleted.metadata.deletionTimestamp = MADE;
   const rows: [string, Restore, boolean][] = [
@@ -116,7 +116,9 @@ t.test("isFinished()", async (t) => {
     ["running", aRestore({}, holds("Running")), false],
     ["deleted", deleted, true],
   ];
-  for (const [name, restore, expected] of rows) t.equal(isFinished(restore), expected, name);
+  for (const [name, restore, expected] of rows) {
+    t.equal(isFinishedOrDeleting(restore), expected, name);
+  }
 });
 
 t.test("the Job gets the hash that the Backup recorded", async (t) => {

@@ -5,7 +5,7 @@ import type { Job, Pod } from "../../../../src/api/kinds.ts";
 import { PREVIOUS_DATA_DELETED_MESSAGE } from "../../../../src/api/backup/restore.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { planRestore } from "../../../../src/controllers/restore/plan.ts";
-import type { RestoreSnapshot } from "../../../../src/controllers/restore/snapshot.ts";
+import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { aPod, aSnapshot, liveObjects, OPTIONS } from "../cluster/builders.ts";
 import { aTry } from "../jobs.ts";
@@ -93,7 +93,7 @@ t.test("Restored needs a Cluster on the restored data, and a wait names its caus
     bootstrap: { at: MADE, groupName: "g", restore },
     ...holds("Available"),
   });
-  const rows: [Partial<RestoreSnapshot>, string, RegExp][] = [
+  const rows: [Partial<RestoreReconcileInput>, string, RegExp][] = [
     [{ cluster: begun(), members: [crashing] }, "ClusterNotReady", /main-0: .*MY-1 no/],
     [{ cluster: begun({}, { conditions: [ready] }) }, "ClusterNotReady", /the volume is new/],
     [

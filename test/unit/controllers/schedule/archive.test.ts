@@ -4,7 +4,7 @@ import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Job } from "../../../../src/api/kinds.ts";
 import { renderRecoveryPoint } from "../../../../src/api/backup/recovery-point.ts";
-import { EXTRA_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
+import { UNSCHEDULED_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { aJob, aTry, type End } from "../jobs.ts";
 import { aBackup, archiving, cluster as plain, type Given, NOW, pass, ROOT } from "./builders.ts";
 
@@ -15,7 +15,10 @@ const restoredAt = (at: string) => ({ bootstrap: { groupName: "h", at } });
 
 t.test("one backup out of turn for one cause", async (t) => {
   const first = pass({ backups, cluster: archiving("NoBackup") });
-  t.equal(first.plan.actions[0]?.object.metadata.annotations?.[EXTRA_BACKUP_ANNOTATION], "g-0");
+  t.equal(
+    first.plan.actions[0]?.object.metadata.annotations?.[UNSCHEDULED_BACKUP_ANNOTATION],
+    "g-0",
+  );
   let { status } = first;
   let now = NOW;
   const steps: [string, Cluster, number][] = [

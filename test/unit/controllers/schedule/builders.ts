@@ -9,9 +9,9 @@ import type { Cluster, ClusterStatus } from "../../../../src/api/cluster/cluster
 import { findCondition } from "../../../../src/api/conditions.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
-import { eventsOf } from "../../../../src/controllers/schedule/events.ts";
+import { eventsForConditionChanges } from "../../../../src/controllers/schedule/events.ts";
 import { planSchedule } from "../../../../src/controllers/schedule/plan.ts";
-import type { ScheduleSnapshot } from "../../../../src/controllers/schedule/snapshot.ts";
+import type { ScheduleReconcileInput } from "../../../../src/controllers/schedule/snapshot.ts";
 import { deriveScheduleStatus } from "../../../../src/controllers/schedule/status.ts";
 import { aCluster, bootstrapped, DATA_VOLUME, liveObjects } from "../cluster/builders.ts";
 
@@ -62,7 +62,7 @@ export function aBackup(day: string, type?: "Complete" | "Failed", message = "")
   };
 }
 
-export type Given = Partial<ScheduleSnapshot> & {
+export type Given = Partial<ScheduleReconcileInput> & {
   spec?: object;
   last?: string;
   lastDrill?: string;
@@ -85,7 +85,7 @@ export function pass(given: Given) {
     ...(lastDrill && { lastDrill }),
     ...before,
   });
-  const snapshot: ScheduleSnapshot = {
+  const snapshot: ScheduleReconcileInput = {
     ...{ schedule, parsed: parseScheduleSpec(schedule.spec), backups: [], jobs: [], pods: [] },
     ...{ cluster, clusters: [cluster], restores: [], allBackups: changes.backups ?? [] },
     ...{ areRestoresSynced: true, statefulSet, ...changes },
@@ -96,7 +96,7 @@ export function pass(given: Given) {
     (["Healthy", "Verified", "Pruned", "MatchesArchive"] as const)
       .map((type) => findCondition(status.conditions, type));
   const made = plan.actions.map(({ type, object }) => `${type} ${object.metadata.name}`);
-  const warnings = eventsOf(snapshot.schedule.status, status)
+  const warnings = eventsForConditionChanges(snapshot.schedule.status, status)
     .filter(({ type }) => type === "Warning").map(({ reason }) => reason);
   return { healthy, made, matches, plan, pruned, status, verified, warnings };
 }

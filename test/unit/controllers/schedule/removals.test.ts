@@ -5,7 +5,7 @@ import type { Backup } from "../../../../src/api/backup/backup.ts";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { Job } from "../../../../src/api/kinds.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
-import { HISTORY_START_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
+import { DATA_HISTORY_START_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import type { KubeObject } from "../../../../src/kube/object.ts";
 import { aCluster, bootstrapped, DATA_VOLUME } from "../cluster/builders.ts";
 import { aJob, aTry, type End } from "../jobs.ts";
@@ -114,7 +114,7 @@ t.test("backups of an earlier history stay for 30 days", async (t) => {
   t.strictSame(prune({ cluster: since(START), now: end }, 1).made, both);
 
   const newest = aBackup("10", "Complete");
-  const annotations = { [HISTORY_START_ANNOTATION]: START };
+  const annotations = { [DATA_HISTORY_START_ANNOTATION]: START };
   const noted: Backup = { ...newest, metadata: { ...newest.metadata, annotations } };
   const later = { cluster: since("2026-02-01T00:00:00Z"), backups: backups.with(2, noted) };
   t.strictSame(prune({ ...later, now: end }, 1).made, both, "a further Restore does not extend it");

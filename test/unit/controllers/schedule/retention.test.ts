@@ -5,7 +5,7 @@ import t from "tap";
 import type { Backup } from "../../../../src/api/backup/backup.ts";
 import { isTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
-import { EXTRA_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
+import { UNSCHEDULED_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { findExpiredBackups } from "../../../../src/controllers/schedule/retention.ts";
 import { Chance } from "../../../model/chance.ts";
 
@@ -29,7 +29,7 @@ function aBackup(name: string, days: number, state: State = "Complete"): Backup 
 
 function outOfTurn(days: number): Backup {
   const backup = aBackup("extra", days);
-  const annotations = { [EXTRA_BACKUP_ANNOTATION]: "g-0" };
+  const annotations = { [UNSCHEDULED_BACKUP_ANNOTATION]: "g-0" };
   return { ...backup, metadata: { ...backup.metadata, annotations } };
 }
 

@@ -27,8 +27,11 @@ import {
   RESTORE_CONTAINER,
   type RestoreSource,
 } from "../../../jobs/restore-job.ts";
-import { describeRecoveryPoint, recordRecoveryPoint } from "../../../jobs/restored-point.ts";
-import { describeJobDelay, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
+import {
+  describeRecoveryPoint,
+  planRecoveryPointStatusPatch,
+} from "../../../jobs/restored-point.ts";
+import { describeJobProblems, jobMetadata, jobOutcome } from "../../../jobs/storage-job.ts";
 import { planVolumeClaimExpansion } from "../expand-volumes.ts";
 import {
   classifyVolumeClaimsForRestore,
@@ -110,7 +113,7 @@ export function planInitFromBackup(
     // Write `status.restoredTo` before annotating the volume claim as restored. Once
     // `status.restoredTo` is set, the API server rejects further changes to `spec.initFrom`.
     const actions = [
-      ...reached ? [recordRecoveryPoint(cluster, reached)] : [],
+      ...reached ? [planRecoveryPointStatusPatch(cluster, reached)] : [],
       planMarkingClaimAsRestored(claim, effective),
     ];
     return restoreStep(
@@ -126,7 +129,10 @@ export function planInitFromBackup(
       }`
       : "was created for an earlier spec. A new Job starts when the old Job ends or is deleted. " +
         "The old Job is still running";
-    return restoreStep("Restoring", `Job ${job.metadata.name} ${what}${describeJobDelay(outcome)}`);
+    return restoreStep(
+      "Restoring",
+      `Job ${job.metadata.name} ${what}${describeJobProblems(outcome)}`,
+    );
   }
   if (isCurrent && outcome?.state === "failed") {
     const { name } = job.metadata;
