@@ -3,7 +3,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { access, readFile } from "node:fs/promises";
-import type { ArchiveLocation } from "./agent/tasks/archive/archive.ts";
+import type { BinlogArchiveLocation } from "./agent/tasks/archive/archive.ts";
 import type { ActionDependencies } from "./agent/act/call.ts";
 import { EncryptedPasswordHistory } from "./agent/tasks/accounts/password-history.ts";
 import { saveErrantTransactions } from "./agent/act/save-errant.ts";
@@ -16,10 +16,10 @@ import type { OpenSession } from "./agent/context.ts";
 import {
   agentDirectoryOf,
   BUILT_IN_SETTINGS_FILE,
-  caBundleFile,
+  caBundlePath,
   readOptionalFile,
-  readPassword,
-  renderServerFile,
+  readPasswordFile,
+  renderMyCnfFromMountedFiles,
   replaceFile,
   writeClientOptionFile,
   writeStartupSql,
@@ -27,7 +27,7 @@ import {
 import { dataDirectoryPath } from "./agent/init/scripts.ts";
 import { createDiskIo, type DiskIo } from "./agent/observe/disk.ts";
 import type { MyCnfFilesReader } from "./agent/observe/pending.ts";
-import { type AgentSettings, type InstanceIdentity, parseAgentSettings } from "./agent/settings.ts";
+import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/settings.ts";
 import { AGENT_USER } from "./api/names.ts";
 import { archiveRoot } from "./api/backup/log-archive.ts";
 import { hashConfigTexts } from "./api/agent/instance-report.ts";
@@ -50,7 +50,7 @@ const SETTINGS_FILE = "cluster.json";
 type InstanceContext = {
   readonly config: AgentConfig & { readonly env: Readonly<Record<string, string | undefined>> };
   readonly settings: AgentSettings;
-  readonly identity: InstanceIdentity;
+  readonly identity: Identity;
   readonly clock: Clock;
 };
 
@@ -78,7 +78,7 @@ export type AgentIo = {
   readonly saveErrant: ActionDependencies["saveErrant"];
   readonly readRestored: () => Promise<string | undefined>;
   /** Resolves to undefined if the spec has no binary log archive. */
-  readonly openArchive: () => Promise<ArchiveLocation | undefined>;
+  readonly openArchive: () => Promise<BinlogArchiveLocation | undefined>;
   readonly disk: DiskIo;
   /** Absent in the simulation, whose fake servers have no files. */
   readonly misnumbering?: GtidMisnumberingMarkerFile;
@@ -100,7 +100,7 @@ export function createAgentIo(
   ): SecretBackedAccount => ({
     login: async () => ({
       user,
-      password: new Secret(await readPassword(passwordFile)),
+      password: new Secret(await readPasswordFile(passwordFile)),
       ca: settings.tls ? await readCaBundle(config) : undefined,
     }),
     history: {
@@ -176,7 +176,7 @@ export function createAgentIo(
         ),
       },
       wanted: {
-        text: (await renderServerFile(await readMyCnfInputs(config, identity))).text,
+        text: (await renderMyCnfFromMountedFiles(await readMyCnfInputs(config, identity))).text,
         own: renderOperatorSettings(),
       },
       user: {
@@ -198,7 +198,7 @@ const ARCHIVE_RETRY_TIMEOUT_MS = 20_000;
 async function openArchive(
   { clock, config, identity, settings: { archive, clusterUid: uid } }: InstanceContext,
   log: Logger,
-): Promise<ArchiveLocation | undefined> {
+): Promise<BinlogArchiveLocation | undefined> {
   if (archive === undefined) return undefined;
   const storage = {
     clock,
@@ -224,11 +224,11 @@ async function openArchive(
  */
 async function readCaBundle(config: AgentConfig): Promise<string> {
   const mounted = () => readFile(`${config.tlsDirectory}/ca.crt`, "utf8");
-  return await readFile(caBundleFile(agentDirectoryOf(config)), "utf8").catch(mounted);
+  return await readFile(caBundlePath(agentDirectoryOf(config)), "utf8").catch(mounted);
 }
 
 /** Reads the inputs from which the server's option files are rendered. */
-export async function readMyCnfInputs(config: AgentConfig, identity: InstanceIdentity) {
+export async function readMyCnfInputs(config: AgentConfig, identity: Identity) {
   return {
     ...config,
     identity,

@@ -8,13 +8,13 @@ import type { KubeClient } from "../kube/client.ts";
 import type { Login, Session, SessionOptions } from "../mysql/session.ts";
 import type { Shell } from "../mysql/shell/shell.ts";
 import type { LeaseLock } from "../runtime/lease.ts";
-import type { AgentSettings, InstanceIdentity } from "./settings.ts";
+import type { AgentSettings, Identity } from "./settings.ts";
 
 /** Connects to a server. @throws SqlError */
 export type OpenSession = (options: SessionOptions) => Promise<Session>;
 
 export type AgentContext = AgentSettings & {
-  readonly identity: InstanceIdentity;
+  readonly identity: Identity;
   readonly clock: Clock;
   readonly log: Logger;
   readonly client: KubeClient;

@@ -45,7 +45,7 @@ export function parseAgentSettings(text: string): AgentSettings {
 }
 
 /** The names and addresses of this instance, and the addresses of its peers. */
-export type InstanceIdentity = {
+export type Identity = {
   readonly clusterName: string;
   readonly namespace: string;
   readonly podName: string;
@@ -73,7 +73,7 @@ export function instanceIdentityOf(pod: {
   podUid: string;
   clusterDomain: string;
   port: number;
-}): InstanceIdentity {
+}): Identity {
   const { clusterName, podNamespace: namespace, clusterDomain: domain, port } = pod;
   const ordinal = ordinalOf(pod.podName);
   if (ordinal === undefined) throw new Error(`Pod name ${pod.podName} does not end in an ordinal`);
@@ -93,17 +93,17 @@ export function instanceIdentityOf(pod: {
 }
 
 /** The address at which other members reach this instance. */
-export function ownEndpoint(identity: InstanceIdentity): Endpoint {
+export function ownEndpoint(identity: Identity): Endpoint {
   return identity.endpointOf(identity.ordinal);
 }
 
 /** The `host:port` of the instance with this ordinal, as MySQL Shell's metadata records it. */
-export function addressOfOrdinal(identity: InstanceIdentity, ordinal: number): string {
+export function addressOfOrdinal(identity: Identity, ordinal: number): string {
   return address(identity.endpointOf(ordinal));
 }
 
 /** The name of a member's Pod; undefined if the member does not belong to this Cluster. */
-export function podNameOfMember(identity: InstanceIdentity, member: Endpoint): string | undefined {
+export function podNameOfMember(identity: Identity, member: Endpoint): string | undefined {
   for (let ordinal = 0; ordinal < MAX_MEMBERS; ordinal++) {
     const { host, port } = identity.endpointOf(ordinal);
     if (host === member.host && port === member.port) return podName(identity.clusterName, ordinal);

@@ -3,14 +3,14 @@
 
 import t, { type Test } from "tap";
 import { AGENT_PASSWORD, AGENT_USER, type Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
+import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import { BinaryLogPurger } from "../../src/agent/tasks/limits/log-purger.ts";
 import { CacheAndBinlogSizer } from "../../src/agent/tasks/limits/server-sizes.ts";
 import type { ClusterFacts } from "../../src/agent/decide/facts.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
-import { BinlogReaderTracker } from "../../src/agent/tasks/limits/log-readers.ts";
+import { PeerAndArchiveGtidTracker } from "../../src/agent/tasks/limits/log-readers.ts";
 import { DataVolumeFiles } from "../../src/agent/observe/volume.ts";
-import type { InstanceIdentity } from "../../src/agent/settings.ts";
+import type { Identity } from "../../src/agent/settings.ts";
 import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -71,7 +71,7 @@ function agentOf(server: Mysqld, ordinal: number) {
     clusterName: "main",
     podName: `main-${ordinal}`,
     endpointOf,
-  } as InstanceIdentity;
+  } as Identity;
   const login = () => Promise.resolve({ user: AGENT_USER, password: new Secret(AGENT_PASSWORD) });
   const base = { clock, log, identity, login, open: openSession };
   const local = new LocalServerObserver({
@@ -81,7 +81,7 @@ function agentOf(server: Mysqld, ordinal: number) {
     isRunning: () => Promise.resolve(true),
     checkExpulsion: (member) => member,
   });
-  const archive = new LogArchive({
+  const archive = new BinlogArchiver({
     clock: systemClock,
     log,
     place: () =>
@@ -100,7 +100,7 @@ function agentOf(server: Mysqld, ordinal: number) {
   const rootLogin = () => Promise.resolve(root);
   const purger = new BinaryLogPurger({
     ...parts,
-    readers: new BinlogReaderTracker(base),
+    readers: new PeerAndArchiveGtidTracker(base),
     rootLogin,
   });
   t.teardown(async () => {

@@ -14,7 +14,7 @@ import {
 } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { AccountRepairTask } from "../../src/agent/tasks/accounts/account-keeper.ts";
-import type { InstanceIdentity } from "../../src/agent/settings.ts";
+import type { Identity } from "../../src/agent/settings.ts";
 import { EXPORTER_USER } from "../../src/api/names.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
@@ -59,7 +59,7 @@ class Member {
 
   constructor(servers: readonly Mysqld[], ordinal: number) {
     const endpointOf = (at: number) => ({ host: "127.0.0.1", port: servers[at]?.port ?? 0 });
-    const identity: InstanceIdentity = {
+    const identity: Identity = {
       ...a.identity(ordinal),
       local: endpointOf(ordinal),
       endpointOf,

@@ -8,7 +8,7 @@ import { NO_FAILURES } from "../../src/agent/decide/facts.ts";
 import { LocalServerObserver } from "../../src/agent/observe/local.ts";
 import { ObservationCollector } from "../../src/agent/observe/observer.ts";
 import { PeerObserver } from "../../src/agent/observe/peers.ts";
-import type { InstanceIdentity } from "../../src/agent/settings.ts";
+import type { Identity } from "../../src/agent/settings.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -25,7 +25,7 @@ async function decided(stage: Stage) {
   const { host, port } = stage.server(4102);
   const server = { host, port };
   const endpointOf = (ordinal: number) => ({ host, port: port - 1 + ordinal });
-  const identity: InstanceIdentity = {
+  const identity: Identity = {
     ...a.identity(1),
     clusterName: "c1",
     local: server,

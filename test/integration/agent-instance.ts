@@ -15,7 +15,7 @@ import {
 } from "../../fixtures/mysqld/server-root.ts";
 import { hold, keep, type KeptConnection, query, type Row } from "../../fixtures/mysqld/client.ts";
 import { writeMysqldStartupFiles } from "../../src/agent/init/init.ts";
-import { type InstanceIdentity, parseAgentSettings } from "../../src/agent/settings.ts";
+import { type Identity, parseAgentSettings } from "../../src/agent/settings.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { createAbortError } from "../../src/base/errors.ts";
 import { createLogger, type Logger } from "../../src/base/log.ts";
@@ -134,7 +134,7 @@ exec ${SHELL} "$@"`,
     await writeFile(join(this.#root, "bin", name), `#!/bin/sh\n${body}\n`, { mode: 0o755 });
   }
 
-  #identity(podUid: string): InstanceIdentity {
+  #identity(podUid: string): Identity {
     return {
       clusterName: "main",
       namespace: this.#namespace,

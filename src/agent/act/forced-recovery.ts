@@ -24,7 +24,7 @@ import type { DataToDiscard } from "./save-errant.ts";
 /** The maximum length of status.recovery.restarts. */
 const MAX_RECORDED_REBOOTS = 32;
 
-export async function rebootFromCompleteOutage(
+export async function rebootCluster(
   { force, plan }: Extract<AgentAction, { type: "reboot-cluster" }>,
   facts: Facts,
   context: ActionContext,

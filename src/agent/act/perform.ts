@@ -34,11 +34,7 @@ import {
   callMysqlShell,
   requireServerUp,
 } from "./call.ts";
-import {
-  rebootFromCompleteOutage,
-  recloneInstance,
-  runAndRecordRecoveryPlan,
-} from "./forced-recovery.ts";
+import { rebootCluster, recloneInstance, runAndRecordRecoveryPlan } from "./forced-recovery.ts";
 import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
 import { ownEndpoint } from "../settings.ts";
 
@@ -106,7 +102,7 @@ export async function perform(
       return await runAndRecordRecoveryPlan(
         action.plan,
         context,
-        () => rebootFromCompleteOutage(action, facts, context),
+        () => rebootCluster(action, facts, context),
       );
     case "reclone-instance":
       return await runAndRecordRecoveryPlan(

@@ -6,7 +6,7 @@ import type { MetadataFacts, ViewMember } from "../../mysql/queries.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
 import { addressOf, type Facts, hasQuorum, type ReachablePeer, stateOf } from "./facts.ts";
 
-export type ObservedGroupState =
+export type Group =
   | { readonly type: "none" }
   | { readonly type: "split"; readonly message: string }
   | {
@@ -22,13 +22,13 @@ export type ObservedGroupState =
     readonly metadata: MetadataFacts | undefined;
   };
 
-export type RunningGroup = Extract<ObservedGroupState, { type: "group" }>;
+export type RunningGroup = Extract<Group, { type: "group" }>;
 
 /**
  * Determines the group's state from the peers' answers alone. The local server's answer is ignored,
  * because the agent is deciding whether that server is, or should become, a member.
  */
-export function findRunningGroup(facts: Pick<Facts, "peers">): ObservedGroupState {
+export function findRunningGroup(facts: Pick<Facts, "peers">): Group {
   const online = facts.peers.filter((peer): peer is ReachablePeer =>
     peer.reachable && stateOf(peer.member) === "ONLINE" && hasQuorum(peer.member)
   );

@@ -16,7 +16,7 @@ import {
   MAX_OBSERVATION_AGE_MS,
   primariesOf,
 } from "./facts.ts";
-import { type InstanceIdentity, podNameOfMember } from "../settings.ts";
+import { type Identity, podNameOfMember } from "../settings.ts";
 
 export type RoleLabelPlan = {
   /** Role label by Pod name; null removes the label. Pods that are not listed stay unchanged. */
@@ -35,7 +35,7 @@ export type RoleLabelPlan = {
 export type RoleLabelInput = {
   readonly now: number;
   readonly local: LocalServerState;
-  readonly identity: InstanceIdentity;
+  readonly identity: Identity;
   /** Whether status.bootstrap records the group. No Pod gets a role before that. */
   readonly recorded: boolean;
   /** The last known value of spec.members. */

@@ -24,14 +24,14 @@ import {
 } from "../../mysql/config/my-cnf.ts";
 import {
   dataDirectoryPath,
-  renderInitializeScript,
+  renderDataDirectoryInitScript,
   renderMysqldWrapperScript,
   STARTUP_SQL_FILE,
 } from "./scripts.ts";
-import { type AgentSettings, type InstanceIdentity, ownEndpoint } from "../settings.ts";
+import { type AgentSettings, type Identity, ownEndpoint } from "../settings.ts";
 
-export type InitOptions = {
-  readonly identity: InstanceIdentity;
+export type AgentInitOptions = {
+  readonly identity: Identity;
   readonly settings: AgentSettings;
   readonly runDirectory: string;
   readonly agentDirectory?: string;
@@ -65,7 +65,7 @@ const TAKE_OVER_SQL_FILE = "take-over.sql";
  * Writes my.cnf, the startup scripts and the SQL files that mysqld needs.
  * @throws if a mounted file is missing or a password cannot be used
  */
-export async function writeMysqldStartupFiles(options: InitOptions): Promise<void> {
+export async function writeMysqldStartupFiles(options: AgentInitOptions): Promise<void> {
   const { identity, log, runDirectory, settings } = options;
   // Create MySQL Shell's working directory in two places. This agent version uses the one under
   // `agentDirectory`. Older versions, which can run after an operator rollback, use the one under
@@ -74,10 +74,10 @@ export async function writeMysqldStartupFiles(options: InitOptions): Promise<voi
     await mkdir(`${directory}/shell`, { recursive: true });
   }
   const [rootPassword, agentPassword] = await Promise.all([
-    readPassword(options.rootPasswordFile),
-    readPassword(options.agentPasswordFile),
+    readPasswordFile(options.rootPasswordFile),
+    readPasswordFile(options.agentPasswordFile),
   ]);
-  const myCnf = await renderServerFile(options);
+  const myCnf = await renderMyCnfFromMountedFiles(options);
   for (const { line, message } of myCnf.ignored) {
     log.warn("server setting ignored", { ...(line !== undefined && { line }), reason: message });
   }
@@ -99,8 +99,8 @@ export async function writeMysqldStartupFiles(options: InitOptions): Promise<voi
   const files: (readonly [name: string, text: string, mode: number])[] = [
     ["my.cnf", myCnf.text, 0o644],
     [BUILT_IN_SETTINGS_FILE, renderOperatorSettings(), 0o644],
-    ["initialize.cnf", (await renderServerFile(options, true)).text, 0o644],
-    ["initialize.sh", renderInitializeScript(options, owner), 0o755],
+    ["initialize.cnf", (await renderMyCnfFromMountedFiles(options, true)).text, 0o644],
+    ["initialize.sh", renderDataDirectoryInitScript(options, owner), 0o755],
     ["mysqld.sh", renderMysqldWrapperScript(options), 0o755],
     [INIT_SQL_FILE, renderInitSql(accounts), 0o600],
     [TAKE_OVER_SQL_FILE, renderRestoredAccountsSql(accounts), 0o600],
@@ -133,8 +133,8 @@ export async function writeStartupSql(
   }
 }
 
-type Directories = Pick<InitOptions, "runDirectory" | "agentDirectory">;
-type ClientFileOptions = Directories & Pick<InitOptions, "settings">;
+type Directories = Pick<AgentInitOptions, "runDirectory" | "agentDirectory">;
+type ClientFileOptions = Directories & Pick<AgentInitOptions, "settings">;
 
 /**
  * The directory for the agent's own files. A Pod created by an earlier operator version has no such
@@ -150,29 +150,29 @@ export async function writeClientOptionFile(
   password: string,
 ): Promise<void> {
   const text = renderOptionFile({ user: AGENT_USER, password, caFile: caFileIfTls(place) });
-  await replaceFile(clientFile(agentDirectoryOf(place)), text, 0o600);
+  await replaceFile(mysqlOptionFilePath(agentDirectoryOf(place)), text, 0o600);
 }
 
-export function clientFile(agentDirectory: string): string {
+export function mysqlOptionFilePath(agentDirectory: string): string {
   return `${agentDirectory}/client.cnf`;
 }
 
 function caFileIfTls(place: ClientFileOptions): string | undefined {
-  return place.settings.tls ? caBundleFile(agentDirectoryOf(place)) : undefined;
+  return place.settings.tls ? caBundlePath(agentDirectoryOf(place)) : undefined;
 }
 
 /** The CA bundle that the agent and MySQL Shell trust. tasks/certificates.ts maintains it. */
-export function caBundleFile(agentDirectory: string): string {
+export function caBundlePath(agentDirectory: string): string {
   return `${agentDirectory}/authorities.crt`;
 }
 
 type ServerFileOptions = Omit<
-  InitOptions,
+  AgentInitOptions,
   "rootPasswordFile" | "agentPasswordFile" | "restoreUid" | "endedGroup" | "previousData" | "log"
 >;
 
 /** Renders my.cnf from the files that are mounted now. */
-export async function renderServerFile(
+export async function renderMyCnfFromMountedFiles(
   options: ServerFileOptions,
   initialize = false,
 ): Promise<MyCnf> {
@@ -198,7 +198,7 @@ function instanceConfigOf(options: ServerFileOptions): InstanceConfig {
 }
 
 /** Reads a mounted password, without the trailing newline that an editor may have added. */
-export async function readPassword(file: string): Promise<string> {
+export async function readPasswordFile(file: string): Promise<string> {
   // Read synchronously. A Secret volume is in memory, so an asynchronous read would only add
   // overhead.
   const text = passwordFromSecret(readFileSync(file, "utf8"));

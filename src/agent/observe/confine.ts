@@ -10,7 +10,7 @@ import { parseShellOutput } from "../../mysql/shell/output.ts";
 import { address, type Endpoint, type ShellCall } from "../../mysql/shell/request.ts";
 import type { ContextFields, OpenSession } from "../context.ts";
 import { addressOf, primariesOf, stateOf } from "../decide/facts.ts";
-import { type InstanceIdentity, ownEndpoint, podNameOfMember } from "../settings.ts";
+import { type Identity, ownEndpoint, podNameOfMember } from "../settings.ts";
 import type { LocalServerObserver } from "./local.ts";
 import { describeForeignMetadata, isMemberAddress } from "./metadata.ts";
 import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
@@ -18,7 +18,7 @@ import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
 /** Wraps `open` so that it connects only to the local server and the Cluster's members. */
 export function restrictSessionsToMembers(
   open: OpenSession,
-  identity: InstanceIdentity,
+  identity: Identity,
 ): OpenSession {
   return async (options) => {
     const { host, port } = options.server;

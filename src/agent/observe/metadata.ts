@@ -10,7 +10,7 @@ import { readJoinProgress } from "../../mysql/replication/applier.ts";
 import { type DataFacts, type MetadataFacts, readData } from "../../mysql/queries.ts";
 import type { ContextFields } from "../context.ts";
 import { type Facts, stateOf } from "../decide/facts.ts";
-import { addressOfOrdinal, type InstanceIdentity } from "../settings.ts";
+import { addressOfOrdinal, type Identity } from "../settings.ts";
 import type { LocalServerObserver } from "./local.ts";
 
 export type MetadataDamageObserverOptions = ContextFields<"identity" | "clock" | "log"> & {
@@ -71,7 +71,7 @@ export class MetadataDamageObserver {
 export function describeMetadataDamage(
   { cluster, local }: MetadataCheckInput,
   { groupName, metadata, userSchemas }: DataFacts,
-  identity: InstanceIdentity,
+  identity: Identity,
 ): string | undefined {
   if (local.server !== "up" || cluster?.bootstrap.at === undefined) return undefined;
   // Do not report damaged metadata in two cases. A server that belongs to another group is reported
@@ -91,7 +91,7 @@ export function describeMetadataDamage(
 }
 
 /** Whether `host:port` is the address of one of the Cluster's possible members. */
-export function isMemberAddress(identity: InstanceIdentity, address: string): boolean {
+export function isMemberAddress(identity: Identity, address: string): boolean {
   return Array.from({ length: MAX_MEMBERS }, (_, n) => addressOfOrdinal(identity, n)).includes(
     address,
   );
@@ -104,7 +104,7 @@ export function isMemberAddress(identity: InstanceIdentity, address: string): bo
 export function describeForeignMetadata(
   { clusters, instances }: MetadataFacts,
   groupName: string,
-  identity: InstanceIdentity,
+  identity: Identity,
 ): string | undefined {
   const outside = instances.find(({ address }) => !isMemberAddress(identity, address));
   const isOtherGroup = groupName !== "" && clusters.length > 0 &&

@@ -8,7 +8,7 @@ import { countTransactions } from "../../mysql/replication/gtid.ts";
 import type { ActionType } from "../decide/actions.ts";
 import { hasQuorum, type LocalServerState, ownMemberRow } from "../decide/facts.ts";
 import { instanceState } from "./report.ts";
-import type { InstanceIdentity } from "../settings.ts";
+import type { Identity } from "../settings.ts";
 
 /**
  * For each action type, the names of its success and failure counters. The names are the same as in
@@ -55,7 +55,7 @@ export class AgentMetrics {
   /** When mysqld last answered the agent. Until its first answer, the time of the first poll. */
   #answeredAt: number | undefined;
 
-  constructor(identity: InstanceIdentity) {
+  constructor(identity: Identity) {
     const names = ["podName", "clusterName"];
     this.#labels = { podName: identity.podName, clusterName: identity.clusterName };
     const { registry } = this;

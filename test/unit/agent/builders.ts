@@ -8,7 +8,7 @@ import type {
   PeerState,
 } from "../../../src/agent/decide/facts.ts";
 import { NO_FAILURES } from "../../../src/agent/decide/facts.ts";
-import type { InstanceIdentity } from "../../../src/agent/settings.ts";
+import type { Identity } from "../../../src/agent/settings.ts";
 import type { DataFacts, MemberFacts, ViewMember } from "../../../src/mysql/queries.ts";
 
 export const NOW = 1_000_000;
@@ -20,7 +20,7 @@ export const uuidOf = (ordinal: number): string => `00000000-0000-0000-0000-0000
 export const hostOf = (ordinal: number): string => `main-${ordinal}.main.db.svc.cluster.local`;
 export const addressOfOrdinal = (ordinal: number): string => `${hostOf(ordinal)}:3306`;
 
-export const identity = (ordinal: number): InstanceIdentity => ({
+export const identity = (ordinal: number): Identity => ({
   clusterName: "main",
   namespace: "db",
   podName: `main-${ordinal}`,

@@ -109,7 +109,7 @@ const ROLES: readonly Row[] = [
 ];
 
 for (const { name, ordinal, local, recorded, age, labels, service, mayBeElected } of ROLES) {
-  t.test(`decideRoles() ${name}`, (t) => {
+  t.test(`decideRoleLabels() ${name}`, (t) => {
     const plan = decideRoleLabels({
       now: a.NOW + (age ?? 0),
       local,

@@ -40,7 +40,7 @@ t.test("the table reaches every action and every reason, and so does the README"
   t.end();
 });
 
-t.test("needsPeers()", (t) => {
+t.test("mustQueryPeers()", (t) => {
   t.notOk(mustQueryPeers({ local: a.up(a.member(1)) }, true), "a steady member asks nobody");
   t.ok(mustQueryPeers({ local: a.up(a.member(0)) }, false), "until the creation is recorded");
   t.ok(mustQueryPeers({ local: offline() }, true));

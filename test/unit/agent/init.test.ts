@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import {
-  type InitOptions,
+  type AgentInitOptions,
   writeMysqldStartupFiles,
   writeStartupSql,
 } from "../../../src/agent/init/init.ts";
@@ -23,7 +23,7 @@ const POD = {
   port: 3306,
 };
 
-function options(root: string, settings: object = {}): InitOptions {
+function options(root: string, settings: object = {}): AgentInitOptions {
   return {
     identity: instanceIdentityOf(POD),
     settings: parseAgentSettings(JSON.stringify({ leaseName: "main-agent", ...settings })),
@@ -114,7 +114,7 @@ t.test("writeMysqldStartupFiles() refuses what cannot work, and says why", async
   await t.rejects(writeMysqldStartupFiles(options(missing)), /ENOENT.*agent/);
 });
 
-t.test("identityOf()", (t) => {
+t.test("instanceIdentityOf()", (t) => {
   const identity = instanceIdentityOf(POD);
   t.equal(identity.ordinal, 2);
   const host = "main-1.main.db.svc.cluster.local";

@@ -8,7 +8,7 @@ const file = (text: string, own?: string) => ({
   own: own === undefined ? undefined : `[mysqld]\n${own}\n`,
 });
 
-t.test("changedSettings() names what differs, whatever the order", (t) => {
+t.test("changedSettingNames() names what differs, whatever the order", (t) => {
   const cases: [written: string, wanted: string, names: string[]][] = [
     ["a = 1\nb = 2", "b = 2\na = 1", []],
     ["a = 1", "a = 2", ["a"]],

@@ -96,7 +96,7 @@ export function podNameOf({ self }: Facts, address: string): string {
 }
 
 /** The recovery plan for a reboot from the seed's data, for the user to approve. */
-export function planGroupReboot(
+export function planReboot(
   facts: Facts,
   outage: OutageAssessment,
   cluster: ClusterFacts,

@@ -15,7 +15,7 @@ import {
   type RunningServer,
   stateOf,
 } from "../facts.ts";
-import { assessOutage, type OutageAssessment, planGroupReboot, podNameOf } from "./outage.ts";
+import { assessOutage, type OutageAssessment, planReboot, podNameOf } from "./outage.ts";
 import { approvalCommand, describePlan, isPlanApproved } from "./recovery-plan.ts";
 import { decideRebootAction } from "./seed.ts";
 
@@ -189,7 +189,7 @@ function rebootWithApproval(
     isSeed: boolean;
   },
 ): AgentAction {
-  const plan = planGroupReboot(facts, outage, cluster);
+  const plan = planReboot(facts, outage, cluster);
   if (!isSeed) {
     const first = isPlanApproved(plan, cluster) ? leaveIfInError(facts) : undefined;
     return first ??
