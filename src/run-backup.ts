@@ -3,7 +3,7 @@
 // no Kubernetes permissions.
 
 import { readFile, writeFile } from "node:fs/promises";
-import { readPassword } from "./agent/init/init.ts";
+import { readPasswordFile } from "./agent/init/init.ts";
 import { parseAgentSettings } from "./agent/settings.ts";
 import { instanceHost, MAX_MEMBERS } from "./api/names.ts";
 import { renderBackupResult } from "./api/backup/backup.ts";
@@ -206,5 +206,9 @@ const caFile = ({ tlsDirectory }: BackupOptions): string => `${tlsDirectory}/ca.
 
 async function rootLogin(options: BackupOptions): Promise<Login> {
   const ca = await readFile(caFile(options), "utf8").catch(() => undefined);
-  return { user: "root", password: new Secret(await readPassword(options.rootPasswordFile)), ca };
+  return {
+    user: "root",
+    password: new Secret(await readPasswordFile(options.rootPasswordFile)),
+    ca,
+  };
 }

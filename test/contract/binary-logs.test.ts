@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
-import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
+import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import {
   groupKeysIntoLogs,
   parseCheckpoint,
@@ -48,7 +48,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   const ended = new Set<Mysqld>();
   const archiveOf = (server: Mysqld, history = status) => {
     let reached = 0;
-    const archive = new LogArchive({
+    const archive = new BinlogArchiver({
       ...{ clock, log },
       place: () => {
         if (isAway) return Promise.reject(new Error("the storage is away"));

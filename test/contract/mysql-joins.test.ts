@@ -7,7 +7,7 @@ import t, { type Test } from "tap";
 import { withNoOpWritesDuringJoin } from "../../src/agent/act/join-heartbeat.ts";
 import { ErrantTransactionObserver } from "../../src/agent/tasks/drift/errant-transactions.ts";
 import { GtidMisnumberingMarkerFile } from "../../src/agent/observe/misnumbering.ts";
-import { GtidNumberingCheck } from "../../src/agent/tasks/drift/gtid-numbering.ts";
+import { GtidMismatchDetector } from "../../src/agent/tasks/drift/gtid-numbering.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -76,7 +76,7 @@ await t.test("a member that joins while somebody writes", async (t) => {
 function numberingCheck(t: Test, stage: Stage) {
   const record = new GtidMisnumberingMarkerFile(t.testdir());
   const warnings: string[] = [];
-  const task = new GtidNumberingCheck({
+  const task = new GtidMismatchDetector({
     clock,
     log: { ...silentLogger, warn: (message: string) => void warnings.push(message) },
     login: () => Promise.resolve(login),

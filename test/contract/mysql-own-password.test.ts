@@ -6,7 +6,7 @@ import { join } from "node:path";
 import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER } from "../../fixtures/mysqld/mod.ts";
 import { AgentPasswordRotation } from "../../src/agent/tasks/accounts/agent-password.ts";
-import { SecretLogin } from "../../src/agent/tasks/accounts/secret-login.ts";
+import { PasswordRotatingConnector } from "../../src/agent/tasks/accounts/secret-login.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -39,7 +39,7 @@ class Pod {
     this.#port = port;
     const clock = this.#clock;
     const openAs = (login: Login) => this.open(login);
-    const account = new SecretLogin({
+    const account = new PasswordRotatingConnector({
       ...{ clock, log, open: openAs },
       login: () => Promise.resolve(this.#login()),
       history: {

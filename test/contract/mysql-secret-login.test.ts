@@ -1,7 +1,7 @@
 // Root's password follows its Secret: the server takes the new one, and for ten minutes the one before as well.
 
 import t from "tap";
-import { SecretLogin } from "../../src/agent/tasks/accounts/secret-login.ts";
+import { PasswordRotatingConnector } from "../../src/agent/tasks/accounts/secret-login.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -32,7 +32,7 @@ t.test("another password in root's Secret", async (t) => {
   let secret = "rootpw";
   let tries = 0;
   const agent = (known: readonly string[] = []) => {
-    return new SecretLogin({
+    return new PasswordRotatingConnector({
       open: (login) => {
         tries++;
         return open(login.password.reveal());

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { createMysqld, type Mysqld, startMysqld } from "../../fixtures/mysqld/mod.ts";
-import { LogArchive } from "../../src/agent/tasks/archive/archive.ts";
+import { BinlogArchiver as LogArchive } from "../../src/agent/tasks/archive/archive.ts";
 import { createBackup } from "../../src/backup/create/create.ts";
 import { replayLogs } from "../../src/backup/point-in-time/replay.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
@@ -29,6 +29,7 @@ export const SCRATCH = {
   ...Object.fromEntries(REPLAY_MYSQLD_OPTIONS.map((setting) => setting.slice(2).split("="))),
 };
 
+/** The keys must match the names that the released source exports. */
 export const CURRENT = { LogArchive, createBackup, restoreBackup, replayLogs };
 const RELEASED = "696730c";
 

@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
-import { renderAwaitDrain } from "../../src/agent/init/stop-signal.ts";
+import { renderWaitForDrainShellFunction } from "../../src/agent/init/stop-signal.ts";
 import type { Instance } from "./agent-instance.ts";
 
 export async function runDirectoryOf(instance: Instance): Promise<string> {
@@ -19,7 +19,7 @@ export async function drain(instance: Instance, runDirectory?: string): Promise<
   runDirectory ??= await runDirectoryOf(instance);
   const since = instance.lines.length;
   await (await fetch(await instance.url("/drain"))).text();
-  const script = `${renderAwaitDrain(runDirectory)}\nawait_drain`;
+  const script = `${renderWaitForDrainShellFunction(runDirectory)}\nawait_drain`;
   await promisify(execFile)("/bin/sh", ["-c", script], { timeout: 60_000 });
   const drained = instance.lines.slice(since).find(({ msg }) => msg === "drained");
   if (drained === undefined) throw new Error(`${instance.pod} was not drained`);

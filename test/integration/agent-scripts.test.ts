@@ -6,11 +6,14 @@ import { join } from "node:path";
 import t from "tap";
 import { waitFor } from "../e2e/wait.ts";
 import {
-  renderInitializeScript,
+  renderDataDirectoryInitScript,
   renderMysqldWrapperScript,
-  renderOwnerFile,
+  renderVolumeOwnerFile,
 } from "../../src/agent/init/scripts.ts";
-import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../../src/agent/init/stop-signal.ts";
+import {
+  AGENT_WILL_DRAIN_MARKER_FILE,
+  DRAIN_REQUEST_MARKER_FILE,
+} from "../../src/agent/init/stop-signal.ts";
 
 const MARK = { cluster: "db/main", clusterUid: "uid", pod: "main-0" };
 const LIMIT_MS = 20_000;
@@ -41,7 +44,7 @@ function place(t: Tap): { root: string; run(script: string): ReturnType<typeof s
   });
   chmodSync(join(root, "bin/mysqld"), 0o755);
   const places = { volumeDirectory: join(root, "volume"), runDirectory: join(root, "run") };
-  writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, MARK));
+  writeFileSync(join(root, "initialize.sh"), renderDataDirectoryInitScript(places, MARK));
   writeFileSync(join(root, "mysqld.sh"), renderMysqldWrapperScript(places));
   return { root, run: (script) => start(root, script) };
 }
@@ -71,7 +74,7 @@ t.test("initialize.sh makes the data directory once", async (t) => {
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.ok(existsSync(join(root, "volume/data")));
   t.notOk(existsSync(join(root, "volume/data.initializing")), "the remains are gone");
-  t.equal(read(root, "volume/instance"), renderOwnerFile(MARK));
+  t.equal(read(root, "volume/instance"), renderVolumeOwnerFile(MARK));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.equal(read(root, "runs").trim().split("\n").length, 1, "the second run does nothing");
 });
@@ -90,10 +93,14 @@ const REFUSED: readonly [name: string, mark: string | undefined, message: RegExp
   ["data that nobody marked", undefined, /was not made by this operator/],
   [
     "another Cluster's data",
-    renderOwnerFile({ ...MARK, cluster: "db/other" }),
+    renderVolumeOwnerFile({ ...MARK, cluster: "db/other" }),
     /another Cluster: *cluster=db\/other/,
   ],
-  ["another instance's data", renderOwnerFile({ ...MARK, pod: "main-1" }), /another instance/],
+  [
+    "another instance's data",
+    renderVolumeOwnerFile({ ...MARK, pod: "main-1" }),
+    /another instance/,
+  ],
 ];
 
 for (const [name, mark, message] of REFUSED) {
@@ -108,7 +115,7 @@ for (const [name, mark, message] of REFUSED) {
 t.test("initialize.sh takes over the data of an earlier Cluster of the name, once", async (t) => {
   const { root, run } = place(t);
   mkdirSync(join(root, "volume/data"));
-  const earlier = renderOwnerFile({ ...MARK, clusterUid: "earlier" });
+  const earlier = renderVolumeOwnerFile({ ...MARK, clusterUid: "earlier" });
   writeFileSync(join(root, "volume/instance"), earlier);
   writeFileSync(join(root, "ends"), "7\n0\n");
   t.match(await run("initialize.sh").ended, {
@@ -117,7 +124,7 @@ t.test("initialize.sh takes over the data of an earlier Cluster of the name, onc
   });
   t.equal(read(root, "volume/instance"), earlier, "it is tried again");
   t.match(await run("initialize.sh").ended, { code: 0 });
-  t.equal(read(root, "volume/instance"), renderOwnerFile(MARK));
+  t.equal(read(root, "volume/instance"), renderVolumeOwnerFile(MARK));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.equal(read(root, "runs").trim().split("\n").length, 2, "the third run does nothing");
 });
@@ -129,7 +136,7 @@ t.test("initialize.sh takes up the data of a backup, also after it was interrupt
   t.match(await run("initialize.sh").ended, { code: 1, stderr: /could not take over/ });
   t.notOk(existsSync(join(root, "volume/data")), "nothing has its final name");
   t.match(await run("initialize.sh").ended, { code: 0, stderr: /the data of a backup/ });
-  t.equal(read(root, "volume/instance"), renderOwnerFile(MARK));
+  t.equal(read(root, "volume/instance"), renderVolumeOwnerFile(MARK));
   t.ok(existsSync(join(root, "volume/data/shop")));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.equal(read(root, "runs").trim().split("\n").length, 2, "the third run does nothing");
@@ -143,10 +150,10 @@ t.test("initialize.sh leaves the data of another group than the ended one alone"
   const { root, run } = place(t);
   const places = { volumeDirectory: join(root, "volume"), runDirectory: join(root, "run") };
   const restore = { ...MARK, restoreUid: "1a2b3c4d-5e6f", endedGroup: "old" };
-  writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, restore));
+  writeFileSync(join(root, "initialize.sh"), renderDataDirectoryInitScript(places, restore));
   mkdirSync(join(root, "volume/data"));
   writeFileSync(join(root, "volume/data/mysqld-auto.cnf"), persisted("new"));
-  writeFileSync(join(root, "volume/instance"), renderOwnerFile(MARK)); // as an earlier version marks it
+  writeFileSync(join(root, "volume/instance"), renderVolumeOwnerFile(MARK)); // as an earlier version marks it
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.ok(existsSync(join(root, "volume/data")));
 });
@@ -160,20 +167,20 @@ for (const [previousData, isKept] of SET_ASIDE) {
     const restore = { ...MARK, restoreUid: "1a2b3c4d-5e6f", endedGroup: "old", previousData };
     const script = (mark: typeof MARK) => {
       const places = { volumeDirectory: join(root, "volume"), runDirectory: join(root, "run") };
-      writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, mark));
+      writeFileSync(join(root, "initialize.sh"), renderDataDirectoryInitScript(places, mark));
       return run("initialize.sh").ended;
     };
     mkdirSync(volume("data/before"), { recursive: true });
     writeFileSync(volume("data/mysqld-auto.cnf"), persisted("old"));
     mkdirSync(volume("data.restored/shop"), { recursive: true });
-    writeFileSync(volume("instance"), renderOwnerFile(MARK));
+    writeFileSync(volume("instance"), renderVolumeOwnerFile(MARK));
     writeFileSync(join(root, "ends"), "137\n0\n");
     t.match(await script(restore), { code: 1, stderr: /could not take over/ });
     t.ok(existsSync(volume("data.before-1a2b3c4d/before")), "no server has run on the backup yet");
     t.match(await script(restore), { code: 0 }, "it goes on after an interruption");
     t.ok(existsSync(volume("data/shop")));
     t.equal(existsSync(volume("data.before-1a2b3c4d/before")), isKept);
-    t.equal(read(root, "volume/instance"), renderOwnerFile(restore));
+    t.equal(read(root, "volume/instance"), renderVolumeOwnerFile(restore));
 
     mkdirSync(volume("data.restored"));
     t.match(await script(restore), { code: 0 }, "it starts again");
@@ -188,9 +195,9 @@ t.test("initialize.sh gives a member without restored data an empty directory", 
   const { root, run } = place(t);
   const places = { volumeDirectory: join(root, "volume"), runDirectory: join(root, "run") };
   const restore = { ...MARK, restoreUid: "1a2b3c4d-5e6f" };
-  writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, restore));
+  writeFileSync(join(root, "initialize.sh"), renderDataDirectoryInitScript(places, restore));
   mkdirSync(join(root, "volume/data/before"), { recursive: true });
-  writeFileSync(join(root, "volume/instance"), renderOwnerFile(MARK));
+  writeFileSync(join(root, "volume/instance"), renderVolumeOwnerFile(MARK));
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.notOk(existsSync(join(root, "volume/data/before")));
   t.ok(existsSync(join(root, "volume/data.before-1a2b3c4d/before")));
@@ -216,12 +223,12 @@ t.test("initialize.sh with previousData: Delete", async (t) => {
         previousData: "Delete" as const,
         ...more,
       };
-      writeFileSync(join(root, "initialize.sh"), renderInitializeScript(places, mark));
+      writeFileSync(join(root, "initialize.sh"), renderDataDirectoryInitScript(places, mark));
       writeFileSync(join(root, "ends"), "0\n");
       mkdirSync(volume("data/before"), { recursive: true });
       mkdirSync(volume("data.replaying"));
       writeFileSync(volume("data/mysqld-auto.cnf"), persisted("old"));
-      writeFileSync(volume("instance"), renderOwnerFile({ ...MARK, pod: mark.pod }));
+      writeFileSync(volume("instance"), renderVolumeOwnerFile({ ...MARK, pod: mark.pod }));
       writeFileSync(volume("restored.json"), JSON.stringify({ beside: restoreUid }));
       if (hasBackup) mkdirSync(volume("data.restored/shop"), { recursive: true });
       t.match(await run("initialize.sh").ended, { code: 0 });
@@ -247,7 +254,7 @@ for (const [ran, runs, code] of VERSIONS) {
   t.test(`initialize.sh with data of ${ran} and a server ${runs}`, async (t) => {
     const { root, run } = place(t);
     mkdirSync(join(root, "volume/data"));
-    writeFileSync(join(root, "volume/instance"), renderOwnerFile(MARK));
+    writeFileSync(join(root, "volume/instance"), renderVolumeOwnerFile(MARK));
     const history = `{"file_format":"1","upgrade_history":[{"version":"8.0.1","x":1},` +
       `{"date":"d","version":"${ran}","maturity":"LTS"}]}`;
     writeFileSync(join(root, "volume/data/mysql_upgrade_history"), history);
@@ -298,13 +305,13 @@ t.test("mysqld.sh passes SIGTERM on only after the agent has drained the Pod", a
   const { root, run } = place(t);
   const exists = (file: string) => () => Promise.resolve(existsSync(join(root, file)) || "not yet");
   writeFileSync(join(root, "ends"), "wait\n");
-  writeFileSync(join(root, "run", DRAIN_OFFERED_FILE), "");
+  writeFileSync(join(root, "run", AGENT_WILL_DRAIN_MARKER_FILE), "");
   const { child, ended } = run("mysqld.sh");
   await waitFor("mysqld runs", LIMIT_MS, exists("waiting"));
   child.kill("SIGTERM");
-  await waitFor("the request to drain", LIMIT_MS, exists(`run/${DRAIN_REQUESTED_FILE}`));
+  await waitFor("the request to drain", LIMIT_MS, exists(`run/${DRAIN_REQUEST_MARKER_FILE}`));
   t.notMatch(read(root, "runs"), /stopped/);
-  rmSync(join(root, "run", DRAIN_REQUESTED_FILE));
+  rmSync(join(root, "run", DRAIN_REQUEST_MARKER_FILE));
   t.equal((await ended).code, 0);
   t.match(read(root, "runs"), /stopped/);
 });

@@ -1,6 +1,6 @@
 // One run of the real agent: everything from its composition root down, over a simulated machine.
 
-import { probe } from "../../src/agent/publish/probe.ts";
+import { buildProbeResponse } from "../../src/agent/publish/probe.ts";
 import { parseAgentSettings } from "../../src/agent/settings.ts";
 import { AGENT_USER, leaseName, podName, primaryServiceName } from "../../src/api/names.ts";
 import { silentLogger } from "../../src/base/log.ts";
@@ -125,7 +125,8 @@ export class AgentRun {
 
   /** What the kubelet hears. */
   get ready(): boolean {
-    return this.process.runs && probe("/ready", this.#agent.loop.state)?.status === 200;
+    return this.process.runs &&
+      buildProbeResponse("/ready", this.#agent.loop.state)?.status === 200;
   }
 
   /** The preStop hook; `done` is called unless the agent dies. */

@@ -17,7 +17,7 @@ import { type Pod, pods } from "../../api/kinds.ts";
 import { startDeadline } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
 import type { ContextFields } from "../context.ts";
-import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../init/stop-signal.ts";
+import { AGENT_WILL_DRAIN_MARKER_FILE, DRAIN_REQUEST_MARKER_FILE } from "../init/stop-signal.ts";
 import { coalesceConcurrentCalls } from "../shared-read.ts";
 
 export type PreStopRequestAuthorizerOptions =
@@ -58,8 +58,8 @@ export class PreStopRequestAuthorizer {
   constructor(options: PreStopRequestAuthorizerOptions, lifetime: AbortSignal) {
     this.#options = options;
     this.#lifetime = lifetime;
-    this.#offerFile = `${options.runDirectory}/${DRAIN_OFFERED_FILE}`;
-    this.#requestFile = `${options.runDirectory}/${DRAIN_REQUESTED_FILE}`;
+    this.#offerFile = `${options.runDirectory}/${AGENT_WILL_DRAIN_MARKER_FILE}`;
+    this.#requestFile = `${options.runDirectory}/${DRAIN_REQUEST_MARKER_FILE}`;
     this.#readRefusal = coalesceConcurrentCalls(options.clock, () => this.#findRefusalReason());
     // Remove any signal files that a killed agent process left behind. Otherwise, on SIGTERM,
     // mysqld.sh would wait for a drain that no agent is going to run.

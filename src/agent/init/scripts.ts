@@ -1,16 +1,17 @@
-// Pure: renders the two shell scripts that run in the MySQL image, which contains none of this
-// project's code. They use only POSIX sh and tools that a minimal image has. Paths come from the
-// operator and contain no shell metacharacters.
+// Renders two shell scripts, without any I/O. The scripts run in the MySQL image, which contains
+// none of this project's code. They use only POSIX sh and the tools of a minimal image. Paths come
+// from the operator and contain no shell metacharacters.
 //
 // initialize.sh creates the data directory under a temporary name and renames it when complete, so
-// an interrupted run starts over. It refuses a directory that belongs to another instance. It sets
-// this Cluster's passwords in a restored backup, and in data retained from an earlier Cluster of
-// the same name.
+// an interrupted run starts over. It refuses a directory that belongs to another instance. If the
+// data comes from a backup or from an earlier Cluster of the same name, the script sets this
+// Cluster's passwords in it.
 //
-// mysqld.sh runs mysqld, and forwards SIGTERM once the agent has drained the Pod (stop-signal.ts).
-// It restarts mysqld immediately on request (exit code 16, after a clone), or after it was killed
-// by a signal (at most five times in ten minutes), and records the cause. Any other exit is left to
-// the kubelet.
+// mysqld.sh runs mysqld. On SIGTERM, it waits for the agent to drain the Pod and then forwards the
+// signal (see stop-signal.ts). It restarts mysqld immediately in two cases, and records the cause:
+//   1. mysqld asks for a restart with exit code 16, as it does after a clone.
+//   2. A signal killed mysqld. The limit is five such restarts in ten minutes.
+// Any other exit ends the container, and the kubelet restarts it.
 
 import { ordinalOf } from "../../api/names.ts";
 import {
@@ -23,9 +24,9 @@ import {
   unpackingDirectory,
 } from "../../api/agent/pod-paths.ts";
 import type { PreviousData } from "../../api/backup/restore.ts";
-import { renderAwaitDrain } from "./stop-signal.ts";
+import { renderWaitForDrainShellFunction } from "./stop-signal.ts";
 
-export type ScriptPaths = {
+export type StartupScriptPaths = {
   /** Mount point of the data volume. */
   readonly volumeDirectory: string;
   readonly runDirectory: string;
@@ -34,7 +35,7 @@ export type ScriptPaths = {
 };
 
 export type VolumeOwner = {
-  /** `namespace/cluster`. */
+  /** The Cluster's namespace and name, as `namespace/name`. */
   readonly cluster: string;
   readonly clusterUid: string;
   readonly pod: string;
@@ -48,9 +49,9 @@ export type VolumeOwner = {
 export const STARTUP_SQL_FILE = "first-start.sql";
 
 /** The cause that mysqld.sh writes to the file "restarts" when the OOM killer has killed mysqld. */
-export const OUT_OF_MEMORY = "out-of-memory";
+export const OOM_RESTART_CAUSE = "out-of-memory";
 
-export function dataDirectory(places: ScriptPaths): string {
+export function dataDirectoryPath(places: StartupScriptPaths): string {
   return dataDirectoryOn(places.volumeDirectory);
 }
 
@@ -62,20 +63,25 @@ const MAX_RESTARTS_IN_WINDOW = 5;
  * Renders the file that records which Cluster and Pod the volume belongs to. The file is stored
  * outside the data directory, so a clone does not overwrite it.
  */
-export function renderOwnerFile(mark: VolumeOwner): string {
+export function renderVolumeOwnerFile(mark: VolumeOwner): string {
   const { cluster, clusterUid, pod, restoreUid = "" } = mark;
   const restore = restoreUid === "" ? "" : `restore=${restoreUid}\n`;
   return `cluster=${cluster}\nuid=${clusterUid}\ninstance=${pod}\n${restore}`;
 }
 
 /**
- * Renders the shell commands that rename the old data directory after a Restore, so that the old
- * replication group cannot start again on any volume. The directory is renamed if the group name in
- * its mysqld-auto.cnf is the old group's, if either group name is unknown, or if the backup was
- * restored to this volume. Otherwise the data belongs to some other group, and is left in place for
- * the agent to assess.
+ * Renders the shell commands that rename the old data directory after a Restore. This stops the old
+ * replication group from starting again. The directory is renamed in any of these cases:
+ * - Its mysqld-auto.cnf has the old group's name.
+ * - The directory's group name or the old group's name is unknown.
+ * - The backup was restored to this volume.
+ *
+ * Otherwise the data belongs to another group. It stays in place, and the agent decides what to do.
  */
-function renderMovePreviousData({ volumeDirectory }: ScriptPaths, mark: VolumeOwner): string {
+function renderMovePreviousData(
+  { volumeDirectory }: StartupScriptPaths,
+  mark: VolumeOwner,
+): string {
   const { endedGroup = "", restoreUid = "" } = mark;
   if (restoreUid === "") return "";
   const before = previousDataDirectory(volumeDirectory, restoreUid);
@@ -101,7 +107,7 @@ ${isFirst ? "" : renderDeletePreviousData({ volumeDirectory }, mark)}
  * the operator starts the other members only after the first member's server is up.
  */
 function renderDeletePreviousData(
-  { volumeDirectory }: Pick<ScriptPaths, "volumeDirectory">,
+  { volumeDirectory }: Pick<StartupScriptPaths, "volumeDirectory">,
   { previousData, restoreUid = "" }: VolumeOwner,
 ): string {
   if (restoreUid === "" || previousData !== "Delete") return "";
@@ -116,8 +122,11 @@ PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/li
 export PATH
 `;
 
-export function renderInitializeScript(places: ScriptPaths, mark: VolumeOwner): string {
-  const data = dataDirectory(places);
+export function renderDataDirectoryInitScript(
+  places: StartupScriptPaths,
+  mark: VolumeOwner,
+): string {
+  const data = dataDirectoryPath(places);
   return `${SCRIPT_HEADER}
 refuse() {
   echo "initialize: $*" >&2
@@ -138,7 +147,7 @@ newer() { # is series $1 newer than series $2
 
 write_mark() {
   cat > "$mark.new" <<'END' && mv "$mark.new" "$mark" || refuse "cannot write $mark"
-${renderOwnerFile(mark)}END
+${renderVolumeOwnerFile(mark)}END
   sync
 }
 
@@ -218,7 +227,7 @@ sync
 `;
 }
 
-export function renderMysqldWrapperScript(places: ScriptPaths): string {
+export function renderMysqldWrapperScript(places: StartupScriptPaths): string {
   const { cgroupDirectory: cgroup = "/sys/fs/cgroup", runDirectory: run } = places;
   return `${SCRIPT_HEADER}
 restarts=${run}/restarts
@@ -226,7 +235,7 @@ running=${run}/mysqld.running
 stopping=
 child=
 
-${renderAwaitDrain(run)}
+${renderWaitForDrainShellFunction(run)}
 
 stop() {
   stopping=1
@@ -278,7 +287,7 @@ while [ -z "$stopping" ]; do
   ended=signal-$((code - 128))
   if [ "$code" -eq 137 ] && [ "$(oom_kills)" != "$kills" ]; then
     echo "mysqld.sh: the kernel killed mysqld because it was out of memory" >&2
-    ended=${OUT_OF_MEMORY}
+    ended=${OOM_RESTART_CAUSE}
   fi
   if [ "$code" -eq 16 ]; then
     echo "mysqld.sh: restarting mysqld as it asked" >&2

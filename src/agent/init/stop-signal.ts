@@ -1,17 +1,18 @@
-// Pure: how the wrapper script mysqld.sh tells the agent that the MySQL container has received
+// Defines how the wrapper script mysqld.sh tells the agent that the MySQL container has received
 // SIGTERM. The script and the agent communicate through files on the Pod's memory volume, because
 // the MySQL image has no HTTP client. The agent's side is in act/drain-gate.ts.
 
 /**
- * The agent creates this file to tell mysqld.sh that it will run a drain (a switchover before
- * shutdown) on SIGTERM. It does so after it has refused a preStop request.
+ * If this file exists, mysqld.sh waits on SIGTERM until the agent has drained the member (switched
+ * over and disconnected clients). The agent creates the file when it refuses to drain in the
+ * preStop hook.
  */
-export const DRAIN_OFFERED_FILE = "drain.offered";
+export const AGENT_WILL_DRAIN_MARKER_FILE = "drain.offered";
 /**
  * On SIGTERM, mysqld.sh renames the file "drain.offered" to this name, to request a drain. The
  * agent removes the file after the drain.
  */
-export const DRAIN_REQUESTED_FILE = "drain.requested";
+export const DRAIN_REQUEST_MARKER_FILE = "drain.requested";
 
 /**
  * How long mysqld.sh waits for the drain: the agent's drain timeout, plus time to disconnect
@@ -24,10 +25,10 @@ const DRAIN_WAIT_TIMEOUT_SECONDS = 50;
  * mysqld. The function returns at once if the file "drain.offered" does not exist. In that case the
  * Pod is already drained, or the agent is down or of an older version.
  */
-export function renderAwaitDrain(runDirectory: string): string {
-  const request = `${runDirectory}/${DRAIN_REQUESTED_FILE}`;
+export function renderWaitForDrainShellFunction(runDirectory: string): string {
+  const request = `${runDirectory}/${DRAIN_REQUEST_MARKER_FILE}`;
   return `await_drain() {
-  mv ${runDirectory}/${DRAIN_OFFERED_FILE} ${request} 2>/dev/null || return 0
+  mv ${runDirectory}/${AGENT_WILL_DRAIN_MARKER_FILE} ${request} 2>/dev/null || return 0
   deadline=$(($(date +%s) + ${DRAIN_WAIT_TIMEOUT_SECONDS}))
   while [ -e ${request} ] && [ "$(date +%s)" -lt "$deadline" ]; do sleep 0.1; done
   rm -f ${request}

@@ -23,7 +23,7 @@ import {
  */
 export const LIVENESS_TIMEOUT_MS = 30_000;
 
-export type ProbeState = {
+export type HealthProbeInput = {
   readonly now: number;
   /** When the agent's main loop last completed an iteration. */
   readonly tickAt: number;
@@ -40,7 +40,7 @@ const OK = "OK";
 /** Returns the response to a probe; undefined if `path` is not a probe. */
 export function buildProbeResponse(
   path: string,
-  state: ProbeState,
+  state: HealthProbeInput,
   full = false,
 ): ProbeResponse | undefined {
   const checks = runChecks(path, state);
@@ -49,7 +49,7 @@ export function buildProbeResponse(
   return { status, body: `${full ? JSON.stringify(checks, null, 4) : "{}"}\n` };
 }
 
-function runChecks(path: string, state: ProbeState): Record<string, string> | undefined {
+function runChecks(path: string, state: HealthProbeInput): Record<string, string> | undefined {
   switch (path) {
     case "/live":
       return { "agent-loop": checkMainLoop(state) };
@@ -62,15 +62,15 @@ function runChecks(path: string, state: ProbeState): Record<string, string> | un
   }
 }
 
-function checkMainLoop({ now, tickAt }: ProbeState): string {
+function checkMainLoop({ now, tickAt }: HealthProbeInput): string {
   return now - tickAt <= LIVENESS_TIMEOUT_MS ? OK : "the agent's loop is stuck";
 }
 
-function checkServerAnswered({ answered }: ProbeState): string {
+function checkServerAnswered({ answered }: HealthProbeInput): string {
   return answered ? OK : "mysqld has not answered yet";
 }
 
-function checkMemberReady({ local, now }: ProbeState): string {
+function checkMemberReady({ local, now }: HealthProbeInput): string {
   if (local === undefined) return "mysqld has not been observed yet";
   if (now - local.at > MAX_OBSERVATION_AGE_MS) {
     return "the agent's last observation of mysqld is too old to be trusted";

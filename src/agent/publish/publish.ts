@@ -12,12 +12,12 @@ import { describeError, isAbortError } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
 import type { ContextFields } from "../context.ts";
 
-export type ReportPublisherOptions = ContextFields<"client" | "identity" | "clock" | "log">;
+export type InstanceReportPublisherOptions = ContextFields<"client" | "identity" | "clock" | "log">;
 
 const WRITE_RETRY_DELAY_MS = 2_000;
 
-export class ReportPublisher {
-  readonly #options: ReportPublisherOptions;
+export class InstanceReportPublisher {
+  readonly #options: InstanceReportPublisherOptions;
   #published: InstanceReport | undefined;
   /**
    * True after a write has failed. The annotation's value is then unknown, because the API server
@@ -28,7 +28,7 @@ export class ReportPublisher {
   #notBefore = -Infinity;
   #failing = false;
 
-  constructor(options: ReportPublisherOptions) {
+  constructor(options: InstanceReportPublisherOptions) {
     this.#options = options;
   }
 

@@ -23,7 +23,7 @@ import {
 const NEW_PRIMARY_GRACE_PERIOD_MS = 2_000;
 
 /** The parts of the instance report that the agent's background tasks provide. */
-export type TaskReport = {
+export type InstanceReportTaskFields = {
   /** The names of changed settings that take effect only after a restart. */
   readonly pending?: readonly string[];
   /** A hash of the option files that were used to compute `pending`. */
@@ -39,7 +39,7 @@ export type TaskReport = {
   readonly archived?: InstanceReport["archived"];
 };
 
-export type ReportInput = TaskReport & {
+export type InstanceReportInput = InstanceReportTaskFields & {
   readonly facts: Facts;
   readonly decision: AgentAction;
   /** The running action, its start time (RFC 3339) and its attempt number. */
@@ -57,7 +57,7 @@ export type ReportInput = TaskReport & {
   readonly before?: InstanceReport | undefined;
 };
 
-export function renderReport(input: ReportInput): InstanceReport {
+export function buildInstanceReport(input: InstanceReportInput): InstanceReport {
   const { facts, obstacles, running, time } = input;
   const { local } = facts;
   const waiting = describeWait(input);
@@ -138,7 +138,7 @@ type GroupFields = Pick<
  * a moment, and that should not be reported. So this returns true only after
  * NEW_PRIMARY_GRACE_PERIOD_MS as the primary, or if the previous report already showed read-only.
  */
-function mayReportReadOnly({ before, time }: ReportInput): boolean {
+function mayReportReadOnly({ before, time }: InstanceReportInput): boolean {
   const age = (parseTime(time) ?? 0) - (parseTime(before?.observedAt) ?? 0);
   return before?.readOnly === true ||
     before?.role === "primary" && age >= NEW_PRIMARY_GRACE_PERIOD_MS;
@@ -188,7 +188,7 @@ function registeredMembersField(facts: Facts): Pick<InstanceReport, "registered"
 
 type WaitingStatus = NonNullable<InstanceReport["waiting"]>;
 
-function describeWait(input: ReportInput): Omit<WaitingStatus, "since"> | undefined {
+function describeWait(input: InstanceReportInput): Omit<WaitingStatus, "since"> | undefined {
   const { decision, facts: { disk }, leaseHolder, running } = input;
   const leaving = (running ?? decision).type === "leave-group";
   if (leaving && disk !== undefined) {
@@ -204,12 +204,17 @@ function describeWait(input: ReportInput): Omit<WaitingStatus, "since"> | undefi
   return undefined;
 }
 
-function recoveryPlanField({ decision, running }: ReportInput): Pick<InstanceReport, "plan"> {
+function recoveryPlanField(
+  { decision, running }: InstanceReportInput,
+): Pick<InstanceReport, "plan"> {
   if (running !== undefined || decision.type !== "wait" || decision.plan === undefined) return {};
   return { plan: decision.plan };
 }
 
-function withStartTime(waiting: Omit<WaitingStatus, "since">, input: ReportInput): WaitingStatus {
+function withStartTime(
+  waiting: Omit<WaitingStatus, "since">,
+  input: InstanceReportInput,
+): WaitingStatus {
   const before = input.before?.waiting;
   const same = before?.reason === waiting.reason;
   return { ...waiting, since: same ? before.since : input.time };

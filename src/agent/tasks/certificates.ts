@@ -13,7 +13,7 @@ import type { Logger } from "../../base/log.ts";
 import { reloadTls } from "../../mysql/statements.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
+import type { LocalStateTaskInput, Task, TaskScheduler } from "./task.ts";
 
 export type CertificateReloaderOptions = {
   /**
@@ -36,7 +36,7 @@ const CHECK_INTERVAL_MS = 5_000;
 const OLD_CA_TRUST_DURATION_MS = 60 * 60_000;
 const PEM_CERTIFICATE_PATTERN = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
-export class CertificateReloader implements Task<EarlyTaskInput> {
+export class CertificateReloader implements Task<LocalStateTaskInput> {
   readonly name = "certificates";
   readonly retryMs = CHECK_INTERVAL_MS;
   readonly #options: CertificateReloaderOptions;
@@ -57,10 +57,10 @@ export class CertificateReloader implements Task<EarlyTaskInput> {
     return this.#failure.findings;
   }
 
-  poll({ local }: Pick<EarlyTaskInput, "local">, rounds: TaskRounds): void {
+  poll({ local }: Pick<LocalStateTaskInput, "local">, scheduler: TaskScheduler): void {
     const { directory } = this.#options;
     if (directory === undefined) return;
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       await this.#failure.track(this.#reloadIfChanged(directory, local.server === "up"));
       return CHECK_INTERVAL_MS;
     });

@@ -16,7 +16,7 @@ import type { ContextFields } from "../context.ts";
 import { shouldRaiseMaxConnections } from "../decide/reserve.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import type { Task, TaskInput, TaskRounds } from "./task.ts";
+import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
 export type ConnectionLimitRaiserOptions =
   & ContextFields<"identity" | "open" | "login" | "clock" | "log">
@@ -64,10 +64,10 @@ export class ConnectionLimitRaiser implements Task {
     return [{ reason: "ConnectionsExhausted", message }, ...findings];
   }
 
-  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
     const isLockedOut = local.server === "unusable" && isConnectionLimitError(local.errno);
     if (local.server !== "up" && !isLockedOut) return this.#failure.succeeded();
-    rounds.startIfDue(() => this.#round(cluster?.paused === true));
+    scheduler.startIfDue(() => this.#round(cluster?.paused === true));
   }
 
   async #round(isPaused: boolean): Promise<number> {

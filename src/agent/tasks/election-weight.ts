@@ -8,7 +8,7 @@ import type { Clock } from "../../base/clock.ts";
 import { lowerElectionWeight, restoreElectionWeight } from "../../mysql/statements.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
+import type { LocalStateTaskInput, Task, TaskScheduler } from "./task.ts";
 
 type ElectionWeightAdjusterOptions = {
   readonly local: Pick<LocalServerObserver, "withSession">;
@@ -19,7 +19,7 @@ const UPDATE_INTERVAL_MS = 5_000;
 /** The longest time that mysqld takes to resume writing after disk space has been freed. */
 const MAX_DISK_RECOVERY_TIME_MS = 70_000;
 
-export class ElectionWeightAdjuster implements Task<EarlyTaskInput> {
+export class ElectionWeightAdjuster implements Task<LocalStateTaskInput> {
   readonly name = "election-weight";
   readonly retryMs = UPDATE_INTERVAL_MS;
   readonly #options: ElectionWeightAdjusterOptions;
@@ -42,14 +42,17 @@ export class ElectionWeightAdjuster implements Task<EarlyTaskInput> {
     return this.#failure.findings;
   }
 
-  poll({ disk, local }: Pick<EarlyTaskInput, "disk" | "local">, rounds: TaskRounds): void {
+  poll(
+    { disk, local }: Pick<LocalStateTaskInput, "disk" | "local">,
+    scheduler: TaskScheduler,
+  ): void {
     const isUp = local.server === "up";
     const now = this.#options.clock.monotonic();
     if (disk !== undefined) this.#diskProblemAt = now;
     const hasDiskProblem = now - this.#diskProblemAt < MAX_DISK_RECOVERY_TIME_MS;
     if (hasDiskProblem) this.#isRestored = false;
     if (!isUp) this.#failure.succeeded();
-    if (isUp && !this.#isRestored) rounds.startIfDue(() => this.#setWeight(hasDiskProblem));
+    if (isUp && !this.#isRestored) scheduler.startIfDue(() => this.#setWeight(hasDiskProblem));
   }
 
   async #setWeight(hasDiskProblem: boolean): Promise<number> {

@@ -9,7 +9,7 @@ import { resumeEventScheduler, suspendEventScheduler } from "../../mysql/event-s
 import { stateOf } from "../decide/facts.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import type { Task, TaskInput, TaskRounds } from "./task.ts";
+import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
 type SchedulerOptions = { readonly local: Pick<LocalServerObserver, "withSession"> };
 
@@ -20,7 +20,7 @@ const RETRY_DELAY_MS = 2_000;
  */
 const RECHECK_INTERVAL_MS = 60_000;
 
-export class EventSchedulerSwitch implements Task {
+export class EventSchedulerSuspender implements Task {
   readonly name = "event-scheduler";
   readonly #options: SchedulerOptions;
   readonly #failure = new ConsecutiveFailureCounter(
@@ -37,12 +37,12 @@ export class EventSchedulerSwitch implements Task {
     return this.#state === "ONLINE" ? this.#failure.findings : [];
   }
 
-  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
     const state = local.server === "up" ? stateOf(local.member) : undefined;
-    if (state !== this.#state) rounds.hurry();
+    if (state !== this.#state) scheduler.hurry();
     this.#state = state;
     const isOutside = (state === "OFFLINE" || state === "ERROR") && cluster?.paused !== true;
-    if (isOutside || state === "ONLINE") rounds.startIfDue(() => this.#switch(isOutside));
+    if (isOutside || state === "ONLINE") scheduler.startIfDue(() => this.#switch(isOutside));
   }
 
   async #switch(isOutside: boolean): Promise<number> {

@@ -12,7 +12,7 @@ import {
 import { isOnline } from "../decide/facts.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
-import type { EarlyTaskInput, Task, TaskRounds } from "./task.ts";
+import type { LocalStateTaskInput, Task, TaskScheduler } from "./task.ts";
 
 type GroupSettingsOptions = {
   readonly local: Pick<LocalServerObserver, "session" | "withSession">;
@@ -21,7 +21,7 @@ type GroupSettingsOptions = {
 
 const SYNC_INTERVAL_MS = 30_000;
 
-export class GroupSettingsSync implements Task<EarlyTaskInput> {
+export class GroupSettingsSync implements Task<LocalStateTaskInput> {
   readonly name = "group-settings";
   readonly retryMs = SYNC_INTERVAL_MS;
   readonly #options: GroupSettingsOptions;
@@ -43,7 +43,10 @@ export class GroupSettingsSync implements Task<EarlyTaskInput> {
     return this.#failure.findings;
   }
 
-  poll({ cluster, local }: Pick<EarlyTaskInput, "cluster" | "local">, rounds: TaskRounds): void {
+  poll(
+    { cluster, local }: Pick<LocalStateTaskInput, "cluster" | "local">,
+    scheduler: TaskScheduler,
+  ): void {
     const isMember = local.server === "up" && isOnline(local.member);
     const wanted = cluster?.groupReplication;
     if (!isMember || wanted === undefined || cluster?.paused || cluster?.deleting) {
@@ -53,9 +56,9 @@ export class GroupSettingsSync implements Task<EarlyTaskInput> {
     // Apply the settings at once when they change. Do the same when the member is ONLINE again,
     // because MySQL Shell overwrites the transaction size limit during a rejoin or a group reboot.
     const text = JSON.stringify(wanted);
-    if (text !== this.#wanted) rounds.hurry();
+    if (text !== this.#wanted) scheduler.hurry();
     this.#wanted = text;
-    rounds.startIfDue(() => this.#apply(wanted));
+    scheduler.startIfDue(() => this.#apply(wanted));
   }
 
   async #apply(wanted: GroupSettings): Promise<number> {

@@ -24,7 +24,7 @@ import type { ContextFields } from "../context.ts";
 import { isPrimary, MAX_OBSERVATION_AGE_MS, rejectsClients } from "../decide/facts.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import { POD_NAME_LABEL } from "../publish/roles.ts";
-import type { Task, TaskInput, TaskRounds } from "./task.ts";
+import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
 /**
  * The poll interval on a primary whose Pod has sidecars. Every other member also uses this interval
@@ -36,13 +36,13 @@ const POLL_INTERVAL_WITHOUT_SIDECARS_MS = 30_000;
 const HEARTBEAT_INTERVAL_MS = 5_000;
 const CHECK_TIMEOUT_MS = 10_000;
 
-export type ServiceReadinessOverrideOptions = ContextFields<
+export type PrimaryServiceReadinessTaskOptions = ContextFields<
   "client" | "identity" | "multiPrimary" | "clock" | "log"
 >;
 
-export class ServiceReadinessOverride implements Task {
+export class PrimaryServiceReadinessTask implements Task {
   readonly name = "primary-endpoint";
-  readonly #options: ServiceReadinessOverrideOptions;
+  readonly #options: PrimaryServiceReadinessTaskOptions;
   readonly #failure = new ConsecutiveFailureCounter(
     "keeping the primary reachable through its Service while a sidecar is unready",
     "Apply the manifests of this operator version, which include the agents' admission policies",
@@ -58,7 +58,7 @@ export class ServiceReadinessOverride implements Task {
   #serviceReadAt = -Infinity;
   #heartbeatAt = -Infinity;
 
-  constructor(options: ServiceReadinessOverrideOptions) {
+  constructor(options: PrimaryServiceReadinessTaskOptions) {
     this.#options = options;
   }
 
@@ -66,14 +66,14 @@ export class ServiceReadinessOverride implements Task {
     return this.#failure.findings;
   }
 
-  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
     const { clock } = this.#options;
     this.#isWritablePrimary = local.server === "up" &&
       clock.monotonic() - local.at <= MAX_OBSERVATION_AGE_MS &&
       isPrimary(local.member) && !rejectsClients(local.member);
     this.#members = cluster?.members ?? this.#members;
     if (this.#members === 0) return;
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       const deadline = startDeadline(clock, CHECK_TIMEOUT_MS);
       try {
         await this.#check(deadline.signal);

@@ -10,9 +10,9 @@ import type { Logger } from "../../base/log.ts";
 import type { Session } from "../../mysql/session.ts";
 import { syncScheduledEvents } from "../../mysql/scheduled-events.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
-import { isAccessError } from "./accounts/account-keeper.ts";
+import { isMysqlAccessError } from "./accounts/account-keeper.ts";
 import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
-import type { Task, TaskInput, TaskRounds } from "./task.ts";
+import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
 type ScheduledEventOptions = {
   readonly root: Pick<RootPasswordRotation, "hasStartedRotation" | "openSession">;
@@ -39,13 +39,13 @@ export class ScheduledEventSync implements Task {
     return this.#failure.findings;
   }
 
-  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
+  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, scheduler: TaskScheduler): void {
     // Wait until the task that rotates root's password has started on this primary. Before that
     // rotation, the server may not accept the password in root's Secret.
     if (actsForGroup && !this.#options.root.hasStartedRotation) return;
-    if (actsForGroup && !this.#wasPrimary) rounds.hurry();
+    if (actsForGroup && !this.#wasPrimary) scheduler.hurry();
     this.#wasPrimary = actsForGroup;
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       if (actsForGroup) await this.#enableEvents();
       else this.#failure.succeeded();
       return SYNC_INTERVAL_MS;
@@ -64,7 +64,7 @@ export class ScheduledEventSync implements Task {
       this.#failure.succeeded();
     } catch (error) {
       // Do not warn about a refused root login here, because account-keeper.ts already does.
-      if (isAccessError(error)) this.#failure.succeeded();
+      if (isMysqlAccessError(error)) this.#failure.succeeded();
       else this.#failure.failed(error);
       throw error;
     } finally {

@@ -16,13 +16,13 @@ import {
 import { isSwitchoverForced, switchoverTarget } from "../decide/steady.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import type { ObservationCollector } from "../observe/observer.ts";
-import type { TaskReport } from "../publish/report.ts";
+import type { InstanceReportTaskFields } from "../publish/report.ts";
 import type { ActionRunner } from "../act/actor.ts";
 import { SwitchoverBlockerKiller, type SwitchoverBlockerKillerOptions } from "../act/blockers.ts";
 import { type SwitchoverAndShutdownHandler, switchoverCandidates } from "../act/drain.ts";
-import type { Task, TaskInput, TaskRounds } from "./task.ts";
+import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
-export type SwitchoverCheckOptions = SwitchoverBlockerKillerOptions & {
+export type SwitchoverBlockerCheckOptions = SwitchoverBlockerKillerOptions & {
   readonly observer: Pick<ObservationCollector, "localFacts">;
   readonly actor: Pick<ActionRunner, "history" | "running" | "setSwitchoverBlocked">;
   readonly drainer: Pick<SwitchoverAndShutdownHandler, "draining">;
@@ -34,9 +34,9 @@ const SCHEMAS_DIFFER_MESSAGE =
   "tables. Repair the schemas, or force a switchover to a member that has all the data. To force " +
   `it, set the annotations ${SET_PRIMARY_ANNOTATION} and ${FORCE_SWITCHOVER_ANNOTATION}`;
 
-export class SwitchoverCheck implements Task {
+export class SwitchoverBlockerCheck implements Task {
   readonly name = "switchover-check";
-  readonly #options: SwitchoverCheckOptions;
+  readonly #options: SwitchoverBlockerCheckOptions;
   readonly #failure = new ConsecutiveFailureCounter(
     "checking what would block the switchover",
     "Check that the agents can log in to every member",
@@ -50,7 +50,7 @@ export class SwitchoverCheck implements Task {
   #isClear = false;
   #isRestartNext = false;
 
-  constructor(options: SwitchoverCheckOptions) {
+  constructor(options: SwitchoverBlockerCheckOptions) {
     this.#options = options;
   }
 
@@ -69,11 +69,11 @@ export class SwitchoverCheck implements Task {
     return this.#isRestartNext && this.#isClear ? "clear" : "unchecked";
   }
 
-  get report(): TaskReport {
+  get report(): InstanceReportTaskFields {
     return { switchover: this.switchover };
   }
 
-  poll({ findings, local }: TaskInput, rounds: TaskRounds): void {
+  poll({ findings, local }: TaskInput, scheduler: TaskScheduler): void {
     const { actor, drainer, observer } = this.#options;
     // Skip the check once the switchover has started, because the switchover then checks for
     // blockers itself.
@@ -87,7 +87,7 @@ export class SwitchoverCheck implements Task {
     const target = local.server === "up" && !paused ? this.#targetOf(facts, local) : undefined;
     if (primary === undefined || target === undefined) this.#reset(undefined);
     else if (schemasDiffer) this.#reset(SCHEMAS_DIFFER_MESSAGE);
-    else this.#check(primary, target, rounds);
+    else this.#check(primary, target, scheduler);
     actor.setSwitchoverBlocked(schemasDiffer || this.#blockingReason !== undefined);
   }
 
@@ -110,7 +110,7 @@ export class SwitchoverCheck implements Task {
     this.#failure.succeeded();
   }
 
-  #check(primary: ViewMember, target: ViewMember, rounds: TaskRounds): void {
+  #check(primary: ViewMember, target: ViewMember, scheduler: TaskScheduler): void {
     if (this.#wanted?.key !== primary.uuid) {
       this.#reset(undefined);
       this.#wanted = {
@@ -119,7 +119,7 @@ export class SwitchoverCheck implements Task {
       };
     }
     const wanted = this.#wanted;
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       const result = await wanted.blockers.findBlockingReason(target)
         .then((hold) => ({ hold }), (error: unknown) => ({ error }));
       if (wanted !== this.#wanted) return 0;

@@ -13,30 +13,30 @@ import type { ObservationCollector } from "../observe/observer.ts";
 import { RebootAndUpgradeChecker } from "../observe/obstacles.ts";
 import { type MyCnfFilesReader, PendingRestartChecker } from "../observe/pending.ts";
 import type { DataVolumeFiles } from "../observe/volume.ts";
-import type { TaskReport } from "../publish/report.ts";
+import type { InstanceReportTaskFields } from "../publish/report.ts";
 import { AccountRepairTask } from "./accounts/account-keeper.ts";
 import { AgentPasswordRotation } from "./accounts/agent-password.ts";
 import { ExporterAccountSync } from "./accounts/exporter-account.ts";
 import { RootPasswordRotation } from "./accounts/password-rotation.ts";
-import { type SecretBackedAccount, SecretLogin } from "./accounts/secret-login.ts";
-import type { LogArchive } from "./archive/archive.ts";
+import { PasswordRotatingConnector, type SecretBackedAccount } from "./accounts/secret-login.ts";
+import type { BinlogArchiver } from "./archive/archive.ts";
 import { CertificateReloader } from "./certificates.ts";
 import { ConnectionLimitRaiser } from "./connection-reserve.ts";
 import { ErrantTransactionObserver } from "./drift/errant-transactions.ts";
-import { GtidNumberingCheck } from "./drift/gtid-numbering.ts";
+import { GtidMismatchDetector } from "./drift/gtid-numbering.ts";
 import { VariableOverrideObserver } from "./drift/overrides.ts";
-import { SchemaObserver } from "./drift/schemas.ts";
+import { SchemaDriftDetector } from "./drift/schemas.ts";
 import { ElectionWeightAdjuster } from "./election-weight.ts";
-import { EventSchedulerSwitch } from "./event-scheduler.ts";
+import { EventSchedulerSuspender } from "./event-scheduler.ts";
 import { GroupSettingsSync } from "./group-settings.ts";
-import { GrantedResourcesObserver } from "./limits/granted-resources.ts";
+import { MemoryAndVolumeLimitsObserver } from "./limits/granted-resources.ts";
 import { BinaryLogPurger } from "./limits/log-purger.ts";
-import { BinlogReaderTracker } from "./limits/log-readers.ts";
+import { PeerAndArchiveGtidTracker } from "./limits/log-readers.ts";
 import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
 import { CacheAndBinlogSizer } from "./limits/server-sizes.ts";
-import { ServiceReadinessOverride } from "./primary-endpoint.ts";
+import { PrimaryServiceReadinessTask } from "./primary-endpoint.ts";
 import { ScheduledEventSync } from "./scheduled-events.ts";
-import { SwitchoverCheck } from "./switchover-check.ts";
+import { SwitchoverBlockerCheck } from "./switchover-check.ts";
 import type { TaskList } from "./task-runner.ts";
 import type { Task, TaskInput } from "./task.ts";
 
@@ -45,7 +45,7 @@ export type TaskDependencies = {
   readonly observer: ObservationCollector;
   readonly actor: ActionRunner;
   readonly drainer: SwitchoverAndShutdownHandler;
-  readonly archive: LogArchive;
+  readonly archive: BinlogArchiver;
   readonly runDirectory: string;
   /** The mounted TLS Secret; undefined if the server generates its own certificates. */
   readonly tlsDirectory: string | undefined;
@@ -65,13 +65,21 @@ export type TaskDependencies = {
   readonly readAccounts: typeof readAccounts | undefined;
 };
 
-export function createTasks(context: ContextWithoutLeaseOrShell, deps: TaskDependencies): TaskList {
+export function createBackgroundTasks(
+  context: ContextWithoutLeaseOrShell,
+  deps: TaskDependencies,
+): TaskList {
   const { actor, adoptPassword, archive, drainer, local, observer, readAccounts } = deps;
   const { misnumbering, readExporterPassword, rootAccount, runDirectory, serverFiles } = deps;
   const openAs = (login: Login): Promise<Session> => local.open(() => Promise.resolve(login));
-  const root = new SecretLogin({ ...context, ...rootAccount, open: openAs });
+  const root = new PasswordRotatingConnector({ ...context, ...rootAccount, open: openAs });
   // Retry a refused password without delay, because failed logins never lock the agents' account.
-  const agent = new SecretLogin({ ...context, ...deps.agentAccount, open: openAs, retryMs: 0 });
+  const agent = new PasswordRotatingConnector({
+    ...context,
+    ...deps.agentAccount,
+    open: openAs,
+    retryMs: 0,
+  });
   const rootRotation = new RootPasswordRotation({ ...context, root, openAs });
   const exporter = new ExporterAccountSync({ ...context, local, readExporterPassword });
   const accountKeeper = readAccounts &&
@@ -110,17 +118,17 @@ export function createTasks(context: ContextWithoutLeaseOrShell, deps: TaskDepen
       archive,
       new AgentPasswordRotation({ account: agent, openAs, adoptPassword }),
       ...createResourceLimitTasks(context, deps),
-      new SwitchoverCheck({ ...context, rootAccount, observer, actor, drainer }),
+      new SwitchoverBlockerCheck({ ...context, rootAccount, observer, actor, drainer }),
       new ConnectionLimitRaiser({ ...context, local, runDirectory }),
       actionFindingsTask(actor, drainer),
       new MetadataDamageObserver({ ...context, local }),
       new VariableOverrideObserver({ ...context, local, serverFiles }),
-      new SchemaObserver({ ...context, local }),
+      new SchemaDriftDetector({ ...context, local }),
       new ErrantTransactionObserver({ ...context, local }),
-      ...misnumbering ? [new GtidNumberingCheck({ ...context, local, misnumbering })] : [],
+      ...misnumbering ? [new GtidMismatchDetector({ ...context, local, misnumbering })] : [],
       ...accountKeeper === undefined ? [] : [accountKeeper],
-      new ServiceReadinessOverride(context),
-      new EventSchedulerSwitch({ local }),
+      new PrimaryServiceReadinessTask(context),
+      new EventSchedulerSuspender({ local }),
     ],
   };
 }
@@ -132,7 +140,7 @@ function createResourceLimitTasks(
 ): Task[] {
   const { local, rootAccount, runDirectory, volume } = deps;
   if (volume === undefined) return [];
-  const resources = new GrantedResourcesObserver(context);
+  const resources = new MemoryAndVolumeLimitsObserver(context);
   return [
     new CacheAndBinlogSizer({ ...context, local, resources, volume }),
     new BinaryLogPurger({
@@ -140,7 +148,7 @@ function createResourceLimitTasks(
       local,
       resources,
       volume,
-      readers: new BinlogReaderTracker(context),
+      readers: new PeerAndArchiveGtidTracker(context),
       archive: context.archive === undefined ? undefined : deps.archive,
       rootLogin: rootAccount.login,
     }),
@@ -152,8 +160,8 @@ function createResourceLimitTasks(
  * Creates a Task that calls `read` on every poll and adds the result to the instance report. `read`
  * must schedule any I/O itself.
  */
-function reportingTask(name: string, read: (view: TaskInput) => TaskReport): Task {
-  let report: TaskReport = {};
+function reportingTask(name: string, read: (view: TaskInput) => InstanceReportTaskFields): Task {
+  let report: InstanceReportTaskFields = {};
   return {
     name,
     get report() {

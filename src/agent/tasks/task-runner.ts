@@ -6,41 +6,44 @@ import type { Finding } from "../../api/agent/findings.ts";
 import { describeError } from "../../base/errors.ts";
 import { PeriodicRunner } from "../../base/rounds.ts";
 import type { ContextFields } from "../context.ts";
-import type { TaskReport } from "../publish/report.ts";
-import type { EarlyTaskInput, Task, TaskInput, TaskRounds } from "./task.ts";
+import type { InstanceReportTaskFields } from "../publish/report.ts";
+import type { LocalStateTaskInput, Task, TaskInput, TaskScheduler } from "./task.ts";
 
 export type TaskList = {
   /**
    * Tasks that are polled before the agent contacts its peers, so that an unreachable peer cannot
    * delay them.
    */
-  readonly early: readonly Task<EarlyTaskInput>[];
+  readonly early: readonly Task<LocalStateTaskInput>[];
   /** Tasks that are polled after the agent's main loop has chosen its next action. */
   readonly regular: readonly Task[];
 };
 
-type ScheduledTask<Input> = { readonly task: Task<Input>; readonly rounds: TaskRounds };
+type ScheduledTask<Input> = { readonly task: Task<Input>; readonly scheduler: TaskScheduler };
 
 const DEFAULT_RETRY_DELAY_MS = 5_000;
 
 export class TaskRunner {
-  readonly #early: readonly ScheduledTask<EarlyTaskInput>[];
+  readonly #early: readonly ScheduledTask<LocalStateTaskInput>[];
   readonly #regular: readonly ScheduledTask<TaskInput>[];
   readonly #all: readonly Pick<Task, "findings" | "report">[];
 
   constructor({ early, regular }: TaskList, context: ContextFields<"clock" | "log">) {
-    this.#early = early.map((task) => ({ task, rounds: createTaskRounds(task, context) }));
-    this.#regular = regular.map((task) => ({ task, rounds: createTaskRounds(task, context) }));
+    this.#early = early.map((task) => ({ task, scheduler: createTaskScheduler(task, context) }));
+    this.#regular = regular.map((task) => ({
+      task,
+      scheduler: createTaskScheduler(task, context),
+    }));
     this.#all = [...regular, ...early];
   }
 
-  pollEarly(input: EarlyTaskInput): void {
-    for (const { rounds, task } of this.#early) task.poll(input, rounds);
+  pollEarly(input: LocalStateTaskInput): void {
+    for (const { scheduler, task } of this.#early) task.poll(input, scheduler);
   }
 
   poll(facts: Omit<TaskInput, "findings">): void {
     const input = { ...facts, findings: this.findings };
-    for (const { rounds, task } of this.#regular) task.poll(input, rounds);
+    for (const { scheduler, task } of this.#regular) task.poll(input, scheduler);
   }
 
   /** The warnings of all tasks. Those with the generic reason "ActionFailing" come last. */
@@ -50,7 +53,7 @@ export class TaskRunner {
   }
 
   /** The instance report fields that the tasks provide, apart from warnings. */
-  get report(): TaskReport {
+  get report(): InstanceReportTaskFields {
     return Object.assign({}, ...this.#all.map(({ report }) => report));
   }
 }
@@ -59,15 +62,15 @@ export class TaskRunner {
  * Creates the scheduler for one task. The scheduler logs the error of a failed run, unless the
  * previous run failed with the same error.
  */
-export function createTaskRounds(
+export function createTaskScheduler(
   { name, retryMs = DEFAULT_RETRY_DELAY_MS }: Pick<Task, "name" | "retryMs">,
   { clock, log }: ContextFields<"clock" | "log">,
-): TaskRounds {
-  const rounds = new PeriodicRunner(clock);
+): TaskScheduler {
+  const runner = new PeriodicRunner(clock);
   let lastError: string | undefined;
-  const runAndLog = async (round: () => Promise<number>): Promise<number> => {
+  const runAndLog = async (run: () => Promise<number>): Promise<number> => {
     try {
-      const delayMs = await round();
+      const delayMs = await run();
       lastError = undefined;
       return delayMs;
     } catch (error) {
@@ -78,7 +81,7 @@ export function createTaskRounds(
     }
   };
   return {
-    startIfDue: (round) => rounds.startIfDue(() => runAndLog(round)),
-    hurry: () => rounds.hurry(),
+    startIfDue: (run) => runner.startIfDue(() => runAndLog(run)),
+    hurry: () => runner.hurry(),
   };
 }

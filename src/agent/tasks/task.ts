@@ -5,13 +5,13 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Role } from "../../api/labels.ts";
 import type { ClusterFacts, DiskProblem, LocalServerState } from "../decide/facts.ts";
-import type { TaskReport } from "../publish/report.ts";
+import type { InstanceReportTaskFields } from "../publish/report.ts";
 
 /**
  * The part of a task's input that is known without contacting other members. Tasks that need only
  * this part run first in each iteration of the agent's main loop.
  */
-export type EarlyTaskInput = {
+export type LocalStateTaskInput = {
   readonly local: LocalServerState;
   /** Undefined until the Cluster has been read. */
   readonly cluster: ClusterFacts | undefined;
@@ -20,7 +20,7 @@ export type EarlyTaskInput = {
 };
 
 /** The input of the tasks that run after the agent's main loop has chosen its next action. */
-export type TaskInput = Omit<EarlyTaskInput, "disk"> & {
+export type TaskInput = Omit<LocalStateTaskInput, "disk"> & {
   /** True if the agent has no action to run, such as a rejoin, and is not waiting for anything. */
   readonly isSteady: boolean;
   /**
@@ -36,7 +36,7 @@ export type TaskInput = Omit<EarlyTaskInput, "disk"> & {
 };
 
 /** Decides when one task runs. */
-export type TaskRounds = {
+export type TaskScheduler = {
   /**
    * Calls `run` if the task is due and is not already running. `run` resolves to the delay before
    * the next run, in milliseconds. If `run` rejects, the error is logged and the task runs again
@@ -55,10 +55,10 @@ export type Task<Input = TaskInput> = {
   /** Warnings to publish in the instance report. */
   readonly findings?: readonly Finding[];
   /** The instance report fields that this task provides, apart from warnings. */
-  readonly report?: TaskReport;
+  readonly report?: InstanceReportTaskFields;
   /**
    * Called in every iteration of the agent's main loop. If the task has work to do, this method
    * passes the work to `scheduler.startIfDue`. It must not block or throw.
    */
-  poll(input: Input, scheduler: TaskRounds): void;
+  poll(input: Input, scheduler: TaskScheduler): void;
 };

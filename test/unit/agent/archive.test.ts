@@ -1,7 +1,7 @@
 // What the archiving agent stores and reports, with a scripted server and a storage that can stop answering.
 
 import t, { type Test } from "tap";
-import { LogArchive } from "../../../src/agent/tasks/archive/archive.ts";
+import { BinlogArchiver } from "../../../src/agent/tasks/archive/archive.ts";
 import { parseCheckpoint } from "../../../src/api/backup/log-archive.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import type { Session } from "../../../src/mysql/session.ts";
@@ -46,7 +46,7 @@ function start(t: Test) {
       executed: world.executed,
       timedOut: Number(world.hasBacklog),
     }];
-  const archive = new LogArchive({
+  const archive = new BinlogArchiver({
     clock,
     log,
     place: async () => ({ store, root: "c", intervalMs: 10_000 }),

@@ -5,7 +5,10 @@ import {
   PreStopRequestAuthorizer,
   type PreStopRequestAuthorizerOptions,
 } from "../../../src/agent/act/drain-gate.ts";
-import { DRAIN_OFFERED_FILE, DRAIN_REQUESTED_FILE } from "../../../src/agent/init/stop-signal.ts";
+import {
+  AGENT_WILL_DRAIN_MARKER_FILE,
+  DRAIN_REQUEST_MARKER_FILE,
+} from "../../../src/agent/init/stop-signal.ts";
 import { createAbortError } from "../../../src/base/errors.ts";
 import { raceWithAbort } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
@@ -46,11 +49,11 @@ function world(t: Test, read: Read, { podUid = "uid-0", files = {} } = {}) {
     options as unknown as PreStopRequestAuthorizerOptions,
     lifetime.signal,
   );
-  const request = join(runDirectory, DRAIN_REQUESTED_FILE);
+  const request = join(runDirectory, DRAIN_REQUEST_MARKER_FILE);
   return {
     ...{ api, clock, counts, gate, lifetime },
     files: () => readdirSync(runDirectory),
-    sigterm: () => renameSync(join(runDirectory, DRAIN_OFFERED_FILE), request),
+    sigterm: () => renameSync(join(runDirectory, AGENT_WILL_DRAIN_MARKER_FILE), request),
     scriptWaits: () => existsSync(request),
   };
 }
@@ -73,7 +76,7 @@ for (const [name, read, status, podUid = "uid-0"] of ROWS) {
     await w.clock.advance(5_000);
     t.equal((await answer).status, status);
     t.notMatch((await answer).body, "10.0.0.1", "the caller learns nothing about the API server");
-    t.strictSame(w.files(), status === 200 ? [] : [DRAIN_OFFERED_FILE]);
+    t.strictSame(w.files(), status === 200 ? [] : [AGENT_WILL_DRAIN_MARKER_FILE]);
     await w.clock.advance(30_000);
     t.equal(w.counts.drains, status === 200 ? 1 : 0);
     t.strictSame([w.files(), w.clock.pending], [[], 0], "no file and no timer is left");
@@ -106,7 +109,7 @@ t.test("an earlier request does not shorten the kubelet's offer", async (t) => {
   await w.clock.advance(29_000);
   await w.gate.answer();
   await w.clock.advance(29_000);
-  t.strictSame(w.files(), [DRAIN_OFFERED_FILE]);
+  t.strictSame(w.files(), [AGENT_WILL_DRAIN_MARKER_FILE]);
 });
 
 t.test("the kubelet's request is not answered from a read that began before it", async (t) => {
@@ -131,7 +134,9 @@ t.test("a flood of requests causes five reads a second and one drain at a time",
 });
 
 t.test("mysqld.sh does not wait for an agent that has stopped or was killed", async (t) => {
-  const w = world(t, RUNNING, { files: { [DRAIN_OFFERED_FILE]: "", [DRAIN_REQUESTED_FILE]: "" } });
+  const w = world(t, RUNNING, {
+    files: { [AGENT_WILL_DRAIN_MARKER_FILE]: "", [DRAIN_REQUEST_MARKER_FILE]: "" },
+  });
   t.strictSame(w.files(), [], "a new agent removes what the killed one left");
   await w.gate.answer();
   w.lifetime.abort(createAbortError("SIGTERM"));

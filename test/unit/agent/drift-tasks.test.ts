@@ -4,7 +4,7 @@ import t from "tap";
 import { MemberRestrictedMysqlShell } from "../../../src/agent/observe/confine.ts";
 import { ErrantTransactionObserver } from "../../../src/agent/tasks/drift/errant-transactions.ts";
 import { MetadataDamageObserver } from "../../../src/agent/observe/metadata.ts";
-import { SchemaObserver } from "../../../src/agent/tasks/drift/schemas.ts";
+import { SchemaDriftDetector } from "../../../src/agent/tasks/drift/schemas.ts";
 import type { Task } from "../../../src/agent/tasks/task.ts";
 import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
@@ -112,7 +112,7 @@ function world(...servers: Server[]) {
 t.test("when schemas are compared, and what keeps a finding", async (t) => {
   const [own, peer]: [Server, Server] = [{}, {}];
   const { after, parts, statements } = world(own, peer);
-  const task = new SchemaObserver(parts);
+  const task = new SchemaDriftDetector(parts);
   t.strictSame(await after(120, task), []);
   t.equal(statements.filter((sql) => sql.includes("SUM(crc)")).length, 2, "once on each member");
   Object.assign(own, { columns: 2, ddl: 1 });
@@ -126,7 +126,7 @@ t.test("when schemas are compared, and what keeps a finding", async (t) => {
 t.test("a primary refutes SchemasDiffer only after comparing every member", async (t) => {
   const isEqual = async (peer: Server, members: number, schemasDiffer = true) => {
     const { after, parts } = world({}, peer);
-    const task = new SchemaObserver(parts);
+    const task = new SchemaDriftDetector(parts);
     await after(20, task, undefined, cluster({ members, switchover: { schemasDiffer } }));
     return task.schemasEqual;
   };
@@ -151,7 +151,7 @@ t.test("only transactions that the primary keeps lacking are errant", async (t) 
 
 t.test("members of different versions are compared by names only", async (t) => {
   const { after, parts } = world({}, { version: "8.4.2", columns: 2 });
-  t.strictSame(await after(20, new SchemaObserver(parts)), []);
+  t.strictSame(await after(20, new SchemaDriftDetector(parts)), []);
 });
 
 t.test("missing metadata is confirmed on the server", async (t) => {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { EventSchedulerSwitch } from "../../../src/agent/tasks/event-scheduler.ts";
+import { EventSchedulerSuspender } from "../../../src/agent/tasks/event-scheduler.ts";
 import type { LocalServerState } from "../../../src/agent/decide/facts.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import { FakeClock } from "../base/fake-clock.ts";
@@ -15,7 +15,7 @@ t.test("the event scheduler is off while the server is outside the group", async
   };
   const withSession = <T>(work: (session: Session) => Promise<T>) =>
     work({ query } as unknown as Session);
-  const task = new EventSchedulerSwitch({ local: { withSession } });
+  const task = new EventSchedulerSuspender({ local: { withSession } });
   const after = async (local: LocalServerState, paused = false) => {
     pollTask(task, { local, cluster: cluster({ paused }) }, clock);
     await clock.advance(100);

@@ -4,12 +4,12 @@ import { linkSync, mkdirSync } from "node:fs";
 import t from "tap";
 import { diskProblemWaitAction } from "../../../src/agent/decide/disk.ts";
 import {
-  GrantedResourcesObserver,
+  MemoryAndVolumeLimitsObserver,
   mysqldMemoryResources,
 } from "../../../src/agent/tasks/limits/granted-resources.ts";
 import {
-  ARCHIVE_READER_NAME,
-  BinlogReaderTracker,
+  ARCHIVE_DISPLAY_NAME,
+  PeerAndArchiveGtidTracker,
 } from "../../../src/agent/tasks/limits/log-readers.ts";
 import { outOfMemoryWarnings } from "../../../src/agent/tasks/limits/out-of-memory.ts";
 import { DataVolumeFiles, describeVolumeUsage } from "../../../src/agent/observe/volume.ts";
@@ -53,7 +53,7 @@ t.test("the allowance follows the Pod and the claim, and outlasts the API server
   const get = ({ name }: { name: string }) =>
     objects.has(name) ? Promise.resolve(objects.get(name)) : Promise.reject(new Error("down"));
   const client = { of: () => ({ get }) } as unknown as KubeClient;
-  const observer = new GrantedResourcesObserver({
+  const observer = new MemoryAndVolumeLimitsObserver({
     client,
     clock,
     dataClaim: "data",
@@ -80,7 +80,7 @@ t.test("the allowance follows the Pod and the claim, and outlasts the API server
 t.test("a reader that does not answer keeps its last position", async (t) => {
   const clock = new FakeClock();
   const asked: string[] = [];
-  const readers = new BinlogReaderTracker({
+  const readers = new PeerAndArchiveGtidTracker({
     clock,
     identity,
     log,
@@ -100,7 +100,7 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
     return [...await reading].map(([name, has]) => [name, has?.toString()]);
   };
   const gtids = "aaaaaaaa-0000-0000-0000-000000000000:1-5";
-  const expected = [["main-1", undefined], [ARCHIVE_READER_NAME, gtids]];
+  const expected = [["main-1", undefined], [ARCHIVE_DISPLAY_NAME, gtids]];
   t.strictSame(await read(() => Promise.resolve(gtids)), expected);
   t.strictSame(asked, [hosts[1]], "no address outside the Cluster is contacted");
   t.strictSame(await read(() => Promise.reject(new Error("away"))), expected);

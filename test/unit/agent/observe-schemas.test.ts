@@ -1,8 +1,8 @@
 import t from "tap";
 import {
-  type ComparedMember,
-  describeDifferences,
-  findDifferences,
+  describeSchemaDifferences,
+  findSchemaDifferences,
+  type MemberSchemaReader,
   type SchemaDifference,
 } from "../../../src/agent/tasks/drift/schema-difference.ts";
 import { type Checksums, keyOf } from "../../../src/mysql/schemas.ts";
@@ -30,7 +30,7 @@ function busyPair(seed: number, tables: number, unlogged: { own?: Unlogged; peer
     position.own += chance.below(history.length - position.own);
     position.peer += chance.below(history.length - position.peer);
   };
-  const side = (name: "own" | "peer", other: "own" | "peer"): ComparedMember => ({
+  const side = (name: "own" | "peer", other: "own" | "peer"): MemberSchemaReader => ({
     read: () => {
       passTime();
       const extra = (unlogged[name] ?? []).map(([object, sum]) => [keyOf(object), sum] as const);
@@ -49,9 +49,9 @@ t.test("lag and replicated DDL neither cause a difference nor hide one", async (
   const wrong: string[] = [];
   for (let seed = 1; seed <= 300; seed++) {
     const tables = [1, 3, 120][seed % 3] ?? 1;
-    const none = await findDifferences(busyPair(seed, tables, {}), [], noPause);
+    const none = await findSchemaDifferences(busyPair(seed, tables, {}), [], noPause);
     const pair = busyPair(seed, tables, { peer: [[table("zoo", "t"), "1"]] });
-    const one = await findDifferences(pair, [], noPause);
+    const one = await findSchemaDifferences(pair, [], noPause);
     const seen = JSON.stringify([none, one.map(({ on, schema }) => `${on} ${schema}`)]);
     if (seen !== '[[],["peer zoo"]]') wrong.push(`seed ${seed}: ${seen}`);
   }
@@ -63,16 +63,20 @@ t.test("which objects are named", async (t) => {
     own: [[database("shop"), "1"], [table("shop", "orders"), "1"], [table("app", "a"), "1"]],
     peer: [[table("app", "a"), "2"], [table("app", "b"), "1"]],
   });
-  const found = await findDifferences(pair, [], noPause);
+  const found = await findSchemaDifferences(pair, [], noPause);
   t.strictSame(found, [
     { ...table("app", "a"), on: "both" },
     { ...table("app", "b"), on: "peer" },
     { ...database("shop"), on: "own" },
   ]);
   const noConfirmation = () => Promise.reject(new Error("confirmed again"));
-  t.strictSame(await findDifferences(pair, found, noConfirmation), found, "a known one stays");
   t.strictSame(
-    await findDifferences(busyPair(1, 0, {}), found, noPause),
+    await findSchemaDifferences(pair, found, noConfirmation),
+    found,
+    "a known one stays",
+  );
+  t.strictSame(
+    await findSchemaDifferences(busyPair(1, 0, {}), found, noPause),
     [],
     "until it is repaired",
   );
@@ -85,7 +89,7 @@ t.test("the message says which member has what", async (t) => {
     on: "peer",
   }));
   const describe = (byPeer: Record<string, SchemaDifference[]>) =>
-    describeDifferences("main-0", new Map(Object.entries(byPeer)));
+    describeSchemaDifferences("main-0", new Map(Object.entries(byPeer)));
   t.equal(describe({ "main-1": [] }), undefined);
   t.match(
     describe({ "main-2": shop, "main-1": shop }),

@@ -2,7 +2,7 @@
 
 import t from "tap";
 import { RootPasswordRotation } from "../../../src/agent/tasks/accounts/password-rotation.ts";
-import { SecretLogin } from "../../../src/agent/tasks/accounts/secret-login.ts";
+import { PasswordRotatingConnector } from "../../../src/agent/tasks/accounts/secret-login.ts";
 import { ScheduledEventSync } from "../../../src/agent/tasks/scheduled-events.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
@@ -24,7 +24,7 @@ function start(retryMs?: number) {
       ? Promise.resolve({ query, close() {} } as unknown as Session)
       : Promise.reject(new SqlError("Access denied", { errno: ACCESS_DENIED }));
   };
-  const root = new SecretLogin({
+  const root = new PasswordRotatingConnector({
     clock,
     log,
     open: openAs,

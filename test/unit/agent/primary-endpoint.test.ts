@@ -2,8 +2,8 @@
 
 import t from "tap";
 import {
-  ServiceReadinessOverride,
-  type ServiceReadinessOverrideOptions,
+  PrimaryServiceReadinessTask,
+  type PrimaryServiceReadinessTaskOptions,
 } from "../../../src/agent/tasks/primary-endpoint.ts";
 import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { formatTime } from "../../../src/base/clock.ts";
@@ -52,13 +52,13 @@ function start(multiPrimary = false) {
     };
   };
   const agents = [0, 1, 2].map((ordinal) =>
-    new ServiceReadinessOverride({
+    new PrimaryServiceReadinessTask({
       client: { of: () => ({ get, patch }) },
       identity: a.identity(ordinal),
       multiPrimary,
       clock,
       log: silentLogger,
-    } as unknown as ServiceReadinessOverrideOptions)
+    } as unknown as PrimaryServiceReadinessTaskOptions)
   );
   /** As the kubelet, or with `isLost` the node controller, writes the status. */
   const setUnready = (ordinal: number, unready: readonly string[], isLost = false) => {

@@ -2,13 +2,13 @@ import t from "tap";
 import { type LocalServerState, MAX_OBSERVATION_AGE_MS } from "../../../src/agent/decide/facts.ts";
 import {
   buildProbeResponse,
+  type HealthProbeInput,
   LIVENESS_TIMEOUT_MS,
-  type ProbeState,
 } from "../../../src/agent/publish/probe.ts";
 import * as a from "./builders.ts";
 
 const minority = [a.row(0), ...[1, 2].map((n) => a.row(n, { state: "UNREACHABLE" }))];
-const state = (changes: Partial<ProbeState> = {}): ProbeState => ({
+const state = (changes: Partial<HealthProbeInput> = {}): HealthProbeInput => ({
   now: a.NOW,
   tickAt: a.NOW,
   local: a.up(a.member(1)),
@@ -19,7 +19,7 @@ const DOWN: LocalServerState = { server: "down", at: a.NOW, detail: "" };
 
 const TABLE: readonly [
   name: string,
-  state: ProbeState,
+  state: HealthProbeInput,
   live: number,
   startup: number,
   ready: number,

@@ -1,16 +1,16 @@
 import t from "tap";
 import {
-  ReportPublisher,
-  type ReportPublisherOptions,
+  InstanceReportPublisher,
+  type InstanceReportPublisherOptions,
 } from "../../../src/agent/publish/publish.ts";
-import { renderReport } from "../../../src/agent/publish/report.ts";
+import { buildInstanceReport } from "../../../src/agent/publish/report.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 
 const NEVER = new AbortController().signal;
 const report = (mysqldRestarts: number) =>
-  renderReport({
+  buildInstanceReport({
     facts: a.facts(0),
     decision: { type: "steady" },
     mysqldRestarts,
@@ -28,12 +28,12 @@ function publishing() {
     written.push((JSON.parse(text) as { mysqldRestarts: number }).mysqldRestarts);
     return network.losesAnswers ? Promise.reject(new Error("no answer")) : Promise.resolve({});
   };
-  const publisher = new ReportPublisher({
+  const publisher = new InstanceReportPublisher({
     clock,
     log: silentLogger,
     identity: a.identity(0),
     client: { of: () => ({ patch }) },
-  } as unknown as ReportPublisherOptions);
+  } as unknown as InstanceReportPublisherOptions);
   const publish = async (restarts: number): Promise<void> => {
     publisher.publish(report(restarts), NEVER);
     await settle();

@@ -1,6 +1,9 @@
 import t from "tap";
 import { type AgentAction, wait } from "../../../src/agent/decide/actions.ts";
-import { renderReport, type ReportInput } from "../../../src/agent/publish/report.ts";
+import {
+  buildInstanceReport,
+  type InstanceReportInput,
+} from "../../../src/agent/publish/report.ts";
 import {
   isSameReport,
   parseInstanceReport,
@@ -11,7 +14,7 @@ import { aReport } from "../controllers/cluster/builders.ts";
 import * as a from "./builders.ts";
 
 const STEADY: AgentAction = { type: "steady" };
-const input = (changes: Partial<ReportInput> = {}): ReportInput => ({
+const input = (changes: Partial<InstanceReportInput> = {}): InstanceReportInput => ({
   facts: a.facts(0),
   decision: STEADY,
   mysqldRestarts: 0,
@@ -28,7 +31,7 @@ const PLAN: RecoveryPlan = {
   members: [{ name: "main-0", fate: "Seed", gtids: a.DATA }],
 };
 
-const TABLE: readonly [name: string, input: ReportInput, expect: object][] = [
+const TABLE: readonly [name: string, input: InstanceReportInput, expect: object][] = [
   ["an ONLINE primary", input(), {
     state: "Online",
     role: "primary",
@@ -120,7 +123,7 @@ const TABLE: readonly [name: string, input: ReportInput, expect: object][] = [
     input({
       facts: a.facts(1, { local: { server: "down", at: a.NOW, detail: "x" } }),
       everHadData: true,
-      before: renderReport(input()),
+      before: buildInstanceReport(input()),
     }),
     { state: "Down", hasData: true, serverUuid: a.uuidOf(0) },
   ],
@@ -143,21 +146,23 @@ const TABLE: readonly [name: string, input: ReportInput, expect: object][] = [
 ];
 
 for (const [name, input, expect] of TABLE) {
-  t.test(`renderReport() of ${name}`, (t) => {
-    const report = renderReport(input);
+  t.test(`buildInstanceReport() of ${name}`, (t) => {
+    const report = buildInstanceReport(input);
     t.match(report, expect);
     t.same(parseInstanceReport(renderInstanceReport(report)), report, "is one");
     t.end();
   });
 }
 
-t.test("renderReport() keeps since when the reason stays", (t) => {
+t.test("buildInstanceReport() keeps since when the reason stays", (t) => {
   const decision = wait("WaitingForPrimary", "text");
-  const before = renderReport(input({ decision }));
-  const after = renderReport(input({ decision, before, time: "2026-01-01T00:02:00Z" }));
+  const before = buildInstanceReport(input({ decision }));
+  const after = buildInstanceReport(input({ decision, before, time: "2026-01-01T00:02:00Z" }));
   t.equal(after.waiting?.since, before.waiting?.since);
   t.ok(isSameReport(before, after), "nothing to write");
-  const other = renderReport(input({ decision: wait("NoQuorum", "x"), before, time: "later" }));
+  const other = buildInstanceReport(
+    input({ decision: wait("NoQuorum", "x"), before, time: "later" }),
+  );
   t.equal(other.waiting?.since, "later");
   t.end();
 });

@@ -2,8 +2,8 @@
 
 import t from "tap";
 import {
-  SwitchoverCheck,
-  type SwitchoverCheckOptions,
+  SwitchoverBlockerCheck,
+  type SwitchoverBlockerCheckOptions,
 } from "../../../src/agent/tasks/switchover-check.ts";
 import { describeBlockers, findBlockers } from "../../../src/agent/decide/blockers.ts";
 import type { ClusterFacts } from "../../../src/agent/decide/facts.ts";
@@ -83,7 +83,7 @@ function world(ordinal = 0) {
   };
   const session = { broken: false, query: async (sql: string) => answer(sql), close: () => {} };
   let cluster = a.cluster();
-  const check = new SwitchoverCheck({
+  const check = new SwitchoverBlockerCheck({
     identity: a.identity(ordinal),
     clock,
     log: silentLogger,
@@ -92,7 +92,7 @@ function world(ordinal = 0) {
     observer: { localFacts: () => a.facts(ordinal, { cluster }) },
     actor: { setSwitchoverBlocked: (isHeld: boolean) => server.isHeld = isHeld },
     drainer: { draining: false },
-  } as unknown as SwitchoverCheckOptions);
+  } as unknown as SwitchoverBlockerCheckOptions);
   const look = async (changes: Partial<ClusterFacts>, findings: Finding[] = []) => {
     cluster = a.cluster(changes);
     for (let n = 0; n < 2; n++) {

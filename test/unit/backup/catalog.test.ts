@@ -1,7 +1,7 @@
 // The catalog of stored backups: what pruning removes by it, and where it lets the recovery window start.
 
 import t, { type Test } from "tap";
-import { BackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
+import { OldestUsableBackupFinder } from "../../../src/agent/tasks/archive/archive-window.ts";
 import { encodeManifest, type Manifest } from "../../../src/backup/manifest.ts";
 import { addBackupToCatalog } from "../../../src/backup/catalog.ts";
 import { pruneArchivedLogs } from "../../../src/backup/prune.ts";
@@ -53,7 +53,7 @@ function storage(t: Test) {
       return keys.flatMap((key) => /(\d+)-aa.*end.json/.exec(key)?.[1] ?? []).sort().join();
     },
     earliest: (epoch: string) =>
-      new BackupFinder().findOldest({ store, root: "c", intervalMs: 1 }, epoch, signal),
+      new OldestUsableBackupFinder().findOldest({ store, root: "c", intervalMs: 1 }, epoch, signal),
   };
 }
 

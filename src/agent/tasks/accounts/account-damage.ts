@@ -15,7 +15,7 @@ import type { StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
  * How a MySQL account differs from its definition. "outdated" means that the account works, but an
  * older operator or server created it. Such an account is updated without a warning.
  */
-export type AccountDamage = "missing" | "locked" | "password" | "privileges" | "outdated";
+export type AccountProblemKind = "missing" | "locked" | "password" | "privileges" | "outdated";
 
 /** The privileges that root needs for scheduled events, backups and account repair. */
 const REQUIRED_ROOT_PRIVILEGES = ["SELECT", "EVENT", "CREATE USER", "BACKUP_ADMIN"];
@@ -28,11 +28,11 @@ export function findAccount(
 }
 
 /** Returns the most serious difference from the wanted account; undefined if there is none. */
-export function findAccountDamage(
+export function findAccountProblemKind(
   wanted: AccountDefinition,
   stored: StoredAccount | undefined,
   hasPassword: (stored: StoredAccount) => boolean,
-): AccountDamage | undefined {
+): AccountProblemKind | undefined {
   if (stored === undefined) return "missing";
   if (stored.isLocked) return "locked";
   if (!hasPassword(stored)) return "password";
@@ -59,7 +59,7 @@ function missingPrivileges(wanted: AccountDefinition, stored: StoredAccount): st
   });
 }
 
-const DAMAGE_DESCRIPTIONS: Readonly<Record<AccountDamage | "refused", string>> = {
+const DAMAGE_DESCRIPTIONS: Readonly<Record<AccountProblemKind | "refused", string>> = {
   missing: "is missing from mysql.user",
   locked: "is locked or has an expired password",
   password: "has an unexpected password",
@@ -70,7 +70,7 @@ const DAMAGE_DESCRIPTIONS: Readonly<Record<AccountDamage | "refused", string>> =
 
 export type DamagedAccount = {
   readonly account: AccountName;
-  readonly damage: AccountDamage | "refused";
+  readonly damage: AccountProblemKind | "refused";
 };
 
 /** Builds one warning that lists all of a member's damaged accounts. */
@@ -82,13 +82,13 @@ export function damagedAccountsWarning(
     `${quoteAccount(account)} ${DAMAGE_DESCRIPTIONS[damage]}`
   );
   const repair = isPaused
-    ? "The agents repair nothing while spec.paused is set"
-    : "The agents repair this within a minute; do not run FLUSH PRIVILEGES meanwhile. If this " +
-      "message stays, the agents cannot log in as root either. Then give 'root'@'%' all " +
-      "privileges and the password in the root Secret. Alternatively, if " +
-      "spec.volumeClaimTemplate is set, delete the Pods of all members that report this. The " +
-      "group stops briefly, and each restart restores the agent's account";
-  const cause = "A common cause is a dump that includes the mysql schema";
+    ? "The agents do not repair accounts while spec.paused is set"
+    : "The agents normally repair the accounts within a minute; do not run FLUSH PRIVILEGES " +
+      "meanwhile. If this warning persists, the agents cannot log in as root. In that case, grant " +
+      "all privileges to 'root'@'%' and set its password to the value in root's Secret. " +
+      "Alternatively, if spec.volumeClaimTemplate is set, delete every Pod that reports this " +
+      "warning. The group then stops briefly, and each restart repairs the agent's account";
+  const cause = "A common cause is loading a dump that includes the mysql schema";
   return { reason: "AccountsDamaged", message: `${facts.join(", ")}. ${cause}. ${repair}` };
 }
 
@@ -96,7 +96,7 @@ const ROOT = "'root'@'%'";
 const PASSWORD = "IDENTIFIED BY 'the password in the Secret'";
 const GRANT_ALL = `GRANT ALL ON *.* TO ${ROOT} WITH GRANT OPTION`;
 
-const ROOT_REPAIR_STATEMENTS: Readonly<Record<AccountDamage, string>> = {
+const ROOT_REPAIR_STATEMENTS: Readonly<Record<AccountProblemKind, string>> = {
   missing: `CREATE USER ${ROOT} ${PASSWORD}; ${GRANT_ALL}`,
   locked: `ALTER USER ${ROOT} ${PASSWORD} ACCOUNT UNLOCK`,
   password: `ALTER USER ${ROOT} ${PASSWORD}`,
@@ -108,15 +108,17 @@ const ROOT_REPAIR_STATEMENTS: Readonly<Record<AccountDamage, string>> = {
  * Builds the warning that an administrator has changed the MySQL root account. The agents do not
  * undo such a change.
  */
-export function rootAccountWarning(damage: AccountDamage): Finding {
+export function rootAccountProblemWarning(damage: AccountProblemKind): Finding {
   const remedy = `run on the primary, as an administrator: ${ROOT_REPAIR_STATEMENTS[damage]}`;
   if (damage === "password") {
-    const message = `${ROOT} does not have the password of its Secret, and no restart changes ` +
-      `that. Put the server's password into the Secret, or ${remedy}`;
+    const message =
+      `the password of ${ROOT} in MySQL differs from the password in root's Secret. ` +
+      `A restart does not fix this. Put the MySQL password into the Secret, or ${remedy}`;
     return { reason: "RootPasswordDiffers", message };
   }
   const message =
-    `${ROOT} ${DAMAGE_DESCRIPTIONS[damage]}. The group works without it, but backups, restores, ` +
-    `kubectl mysql connect and enabling events on a new primary do not. For these, ${remedy}`;
+    `${ROOT} ${DAMAGE_DESCRIPTIONS[damage]}. Replication is not affected. But the account is ` +
+    "needed for backups, for restores, for kubectl mysql connect, and to enable scheduled events " +
+    `after a failover. To repair the account, ${remedy}`;
   return { reason: "RootAccountUnusable", message };
 }

@@ -26,20 +26,20 @@ import {
   damagedAccountsWarning,
   findAccount,
   needsAuthPluginChange,
-  rootAccountWarning,
+  rootAccountProblemWarning,
 } from "./account-damage.ts";
 import {
-  AccountObserver,
-  type AccountObserverOptions,
   type AccountProblem,
+  AccountProblemFinder,
+  type AccountProblemFinderOptions,
 } from "./damaged-accounts.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import { podNameOfMember } from "../../settings.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 export type AccountRepairTaskOptions =
   & ContextFields<"clock" | "identity" | "log" | "open">
-  & AccountObserverOptions
+  & AccountProblemFinderOptions
   & {
     /** `isLockedOut` is true if the server refused every known password from root's Secret. */
     readonly rootRotation: { readonly isLockedOut: boolean };
@@ -64,7 +64,7 @@ const ACCESS_ERRORS = [1044, 1045, 1142, 1143, 1227, 1820, 1862, 3032, 3118];
 /** "Unknown column" and "unknown table": the grant tables are from another MySQL version. */
 const GRANT_TABLE_ERRORS = [1054, 1146];
 
-export const isAccessError = (error: unknown): boolean =>
+export const isMysqlAccessError = (error: unknown): boolean =>
   ACCESS_ERRORS.includes(sqlErrno(error) ?? 0);
 
 /** The state of one account check: the task's input, and the sessions to close afterwards. */
@@ -79,7 +79,7 @@ type Observation = {
 export class AccountRepairTask implements Task {
   readonly name = "account-repair";
   readonly #options: AccountRepairTaskOptions;
-  readonly #observer: AccountObserver;
+  readonly #observer: AccountProblemFinder;
   readonly #failure = new ConsecutiveFailureCounter(
     "checking or repairing the Cluster's accounts",
     "Restart the member to repair the agent's account. If the mysql schema was overwritten by a " +
@@ -93,17 +93,17 @@ export class AccountRepairTask implements Task {
 
   constructor(options: AccountRepairTaskOptions) {
     this.#options = options;
-    this.#observer = new AccountObserver(options);
+    this.#observer = new AccountProblemFinder(options);
   }
 
   get findings(): readonly Finding[] {
     return [...this.#findings, ...this.#failure.findings];
   }
 
-  poll(view: TaskInput, rounds: TaskRounds): void {
+  poll(view: TaskInput, scheduler: TaskScheduler): void {
     const { local } = view;
     if (local.server === "up" ? isOnline(local.member) : ACCESS_ERRORS.includes(local.errno ?? 0)) {
-      return rounds.startIfDue(() => this.#run({ view, sessions: [] }));
+      return scheduler.startIfDue(() => this.#run({ view, sessions: [] }));
     }
     // Keep the warnings while the server is briefly unresponsive: its accounts have not changed.
     if (local.server === "unusable") return;
@@ -138,7 +138,7 @@ export class AccountRepairTask implements Task {
     const reported = damaged.filter(({ damage }) => damage !== "outdated");
     this.#findings = [
       ...reported.length > 0 ? [damagedAccountsWarning(reported, isPaused)] : [],
-      ...root === undefined ? [] : [rootAccountWarning(root)],
+      ...root === undefined ? [] : [rootAccountProblemWarning(root)],
     ];
     if (damaged.length === 0) this.#repaired = { state: "", at: -Infinity };
     if (damaged.length === 0 || isPaused) this.#failure.succeeded();
@@ -162,11 +162,11 @@ export class AccountRepairTask implements Task {
     try {
       return await read(await this.#open(round, identity.local, await login()));
     } catch (error) {
-      if (!isAccessError(error)) throw error;
+      if (!isMysqlAccessError(error)) throw error;
     }
     const root = await this.#openRoot(round, "locked out", URGENT_RETRY_DELAY_MS);
     return root && await read(root).catch((error: unknown) => {
-      if (isAccessError(error)) return undefined;
+      if (isMysqlAccessError(error)) return undefined;
       throw error;
     });
   }
@@ -314,7 +314,7 @@ export class AccountRepairTask implements Task {
     try {
       return await this.#open(round, primary, await login());
     } catch (error) {
-      if (isAccessError(error)) return undefined;
+      if (isMysqlAccessError(error)) return undefined;
       throw error;
     }
   }
@@ -337,7 +337,7 @@ export class AccountRepairTask implements Task {
     try {
       return await this.#open(round, identity.local, login);
     } catch (error) {
-      if (!isAccessError(error)) throw error;
+      if (!isMysqlAccessError(error)) throw error;
       this.#rootRefused = { state, at: now };
       return undefined;
     }

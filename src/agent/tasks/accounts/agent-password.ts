@@ -11,11 +11,11 @@ import type { Secret } from "../../../base/secret.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { allMembersOnline } from "../../decide/facts.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
-import type { SecretLogin } from "./secret-login.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { PasswordRotatingConnector } from "./secret-login.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 type RotationOptions = {
-  readonly account: Pick<SecretLogin, "open" | "recordPassword">;
+  readonly account: Pick<PasswordRotatingConnector, "open" | "recordPassword">;
   /** Opens a session on the local server, without trying fallback passwords. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;
   /** Passes the new password on to MySQL Shell. Called once the local server accepts it. */
@@ -48,10 +48,10 @@ export class AgentPasswordRotation implements Task {
 
   poll(
     { actsForGroup: isPrimary, local }: Pick<TaskInput, "actsForGroup" | "local">,
-    rounds: TaskRounds,
+    scheduler: TaskScheduler,
   ): void {
     if (local.server !== "up") return this.#failure.succeeded();
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       try {
         await this.#rotate(isPrimary, allMembersOnline(local));
         this.#failure.succeeded();

@@ -18,9 +18,9 @@ import type { Login, Session } from "../../../mysql/session.ts";
 import type { readAccounts, StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
 import {
-  type AccountDamage,
+  type AccountProblemKind,
   findAccount,
-  findAccountDamage,
+  findAccountProblemKind,
   needsAuthPluginChange,
 } from "./account-damage.ts";
 
@@ -32,11 +32,11 @@ export type ExpectedAccount = {
 };
 
 export type AccountProblem = ExpectedAccount & {
-  readonly damage: AccountDamage;
+  readonly damage: AccountProblemKind;
   readonly stored: StoredAccount | undefined;
 };
 
-export type AccountObserverOptions = {
+export type AccountProblemFinderOptions = {
   readonly login: () => Promise<Login>;
   readonly rootAccount: { readonly login: () => Promise<Login> };
   /**
@@ -51,12 +51,12 @@ const MEMBERS_BEFORE_8_3_SQL = "SELECT MEMBER_VERSION version FROM " +
   "performance_schema.replication_group_members WHERE MEMBER_VERSION REGEXP '^8[.][012][.]'";
 const MAX_CACHED_HASHES = 32;
 
-export class AccountObserver {
-  readonly #options: AccountObserverOptions;
+export class AccountProblemFinder {
+  readonly #options: AccountProblemFinderOptions;
   /** Caches password comparisons, because each one takes 5,000 rounds of SHA-256. */
   readonly #matches = new Map<string, boolean>();
 
-  constructor(options: AccountObserverOptions) {
+  constructor(options: AccountProblemFinderOptions) {
     this.#options = options;
   }
 
@@ -94,7 +94,7 @@ export class AccountObserver {
     return [...checks, { role: "recovery", account, passwords: [used.password] }];
   }
 
-  /** Checks the accounts on the server of `session`, which may be a peer. @throws SqlError */
+  /** Checks the accounts through `session`, on the local server or on a peer. @throws SqlError */
   async problemsOf(
     session: Session,
     checks: readonly ExpectedAccount[],
@@ -105,7 +105,7 @@ export class AccountObserver {
     );
     return checks.flatMap((check) => {
       const stored = findAccount(all, check.account);
-      const found = findAccountDamage(
+      const found = findAccountProblemKind(
         check.account,
         stored,
         (one) => this.#hasPassword(one, check),

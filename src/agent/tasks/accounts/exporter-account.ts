@@ -13,7 +13,7 @@ import {
 import { ACCESS_DENIED, ACCOUNT_LOCKED, type Session, sqlErrno } from "../../../mysql/session.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 type ExporterAccountSyncOptions = {
   readonly local: Pick<LocalServerObserver, "open" | "withSession">;
@@ -53,9 +53,9 @@ export class ExporterAccountSync implements Task {
     return password?.reveal() === this.#appliedPassword ? password : undefined;
   }
 
-  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
+  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, scheduler: TaskScheduler): void {
     if (!actsForGroup) return this.#failure.succeeded();
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       await this.#failure.track(this.#syncAccount());
       return SYNC_INTERVAL_MS;
     });

@@ -7,11 +7,11 @@
 import { describeError } from "../../../base/errors.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
-import type { SecretLogin } from "./secret-login.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
+import type { PasswordRotatingConnector } from "./secret-login.ts";
 
 type RotationOptions = ContextFields<"log"> & {
-  readonly root: Pick<SecretLogin, "open" | "recordPassword">;
+  readonly root: Pick<PasswordRotatingConnector, "open" | "recordPassword">;
   /** Opens a session on the local server, without trying fallback passwords. @throws SqlError */
   readonly openAs: (login: Login) => Promise<Session>;
 };
@@ -44,10 +44,10 @@ export class RootPasswordRotation implements Task {
     return this.#verifiedLogin !== undefined;
   }
 
-  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, rounds: TaskRounds): void {
-    if (actsForGroup && !this.#wasPrimary) rounds.hurry();
+  poll({ actsForGroup }: Pick<TaskInput, "actsForGroup">, scheduler: TaskScheduler): void {
+    if (actsForGroup && !this.#wasPrimary) scheduler.hurry();
     this.#wasPrimary = actsForGroup;
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       this.#verifiedLogin = actsForGroup ? this.#rotate() : undefined;
       await (this.#verifiedLogin ?? this.#recordPassword());
       return CHECK_INTERVAL_MS;
@@ -67,7 +67,7 @@ export class RootPasswordRotation implements Task {
 
   async #rotate(): Promise<Login> {
     try {
-      // SecretLogin.open changes the server's password if it differs from the Secret's.
+      // PasswordRotatingConnector.open changes the server's password if it differs from the Secret's.
       const { login, session } = await this.#options.root.open();
       session.close();
       this.#isLockedOut = false;

@@ -1,9 +1,9 @@
-// Logs in to the local server with the password in an account's Secret, and rotates the password
-// when the Secret has changed: the primary's agent logs in with a previous password and sets the
-// new one, which replicates to the group.
+// Logs in to the local server with the password from an account's Secret. If the Secret has
+// changed, the primary's agent logs in with a previous password and sets the new one. The change
+// then replicates to the group.
 //
-// Every agent records the Secret's passwords (password-history.ts), so the previous password is
-// known on whichever member is the primary when the Secret changes.
+// Every agent records the Secret's passwords (see password-history.ts), because any member may be
+// the primary when the Secret changes.
 
 import type { Clock } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -30,7 +30,7 @@ export type PasswordHistory = {
 };
 
 /** An account whose password is in a Secret. */
-export type Account = {
+export type SecretBackedAccount = {
   /** Returns the login with the Secret's current password, without fallback passwords. */
   readonly login: () => Promise<Login>;
   readonly history: PasswordHistory;
@@ -45,12 +45,12 @@ function withoutDuplicates(known: readonly string[]): string[] {
   return known.filter((one, at) => known.lastIndexOf(one) === at);
 }
 
-type SecretLoginOptions = Account & {
+type PasswordRotatingConnectorOptions = SecretBackedAccount & {
   /** Opens a session on the local server. @throws SqlError */
   readonly open: (login: Login) => Promise<Session>;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Overrides RETRY_AFTER_REFUSAL_MS. */
+  /** The delay before a refused password is tried again. The default is ten minutes. */
   readonly retryMs?: number;
 };
 
@@ -61,14 +61,14 @@ const MAX_HISTORY_LENGTH = 5;
  */
 const RETRY_AFTER_REFUSAL_MS = 10 * 60_000;
 
-export class SecretLogin {
-  readonly #options: SecretLoginOptions;
+export class PasswordRotatingConnector {
+  readonly #options: PasswordRotatingConnectorOptions;
   /** The last password that the server refused, and the earliest time to try it again. */
   #refused:
     | { readonly password: string; readonly until: number; readonly error: unknown }
     | undefined;
 
-  constructor(options: SecretLoginOptions) {
+  constructor(options: PasswordRotatingConnectorOptions) {
     this.#options = options;
   }
 
@@ -151,8 +151,8 @@ export class SecretLogin {
   }
 
   /**
-   * Logs in with the previous credentials in `login`, and changes the account's password to
-   * `password`. Returns false if the server refuses the login or the new password.
+   * Logs in with `login`, which holds a previous password, and changes the account's password to
+   * `password`. Returns false if the server refuses the login or rejects the new password.
    */
   async #logInAndSetPassword(login: Login, password: Secret): Promise<boolean> {
     const session = await this.#options.open(login).catch((error: unknown) => {

@@ -13,14 +13,14 @@ import {
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { listObjectKeys } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
-import type { ArchiveLocation } from "./archive-writer.ts";
+import type { BinlogArchiveLocation } from "./archive-writer.ts";
 
 /**
  * True if the backup contains every transaction that is missing from the binary log archive.
  * Compares the GTID sets of `backup` and `gap`. If an older operator release recorded no GTID set,
  * compares their times instead.
  */
-export function isBackupAfterGap(
+export function isBackupAfterArchiveGap(
   backup: ArchivePosition,
   gap: ArchivePosition | undefined,
 ): boolean {
@@ -31,7 +31,7 @@ export function isBackupAfterGap(
   return new GtidSet(backup.gtids).contains(new GtidSet(gap.gtids));
 }
 
-export class BackupFinder {
+export class OldestUsableBackupFinder {
   /** Caches the backup catalog, which has one immutable entry for each stored backup. */
   #entries = new Map<string, CatalogEntry>();
 
@@ -41,7 +41,7 @@ export class BackupFinder {
    * @throws StoreError
    */
   async findOldest(
-    location: ArchiveLocation,
+    location: BinlogArchiveLocation,
     epoch: string,
     signal: AbortSignal,
   ): Promise<string | undefined> {
@@ -52,7 +52,9 @@ export class BackupFinder {
     await this.#readCatalog(location, signal);
     const usable = [...this.#entries]
       .filter(([, entry]) => entry.epoch === epoch)
-      .filter(([, entry]) => isBackupAfterGap(entry, gap) && isBackupAfterGap(entry, pruned))
+      .filter(([, entry]) =>
+        isBackupAfterArchiveGap(entry, gap) && isBackupAfterArchiveGap(entry, pruned)
+      )
       .sort(([, a], [, b]) => Date.parse(a.until) - Date.parse(b.until));
     for (const [key, { until }] of usable) {
       const manifests = await listObjectKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
@@ -63,10 +65,10 @@ export class BackupFinder {
     // "backup", which describes the newest backup.
     const newest = parseMarker(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
-    return isOld && isBackupAfterGap(newest, gap) ? newest.until : undefined;
+    return isOld && isBackupAfterArchiveGap(newest, gap) ? newest.until : undefined;
   }
 
-  async #readCatalog({ root, store }: ArchiveLocation, signal: AbortSignal): Promise<void> {
+  async #readCatalog({ root, store }: BinlogArchiveLocation, signal: AbortSignal): Promise<void> {
     const entries = new Map<string, CatalogEntry>();
     for (const key of await listObjectKeys(store, `${catalogFolder(root)}/`, signal)) {
       const entry = this.#entries.get(key) ??

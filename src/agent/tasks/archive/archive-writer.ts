@@ -36,7 +36,7 @@ import { getObjectText, putJsonObject } from "../../../objectstore/records.ts";
 import { compressAndEncrypt, type EncryptionKey } from "../../../objectstore/seal.ts";
 import type { ContextFields } from "../../context.ts";
 
-export type ArchiveLocation = {
+export type BinlogArchiveLocation = {
   readonly store: ObjectStore;
   readonly key?: EncryptionKey | undefined;
   /** The prefix of this Cluster's objects in the store. */
@@ -59,7 +59,7 @@ export type BinlogPositionSample = {
 };
 
 type WriterOptions = ContextFields<"clock" | "log"> & {
-  readonly location: ArchiveLocation;
+  readonly location: BinlogArchiveLocation;
   readonly epoch: string;
   readonly dataDirectory: string;
   readonly signal: AbortSignal;
@@ -67,7 +67,7 @@ type WriterOptions = ContextFields<"clock" | "log"> & {
 
 const MAX_CHUNK_BYTES = 8 << 20;
 
-export class ArchiveWriter {
+export class BinlogArchiveWriter {
   readonly epoch: string;
   readonly #options: WriterOptions;
   readonly #epochFolder: string;

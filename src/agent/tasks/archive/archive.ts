@@ -19,23 +19,23 @@ import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
 import { getObjectText } from "../../../objectstore/records.ts";
 import type { ContextFields } from "../../context.ts";
-import type { TaskReport } from "../../publish/report.ts";
-import { BackupFinder } from "./archive-window.ts";
+import type { InstanceReportTaskFields } from "../../publish/report.ts";
+import { OldestUsableBackupFinder } from "./archive-window.ts";
 import {
-  type ArchiveLocation,
-  ArchiveWriter,
+  type BinlogArchiveLocation,
+  BinlogArchiveWriter,
   type BinlogPositionSample,
 } from "./archive-writer.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
-export type { ArchiveLocation } from "./archive-writer.ts";
+export type { BinlogArchiveLocation } from "./archive-writer.ts";
 
 type ArchiveOptions = ContextFields<"clock" | "log"> & {
   /**
    * Opens the archive's storage. Resolves to undefined if the Cluster has no spec.archive.
    * @throws if the storage is unusable
    */
-  readonly place: () => Promise<ArchiveLocation | undefined>;
+  readonly place: () => Promise<BinlogArchiveLocation | undefined>;
   readonly openSession: () => Promise<Session>;
   /** Whether the server's process exists. */
   readonly isRunning: () => Promise<boolean>;
@@ -59,17 +59,17 @@ const MAX_CHECKPOINT_LAG_MS = 30_000;
  */
 const FINAL_UPLOAD_TIMEOUT_MS = 5_000;
 
-export class LogArchive implements Task {
+export class BinlogArchiver implements Task {
   readonly name = "binary-log-archive";
   readonly #options: ArchiveOptions;
   readonly #stop = new AbortController();
-  readonly #backups = new BackupFinder();
+  readonly #backups = new OldestUsableBackupFinder();
   #isPrimary = false;
-  #location: ArchiveLocation | undefined;
+  #location: BinlogArchiveLocation | undefined;
   #session: Session | undefined;
-  #writer: ArchiveWriter | undefined;
+  #writer: BinlogArchiveWriter | undefined;
   /**
-   * True if the ArchiveWriter must be replaced because its upload position may be wrong. This
+   * True if the BinlogArchiveWriter must be replaced because its upload position may be wrong. This
    * happens after an error. It also happens when the server stops being the primary, because a
    * clone may then replace its binary logs.
    */
@@ -135,18 +135,18 @@ export class LogArchive implements Task {
     return unionGtidSets(this.#uploaded.gtids, stored ?? "");
   }
 
-  get report(): TaskReport {
+  get report(): InstanceReportTaskFields {
     return { archive: this.failure, lacksBackup: this.lacksBackup, archived: this.window };
   }
 
   poll(
     { archiveRole: role, cluster }: Pick<TaskInput, "archiveRole" | "cluster">,
-    rounds: TaskRounds,
+    scheduler: TaskScheduler,
   ): void {
     if (role === "primary" && !this.#isPrimary) this.#resetStatus();
     this.#isPrimary = role === "primary";
     this.#isWriterStale ||= !this.#isPrimary;
-    rounds.startIfDue(() => {
+    scheduler.startIfDue(() => {
       if (role === "primary") return this.#round(cluster);
       // If this member has become a secondary, just stop archiving. The new primary has all of this
       // member's transactions and archives them.
@@ -212,7 +212,7 @@ export class LogArchive implements Task {
     const epoch = epochOf(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
-      // Discard the ArchiveWriter if its last run failed. This is not done right after the failure,
+      // Discard the BinlogArchiveWriter if its last run failed. This is not done right after the failure,
       // because #finalUpload needs the writer if mysqld exits between two runs. Discarding the
       // writer also closes the storage client, so the storage credentials are read again.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
@@ -241,11 +241,11 @@ export class LogArchive implements Task {
     }
   }
 
-  async #archive(location: ArchiveLocation, session: Session, epoch: string): Promise<void> {
+  async #archive(location: BinlogArchiveLocation, session: Session, epoch: string): Promise<void> {
     const { clock, log, reached } = this.#options;
     const signal = this.#stop.signal;
     if (this.#writer === undefined) {
-      const writer = new ArchiveWriter({ ...this.#options, location, epoch, signal });
+      const writer = new BinlogArchiveWriter({ ...this.#options, location, epoch, signal });
       await writer.start(session);
       this.#writer = writer;
       // start() may have recorded a gap, so the oldest usable backup has to be looked up again.

@@ -12,7 +12,7 @@ import { addressOf, isCoordinatingPrimary, isOnline, primariesOf } from "../../d
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 export type ErrantTransactionObserverOptions =
   & PeerConnectionOptions
@@ -51,7 +51,7 @@ export class ErrantTransactionObserver implements Task {
     return [...errant, ...this.#failure.findings];
   }
 
-  poll({ local }: TaskInput, rounds: TaskRounds): void {
+  poll({ local }: TaskInput, scheduler: TaskScheduler): void {
     // Check only ONLINE secondaries. A member outside the group needs no check here, because the
     // agent's main loop already reports its errant transactions as "Diverged".
     const member = local.server === "up" && isOnline(local.member) ? local.member : undefined;
@@ -64,7 +64,7 @@ export class ErrantTransactionObserver implements Task {
       this.#isConfirmed = false;
       this.#suspects = "";
     } else if (session !== undefined) {
-      rounds.startIfDue(() => this.#compare(session, addressOf(primary)));
+      scheduler.startIfDue(() => this.#compare(session, addressOf(primary)));
     }
   }
 

@@ -22,9 +22,9 @@ import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { GtidMisnumberingMarkerFile } from "../../observe/misnumbering.ts";
 import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
-export type GtidNumberingCheckOptions = PeerConnectionOptions & ContextFields<"log"> & {
+export type GtidMismatchDetectorOptions = PeerConnectionOptions & ContextFields<"log"> & {
   readonly local: Pick<LocalServerObserver, "withSession" | "invalidateData">;
   readonly misnumbering: Pick<GtidMisnumberingMarkerFile, "write">;
 };
@@ -42,9 +42,9 @@ const APPLY_TIMEOUT_SECONDS = 2;
 const PROBE_SEARCHES = 5;
 const SEARCH_INTERVAL_MS = 200;
 
-export class GtidNumberingCheck implements Task {
+export class GtidMismatchDetector implements Task {
   readonly name = "gtid-numbering";
-  readonly #options: GtidNumberingCheckOptions;
+  readonly #options: GtidMismatchDetectorOptions;
   readonly #failure = new ConsecutiveFailureCounter(
     "checking that this member and the primary assign the same GTIDs",
     "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
@@ -56,7 +56,7 @@ export class GtidNumberingCheck implements Task {
   #views = { seen: "", checked: "" };
   #mismatch = "";
 
-  constructor(options: GtidNumberingCheckOptions) {
+  constructor(options: GtidMismatchDetectorOptions) {
     this.#options = options;
   }
 
@@ -65,7 +65,7 @@ export class GtidNumberingCheck implements Task {
     return [...mismatch, ...this.#failure.findings];
   }
 
-  poll({ isSteady, local }: TaskInput, rounds: TaskRounds): void {
+  poll({ isSteady, local }: TaskInput, scheduler: TaskScheduler): void {
     if (local.server !== "up") return;
     const { data, member } = local;
     const [primary] = isSteady && !isCoordinatingPrimary(member) ? primariesOf(member) : [];
@@ -78,9 +78,9 @@ export class GtidNumberingCheck implements Task {
     // view. So one successful check per view is enough.
     const view = `${member.viewId} ${primary.uuid}`;
     if (view === this.#views.checked) return;
-    if (view !== this.#views.seen) rounds.hurry();
+    if (view !== this.#views.seen) scheduler.hurry();
     this.#views.seen = view;
-    rounds.startIfDue(async () => {
+    scheduler.startIfDue(async () => {
       if (await this.#check(addressOf(primary))) this.#views.checked = view;
       return CHECK_INTERVAL_MS;
     });

@@ -11,7 +11,7 @@ import type { ContextFields } from "../../context.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { MyCnfFilesReader } from "../../observe/pending.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 export type VariableOverrideObserverOptions = ContextFields<"clock" | "log"> & {
   readonly local: Pick<LocalServerObserver, "session">;
@@ -44,8 +44,8 @@ export class VariableOverrideObserver implements Task {
     return [...this.#overrides, ...this.#failure.findings];
   }
 
-  poll({ local }: TaskInput, rounds: TaskRounds): void {
-    if (local.server === "up") rounds.startIfDue(() => this.#read());
+  poll({ local }: TaskInput, scheduler: TaskScheduler): void {
+    if (local.server === "up") scheduler.startIfDue(() => this.#read());
   }
 
   async #read(): Promise<number> {

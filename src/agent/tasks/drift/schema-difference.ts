@@ -13,7 +13,7 @@ import {
 } from "../../../mysql/schemas.ts";
 
 /** One of the two members that are being compared. */
-export type ComparedMember = {
+export type MemberSchemaReader = {
   readonly read: (only?: readonly SchemaObject[]) => Promise<Checksums>;
   /** Waits until this member has applied all transactions that the other member has now. */
   readonly catchUp: () => Promise<void>;
@@ -26,15 +26,15 @@ export type ComparedMember = {
 export type SchemaDifference = SchemaObject & { readonly on: "own" | "peer" | "both" };
 
 /**
- * The maximum number of schema objects named in the warning. findDifferences returns one extra
+ * The maximum number of schema objects named in the warning. findSchemaDifferences returns one extra
  * object, so that the warning can end with "and more".
  */
 const MAX_OBJECTS_IN_MESSAGE = 5;
 const MAX_OBJECTS_TO_CONFIRM = 50;
 /**
- * How many times a schema object that seems to differ is reread before it is reported. This filters
- * out objects that an application keeps creating and dropping. Such an object looks unchanged in
- * one reread with a probability of at most 25%.
+ * How many times the agent rereads a schema object before it reports a difference. The rereads
+ * filter out objects that an application keeps creating and dropping. Each reread has at least a
+ * 75% chance of seeing such an object change.
  */
 const CONFIRMATION_READS = 12;
 
@@ -44,8 +44,8 @@ const CONFIRMATION_READS = 12;
  * without being confirmed again. `pause` is awaited before each reread.
  * @throws if reading from either member fails
  */
-export async function findDifferences(
-  { own, peer }: { own: ComparedMember; peer: ComparedMember },
+export async function findSchemaDifferences(
+  { own, peer }: { own: MemberSchemaReader; peer: MemberSchemaReader },
   known: readonly SchemaDifference[],
   pause: () => Promise<void>,
 ): Promise<SchemaDifference[]> {
@@ -55,9 +55,9 @@ export async function findDifferences(
   const differing = [...new Set([...localChecksums.keys(), ...peerChecksums.keys()])]
     .filter((key) => localChecksums.get(key) !== peerChecksums.get(key)).sort();
   const kept = known.map(keyOf).filter((key) => differing.includes(key));
-  // Only MAX_OBJECTS_TO_CONFIRM objects are checked further. If more differ, first reread the local
-  // checksums and ignore the objects that have changed meanwhile. Otherwise a running schema
-  // migration could fill the list and hide a real difference.
+  // At most MAX_OBJECTS_TO_CONFIRM objects are reread below. A running schema migration could use
+  // up that limit and hide a real difference. So if more objects differ, first drop those whose
+  // local checksum is still changing.
   let suspects = differing.filter((key) => !kept.includes(key));
   if (suspects.length > MAX_OBJECTS_TO_CONFIRM) {
     await own.catchUp();
@@ -88,8 +88,8 @@ function unchanged(keys: readonly string[], before: Checksums, now: Checksums): 
 }
 
 /**
- * Returns `keys` without the tables and other objects whose entire database is already listed as a
- * difference in `keys` or `others`.
+ * Filters the schema objects in `keys`. If `keys` or `others` lists an entire database, the tables
+ * and other objects inside that database are removed.
  */
 function withoutNestedObjects(keys: readonly string[], others: readonly string[]): string[] {
   const databases = new Set(
@@ -106,7 +106,7 @@ function withoutNestedObjects(keys: readonly string[], others: readonly string[]
  * Builds the message of the SchemasDiffer warning. Returns undefined if no peer differs. Peers with
  * the same differences are listed together.
  */
-export function describeDifferences(
+export function describeSchemaDifferences(
   own: string,
   byPeer: ReadonlyMap<string, readonly SchemaDifference[]>,
 ): string | undefined {
@@ -133,9 +133,11 @@ export function describeDifferences(
   return `schemas differ between members that have applied the same transactions (${
     clauses.join("; ")
   }). ` +
-    "Statements ran with sql_log_bin = 0, as those of a default mysqldump do. Stop writing to these objects and keep " +
-    "every volume. Dump them from the member that has them (mysqldump --single-transaction " +
-    "--routines --events --set-gtid-purged=OFF --databases NAME) and load that dump through the primary; see deploy/docs/import.md";
+    "Some statements ran with sql_log_bin = 0 and were not replicated. A dump made with " +
+    "mysqldump's default options causes this. Stop writing to the listed objects, and do not " +
+    "delete any volume. Dump the objects from the member that has them (mysqldump " +
+    "--single-transaction --routines --events --set-gtid-purged=OFF --databases NAME). Then load " +
+    "that dump through the primary; see deploy/docs/import.md";
 }
 
 function nameOf({ kind, name, schema }: SchemaObject): string {

@@ -16,22 +16,25 @@ import {
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { addressOf, isCoordinatingPrimary, isOnline } from "../../decide/facts.ts";
-import type { TaskReport } from "../../publish/report.ts";
+import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import { podNameOfMember } from "../../settings.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { openPeerSession, type PeerConnectionOptions } from "../../observe/peers.ts";
 import {
-  type ComparedMember,
-  describeDifferences,
-  findDifferences,
+  describeSchemaDifferences,
+  findSchemaDifferences,
+  type MemberSchemaReader,
   type SchemaDifference,
 } from "./schema-difference.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
-export type SchemaObserverOptions = PeerConnectionOptions & ContextFields<"identity" | "log"> & {
-  readonly local: Pick<LocalServerObserver, "session" | "withSession">;
-};
+export type SchemaDriftDetectorOptions =
+  & PeerConnectionOptions
+  & ContextFields<"identity" | "log">
+  & {
+    readonly local: Pick<LocalServerObserver, "session" | "withSession">;
+  };
 
 /** Another member that is ONLINE. */
 type Peer = { readonly pod: string; readonly address: string; readonly uuid: string };
@@ -60,9 +63,9 @@ const SHORT_COMPARE_INTERVAL_MS = 30_000;
 const MIN_DELAY_TO_READ_TIME_RATIO = 50;
 const AVERAGE_REREAD_DELAY_MS = 100;
 
-export class SchemaObserver implements Task {
+export class SchemaDriftDetector implements Task {
   readonly name = "schema-comparison";
-  readonly #options: SchemaObserverOptions;
+  readonly #options: SchemaDriftDetectorOptions;
   readonly #failure = new ConsecutiveFailureCounter(
     "comparing the members' schemas",
     "Schema differences between members are not detected until the comparison succeeds",
@@ -80,12 +83,12 @@ export class SchemaObserver implements Task {
   #comparedView: string | undefined;
   #canClearWarning = false;
 
-  constructor(options: SchemaObserverOptions) {
+  constructor(options: SchemaDriftDetectorOptions) {
     this.#options = options;
   }
 
   get findings(): readonly Finding[] {
-    const message = describeDifferences(this.#options.identity.podName, this.#differences);
+    const message = describeSchemaDifferences(this.#options.identity.podName, this.#differences);
     const failures = this.#failure.findings;
     return message === undefined ? failures : [{ reason: "SchemasDiffer", message }, ...failures];
   }
@@ -98,11 +101,11 @@ export class SchemaObserver implements Task {
     return this.#canClearWarning && this.findings.length === 0;
   }
 
-  get report(): TaskReport {
+  get report(): InstanceReportTaskFields {
     return { schemasEqual: this.schemasEqual };
   }
 
-  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
     this.#canClearWarning = false;
     if (local.server !== "up" || !isOnline(local.member)) return;
     const { member } = local;
@@ -122,7 +125,7 @@ export class SchemaObserver implements Task {
     const peers = this.#peersOf(member).length;
     this.#canClearWarning = cluster?.switchover?.schemasDiffer === true &&
       peers + 1 >= cluster.members && (peers === 0 || this.#comparedView === member.viewId);
-    rounds.startIfDue(() => this.#round(member));
+    scheduler.startIfDue(() => this.#round(member));
   }
 
   #peersOf(member: MemberFacts): Peer[] {
@@ -206,11 +209,11 @@ export class SchemaObserver implements Task {
       const depth = member.version === version ? "definitions" : "names";
       if (!digests.has(depth)) digests.set(depth, await readSchemaDigest(own, depth));
       if (digests.get(depth) === await readSchemaDigest(other, depth)) return [];
-      const asComparedMember = (session: Session, leader: Session): ComparedMember => ({
+      const asComparedMember = (session: Session, leader: Session): MemberSchemaReader => ({
         read: (only) => readChecksums(session, depth, only),
         catchUp: () => waitForTransactions(session, leader),
       });
-      return await findDifferences(
+      return await findSchemaDifferences(
         { own: asComparedMember(own, other), peer: asComparedMember(other, own) },
         this.#differences.get(peer.pod) ?? [],
         // Pause for a random time, so that the rereads do not coincide with an application's

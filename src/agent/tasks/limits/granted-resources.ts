@@ -13,7 +13,7 @@ import type { ContextFields } from "../../context.ts";
 
 type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
-export type GrantedResources = { readonly memory: Memory; readonly volumeBytes: number };
+export type MemoryAndVolumeLimits = { readonly memory: Memory; readonly volumeBytes: number };
 
 const READ_INTERVAL_MS = 60_000;
 const RETRY_DELAY_MS = 10_000;
@@ -27,9 +27,9 @@ const ASSUMED_EMPTY_DIR_BYTES = 10 * 2 ** 30;
  * selects the smallest cache sizes. An infinite volume size ensures that no binary logs are purged
  * because of a wrong guess.
  */
-const FALLBACK_RESOURCES: GrantedResources = { memory: { limit: 0 }, volumeBytes: Infinity };
+const FALLBACK_RESOURCES: MemoryAndVolumeLimits = { memory: { limit: 0 }, volumeBytes: Infinity };
 
-export class GrantedResourcesObserver {
+export class MemoryAndVolumeLimitsObserver {
   readonly #options: GrantedResourcesOptions;
   readonly #rounds: PeriodicRunner;
   #granted = FALLBACK_RESOURCES;
@@ -40,7 +40,7 @@ export class GrantedResourcesObserver {
   }
 
   /** Returns the last known memory and volume size. Starts a background refresh if one is due. */
-  poll(): GrantedResources {
+  poll(): MemoryAndVolumeLimits {
     this.#rounds.startIfDue(() => this.#read());
     return this.#granted;
   }

@@ -2,11 +2,11 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
-import { ARCHIVE_READER_NAME } from "./log-readers.ts";
+import { ARCHIVE_DISPLAY_NAME } from "./log-readers.ts";
 
 const EXPAND_VOLUME_ADVICE = "raise storage in spec.volumeClaimTemplate";
 const MISSING_PRIVILEGE_MESSAGE =
-  "the agent lacks a privilege, and the password in root's Secret is refused. " +
+  "the agent's account lacks BINLOG_ADMIN, and the agent cannot use root instead. " +
   "Run GRANT BINLOG_ADMIN ON *.* TO mysqlagent on the primary";
 
 /** Why a purge failed, by MySQL error number. */
@@ -15,30 +15,32 @@ const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
   [1227, MISSING_PRIVILEGE_MESSAGE],
   [
     4085,
-    "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait for it, or end its connection",
+    "a backup or a clone holds LOCK INSTANCE FOR BACKUP. Wait for that operation to finish, or end its connection",
   ],
 ]);
 
-export function neededLogsPurgedWarning(reader: string): Finding {
-  const consequence = reader === ARCHIVE_READER_NAME
-    ? "If the condition Archiving has the reason NoBackup, the archive has a gap: create a Backup"
-    : `If no other member has those logs, ${reader} rejoins by cloning`;
-  const message = `the volume was almost full, so binary logs were purged that ${reader} may ` +
+export function binlogsPurgedTooEarlyWarning(reader: string): Finding {
+  const consequence = reader === ARCHIVE_DISPLAY_NAME
+    ? "Check the Cluster's Archiving condition. If its reason is NoBackup, the archive has a gap, so create a new Backup"
+    : `If no other member has the purged logs, ${reader} will need a clone to rejoin the group`;
+  const message =
+    `the volume was almost full, so the agent purged binary logs that ${reader} may ` +
     `still need. ${consequence}. To keep more logs, ${EXPAND_VOLUME_ADVICE}`;
   return { reason: "BinaryLogsPurged", message };
 }
 
-export function logsStillNeededWarning(reader: string): Finding {
-  const remedy = reader === ARCHIVE_READER_NAME
-    ? "See the condition Archiving"
-    : `Bring ${reader} back`;
+export function binlogsStillNeededWarning(reader: string): Finding {
+  const remedy = reader === ARCHIVE_DISPLAY_NAME
+    ? "Fix the problem that the Cluster's Archiving condition reports"
+    : `Bring ${reader} back online`;
   return logsRetainedWarning(
-    `binary logs exceed their share of the volume because ${reader} still needs them. They are ` +
-      `purged when the volume is almost full. ${remedy}, or ${EXPAND_VOLUME_ADVICE}`,
+    `the binary logs exceed their size limit, but are kept because ${reader} still needs them. ` +
+      "If the volume becomes almost full, the agent will purge them anyway. " +
+      `${remedy}, or ${EXPAND_VOLUME_ADVICE}`,
   );
 }
 
-export function logsKeptByUserSettingWarning(variable: string): Finding {
+export function binlogsKeptByUserSettingWarning(variable: string): Finding {
   return logsRetainedWarning(
     `the volume is almost full, and the agent purges no binary logs because ${variable} is set. ` +
       `Run PURGE BINARY LOGS on this member and remove that setting, or ${EXPAND_VOLUME_ADVICE}`,
@@ -49,7 +51,7 @@ export function logsKeptByUserSettingWarning(variable: string): Finding {
  * Builds the warning that binary logs cannot be purged. `error` is undefined if PURGE BINARY LOGS
  * succeeded but the server kept some of the logs.
  */
-export function purgeBlockedWarning(error: unknown): Finding {
+export function binlogPurgeBlockedWarning(error: unknown): Finding {
   const cause = error === undefined
     ? "a replica or another client is reading the oldest binary log. Let that client catch up, or end its connection"
     : PURGE_ERRORS.get(sqlErrno(error) ?? 0) ?? "see the agent's log on this member";

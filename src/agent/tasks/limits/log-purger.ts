@@ -30,29 +30,29 @@ import {
   type RunningServer,
   stateOf,
 } from "../../decide/facts.ts";
-import type { GrantedResourcesObserver } from "./granted-resources.ts";
+import type { MemoryAndVolumeLimitsObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import type { BinlogReaderTracker, GtidSetsByReader } from "./log-readers.ts";
+import type { PeerAndArchiveGtidSets, PeerAndArchiveGtidTracker } from "./log-readers.ts";
 import type { DataVolumeFiles } from "../../observe/volume.ts";
 import {
-  logsKeptByUserSettingWarning,
-  logsStillNeededWarning,
-  neededLogsPurgedWarning,
-  purgeBlockedWarning,
+  binlogPurgeBlockedWarning,
+  binlogsKeptByUserSettingWarning,
+  binlogsPurgedTooEarlyWarning,
+  binlogsStillNeededWarning,
 } from "./log-findings.ts";
-import type { LogArchive } from "../archive/archive.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { BinlogArchiver } from "../archive/archive.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 type PurgerOptions = ContextFields<"clock" | "log"> & {
   readonly local: Pick<LocalServerObserver, "open" | "withSession">;
-  readonly resources: Pick<GrantedResourcesObserver, "poll">;
+  readonly resources: Pick<MemoryAndVolumeLimitsObserver, "poll">;
   readonly volume: Pick<
     DataVolumeFiles,
     "space" | "binaryLogs" | "relayLogBytes" | "removeBinaryLog"
   >;
-  readonly readers: Pick<BinlogReaderTracker, "read">;
-  readonly archive: Pick<LogArchive, "readArchived"> | undefined;
+  readonly readers: Pick<PeerAndArchiveGtidTracker, "read">;
+  readonly archive: Pick<BinlogArchiver, "readArchived"> | undefined;
   readonly rootLogin: () => Promise<Login>;
 };
 
@@ -65,12 +65,12 @@ const BUSY_GROWTH_THRESHOLD_BYTES = 2 ** 20;
  * purged. Exceeding the limit briefly is normal under load, because logs are kept until they are
  * archived.
  */
-export const RETENTION_WARNING_DELAY_MS = 30_000;
+export const BINLOG_SIZE_WARNING_DELAY_MS = 30_000;
 /**
  * How long the BinaryLogsPurged warning stays after the agent has purged binary logs that a peer or
  * the archive still needed.
  */
-export const PURGE_WARNING_DURATION_MS = 3_600_000;
+export const BINLOG_PURGE_WARNING_DURATION_MS = 3_600_000;
 /**
  * The delay before a refused root login is tried again. It is long because repeated failed logins
  * can lock the account.
@@ -100,16 +100,16 @@ export class BinaryLogPurger implements Task {
     const now = this.#options.clock.monotonic();
     const { findings = [], since = now } = this.#retained ?? {};
     const givenUp = [...this.#neededLogPurgedAt].filter(([, at]) =>
-      now - at < PURGE_WARNING_DURATION_MS
+      now - at < BINLOG_PURGE_WARNING_DURATION_MS
     );
     return [
-      ...givenUp.map(([name]) => neededLogsPurgedWarning(name)),
-      ...now - since >= RETENTION_WARNING_DELAY_MS ? findings : [],
+      ...givenUp.map(([name]) => binlogsPurgedTooEarlyWarning(name)),
+      ...now - since >= BINLOG_SIZE_WARNING_DELAY_MS ? findings : [],
     ];
   }
 
-  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
-    if (local.server === "up") rounds.startIfDue(() => this.#round(local, cluster));
+  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
+    if (local.server === "up") scheduler.startIfDue(() => this.#round(local, cluster));
   }
 
   async #round(local: RunningServer, cluster: ClusterFacts | undefined): Promise<number> {
@@ -118,7 +118,7 @@ export class BinaryLogPurger implements Task {
     const findings = await this.#enforceRetention(local, cluster).catch((error: unknown) => {
       const err = describeError(error);
       if (this.#retained === undefined) log.warn("cannot purge binary logs", { err });
-      return [purgeBlockedWarning(error)];
+      return [binlogPurgeBlockedWarning(error)];
     });
     const since = this.#retained?.since ?? clock.monotonic();
     this.#retained = findings.length === 0 ? undefined : { since, findings };
@@ -156,7 +156,7 @@ export class BinaryLogPurger implements Task {
       if (setting === undefined) return await this.#purge(session, view, positions);
       const everything = [{ name: setting, needsFrom: 0 }];
       const { givenUp } = decideRetention({ ...facts, readers: everything });
-      return givenUp.map(logsKeptByUserSettingWarning);
+      return givenUp.map(binlogsKeptByUserSettingWarning);
     });
   }
 
@@ -175,7 +175,7 @@ export class BinaryLogPurger implements Task {
   async #purge(
     session: Session,
     view: RunningServer,
-    positions: GtidSetsByReader,
+    positions: PeerAndArchiveGtidSets,
   ): Promise<Finding[]> {
     const { clock, log, volume } = this.#options;
     const facts = await this.#observe(view);
@@ -195,10 +195,10 @@ export class BinaryLogPurger implements Task {
       ).map(({ name }) => name);
       for (const name of lost) this.#neededLogPurgedAt.set(name, clock.monotonic());
       if (lost.length > 0) log.warn("purged binary logs that were still needed", { by: lost });
-      if (oldest < keepFrom) return [purgeBlockedWarning(undefined)];
+      if (oldest < keepFrom) return [binlogPurgeBlockedWarning(undefined)];
       log.debug("binary logs purged", { oldest });
     }
-    return retention.retainedFor.map(logsStillNeededWarning);
+    return retention.retainedFor.map(binlogsStillNeededWarning);
   }
 
   /**
@@ -245,7 +245,7 @@ export class BinaryLogPurger implements Task {
 async function findOldestNeededLogs(
   session: Session,
   { isInGroup, logs }: LogRetentionInput,
-  positions: GtidSetsByReader,
+  positions: PeerAndArchiveGtidSets,
 ): Promise<LogConsumer[]> {
   const numbers = logs.filter(({ bytes }) => bytes > 0).map(({ number }) => number);
   const readers: LogConsumer[] = [];

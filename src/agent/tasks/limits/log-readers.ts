@@ -14,7 +14,7 @@ import type { RunningServer } from "../../decide/facts.ts";
 import { podNameOfMember } from "../../settings.ts";
 import { openPeerSession, parseAddress } from "../../observe/peers.ts";
 
-export type BinlogReaderTrackerOptions = ContextFields<
+export type PeerAndArchiveGtidTrackerOptions = ContextFields<
   "identity" | "login" | "open" | "clock" | "log"
 >;
 
@@ -22,23 +22,23 @@ export type BinlogReaderTrackerOptions = ContextFields<
  * The GTID set of each peer (by Pod name) and of the binary log archive. A set is undefined if that
  * peer or the archive has never answered.
  */
-export type GtidSetsByReader = ReadonlyMap<string, GtidSet | undefined>;
+export type PeerAndArchiveGtidSets = ReadonlyMap<string, GtidSet | undefined>;
 
 type ReadGtids = () => Promise<string | undefined>;
 
-export const ARCHIVE_READER_NAME = "the archive";
+export const ARCHIVE_DISPLAY_NAME = "the archive";
 /**
  * How long to wait for the GTID sets of the peers and the archive. The wait is short because it
  * delays the purge of binary logs. An answer that arrives later is used in the next check.
  */
 const READ_TIMEOUT_MS = 2_000;
 
-export class BinlogReaderTracker {
-  readonly #options: BinlogReaderTrackerOptions;
+export class PeerAndArchiveGtidTracker {
+  readonly #options: PeerAndArchiveGtidTrackerOptions;
   readonly #known = new Map<string, GtidSet>();
   readonly #pendingReads = new Map<string, Promise<void>>();
 
-  constructor(options: BinlogReaderTrackerOptions) {
+  constructor(options: PeerAndArchiveGtidTrackerOptions) {
     this.#options = options;
   }
 
@@ -46,9 +46,12 @@ export class BinlogReaderTracker {
    * Returns the GTID sets of the peers and the archive. `archived` reads the archive's set, and is
    * undefined if the Cluster has no archive.
    */
-  async read(local: RunningServer, archived: ReadGtids | undefined): Promise<GtidSetsByReader> {
+  async read(
+    local: RunningServer,
+    archived: ReadGtids | undefined,
+  ): Promise<PeerAndArchiveGtidSets> {
     const readers = this.#peersOf(local);
-    if (archived !== undefined) readers.set(ARCHIVE_READER_NAME, archived);
+    if (archived !== undefined) readers.set(ARCHIVE_DISPLAY_NAME, archived);
     const answers = Promise.all(
       [...readers].map(([name, readGtids]) => this.#refresh(name, readGtids)),
     );

@@ -5,8 +5,8 @@
 import { readFile } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { type Clock, formatTime } from "../../../base/clock.ts";
-import { OUT_OF_MEMORY } from "../../init/scripts.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import { OOM_RESTART_CAUSE } from "../../init/scripts.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 const CHECK_INTERVAL_MS = 5_000;
 const WARNING_DURATION_MS = 3_600_000;
@@ -22,8 +22,8 @@ export class OutOfMemoryObserver implements Task {
     this.#clock = clock;
   }
 
-  poll(_: TaskInput, rounds: TaskRounds): void {
-    rounds.startIfDue(async () => {
+  poll(_: TaskInput, scheduler: TaskScheduler): void {
+    scheduler.startIfDue(async () => {
       // The file "restarts" does not exist until mysqld has been restarted once.
       const restarts = await readFile(this.#file, "utf8").catch(() => "");
       this.findings = outOfMemoryWarnings(restarts, this.#clock.now());
@@ -37,10 +37,11 @@ export class OutOfMemoryObserver implements Task {
  * one line per restart of mysqld, with the Unix time in seconds and the cause.
  */
 export function outOfMemoryWarnings(restarts: string, now: number): Finding[] {
-  const last = restarts.split("\n").findLast((line) => line.endsWith(` ${OUT_OF_MEMORY}`));
+  const last = restarts.split("\n").findLast((line) => line.endsWith(` ${OOM_RESTART_CAUSE}`));
   const at = Number(last?.split(" ")[0]) * 1000;
   if (!(now - at < WARNING_DURATION_MS)) return [];
-  const message = `the kernel killed mysqld at ${formatTime(at)} because it was out of memory. ` +
+  const message =
+    `the kernel killed mysqld at ${formatTime(at)} because mysqld ran out of memory. ` +
     "Raise spec.resources.server.limits.memory, or lower innodb_buffer_pool_size or " +
     "max_connections in spec.mysqld";
   return [{ reason: "OutOfMemory", message }];

@@ -12,20 +12,20 @@ import type { Session } from "../../../mysql/session.ts";
 import { readVariables, setUntilRestart, type Variable } from "../../../mysql/config/variables.ts";
 import type { ContextFields } from "../../context.ts";
 import { isOnline } from "../../decide/facts.ts";
-import type { GrantedResources, GrantedResourcesObserver } from "./granted-resources.ts";
+import type { MemoryAndVolumeLimits, MemoryAndVolumeLimitsObserver } from "./granted-resources.ts";
 import { MIN_FREE_BYTES } from "../../observe/disk.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import type { DataVolumeFiles } from "../../observe/volume.ts";
-import type { Task, TaskInput, TaskRounds } from "../task.ts";
+import type { Task, TaskInput, TaskScheduler } from "../task.ts";
 
 type CacheAndBinlogSizerOptions = ContextFields<"log"> & {
   readonly local: Pick<LocalServerObserver, "session" | "withSession">;
-  readonly resources: Pick<GrantedResourcesObserver, "poll">;
+  readonly resources: Pick<MemoryAndVolumeLimitsObserver, "poll">;
   readonly volume: Pick<DataVolumeFiles, "space">;
 };
 
-export type SizingInputs = GrantedResources & {
+export type CacheAndBinlogSizingInputs = MemoryAndVolumeLimits & {
   /** The value of spec.groupReplication.messageCacheSize. */
   readonly messageCacheSize: number | undefined;
 };
@@ -60,7 +60,7 @@ export class CacheAndBinlogSizer implements Task {
     return this.#failure.findings;
   }
 
-  poll({ cluster, local }: TaskInput, rounds: TaskRounds): void {
+  poll({ cluster, local }: TaskInput, scheduler: TaskScheduler): void {
     const { resources, local: { session } } = this.#options;
     const granted = resources.poll();
     if (session === undefined) return;
@@ -72,13 +72,17 @@ export class CacheAndBinlogSizer implements Task {
     const current = { session, facts: JSON.stringify(facts) };
     // Check the variables at once if the memory, volume size or messageCacheSize has changed. Do
     // the same if the agent has reconnected to mysqld, because mysqld may have restarted.
-    if (this.#last?.session !== session || this.#last.facts !== current.facts) rounds.hurry();
+    if (this.#last?.session !== session || this.#last.facts !== current.facts) scheduler.hurry();
     this.#last = current;
     const isMember = local.server === "up" && isOnline(local.member);
-    rounds.startIfDue(() => this.#round(session, facts, isMember));
+    scheduler.startIfDue(() => this.#round(session, facts, isMember));
   }
 
-  async #round(session: Session, facts: SizingInputs, isMember: boolean): Promise<number> {
+  async #round(
+    session: Session,
+    facts: CacheAndBinlogSizingInputs,
+    isMember: boolean,
+  ): Promise<number> {
     try {
       const isSettled = await this.#apply(session, facts);
       this.#failure.succeeded();
@@ -99,11 +103,11 @@ export class CacheAndBinlogSizer implements Task {
    * true if all of them were already correct. If it returns false, the caller checks them again
    * after a short delay.
    */
-  async #apply(shared: Session, facts: SizingInputs): Promise<boolean> {
+  async #apply(shared: Session, facts: CacheAndBinlogSizingInputs): Promise<boolean> {
     const { local, log, volume } = this.#options;
     const { free, total } = await volume.space();
     const volumeBytes = Math.min(facts.volumeBytes, total);
-    const changes = planVariableChanges(await readVariables(shared, SIZE_VARIABLES), {
+    const changes = planCacheAndBinlogSizeChanges(await readVariables(shared, SIZE_VARIABLES), {
       ...facts,
       volumeBytes,
     });
@@ -124,9 +128,9 @@ export class CacheAndBinlogSizer implements Task {
 }
 
 /** Returns the new value of each system variable that must be changed. Does no I/O. */
-export function planVariableChanges(
+export function planCacheAndBinlogSizeChanges(
   variables: ReadonlyMap<string, Variable>,
-  { memory, messageCacheSize, volumeBytes }: SizingInputs,
+  { memory, messageCacheSize, volumeBytes }: CacheAndBinlogSizingInputs,
 ): Map<string, number> {
   const sizes = {
     ...decideCacheSizes(memory, Number(variables.get(BUFFER_POOL_VARIABLE)?.value ?? 0)),
