@@ -3,7 +3,7 @@
 // lists all tasks, and task-runner.ts schedules them.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import type { Role } from "../../api/labels.ts";
+import type { MemberRole } from "../../api/labels.ts";
 import type { ClusterFacts, DiskProblem, LocalServerState } from "../decide/facts.ts";
 import type { InstanceReportTaskFields } from "../publish/report.ts";
 
@@ -30,7 +30,7 @@ export type TaskInput = Omit<LocalStateTaskInput, "disk"> & {
    */
   readonly actsForGroup: boolean;
   /** The member's role for binary log archiving. Only a member with the role "primary" archives. */
-  readonly archiveRole: Role | undefined;
+  readonly archiveRole: MemberRole | undefined;
   /** The warnings that all tasks had at the start of this iteration of the agent's main loop. */
   readonly findings: readonly Finding[];
 };

@@ -172,9 +172,8 @@ export class AccountRepairTask implements Task {
   }
 
   /**
-   * Splits the account problems into two kinds. `damaged` lists those that the agent repairs.
-   * `root` is an administrator's deliberate change to the root account. Problems that are caused
-   * only by replication lag are ignored.
+   * Splits the account problems. `damaged` lists those that the agent repairs. `root` is an
+   * administrator's deliberate change to root. Problems caused by replication lag are ignored.
    */
   async #classify(
     round: CheckRun,
@@ -244,8 +243,7 @@ export class AccountRepairTask implements Task {
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
         // Prefer the root session, because the agent cannot grant itself a static privilege. Only
-        // root can recreate a missing agent account, because that repair first drops the account,
-        // and the agent's own session is logged in with it.
+        // root can recreate the agent's account, because that repair first drops the account.
         if (problem.role === "agent" && problem.damage === "missing" && !root) return [];
         await this.#repair(root ?? seen.session, problem);
       } else if (root !== undefined) {

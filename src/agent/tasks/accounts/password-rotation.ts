@@ -67,7 +67,7 @@ export class RootPasswordRotation implements Task {
 
   async #rotate(): Promise<Login> {
     try {
-      // PasswordRotatingConnector.open changes the server's password if it differs from the Secret's.
+      // `open` changes root's password on the server if it differs from the password in the Secret.
       const { login, session } = await this.#options.root.open();
       session.close();
       this.#isLockedOut = false;

@@ -72,7 +72,7 @@ export class PasswordRotatingConnector {
     this.#options = options;
   }
 
-  /** Lets the next login try a refused password again. Call it when the account has been repaired. */
+  /** Lets the next login try a refused password again. Call this after an account repair. */
   forgetRefusal(): void {
     this.#refused = undefined;
   }

@@ -7,12 +7,12 @@
 
 import { open, stat } from "node:fs/promises";
 import {
+  type ArchiveCheckpoint,
   type ArchivedLog,
   archivedLogFolderName,
   type ArchiveRecord,
+  binlogChunkName,
   buildLogBegin,
-  type Checkpoint,
-  chunkName,
   groupKeysIntoLogs,
   logId,
   logsFolder,
@@ -73,7 +73,7 @@ export class BinlogArchiveWriter {
   readonly #epochFolder: string;
   /** The log that is being uploaded, and how many of its bytes are stored. */
   #log = { folder: "", number: 0, stored: 0 };
-  #checkpoint: Checkpoint | undefined;
+  #checkpoint: ArchiveCheckpoint | undefined;
   #gtidsBeforeCurrentLog: string | undefined;
 
   constructor(options: WriterOptions) {
@@ -83,7 +83,7 @@ export class BinlogArchiveWriter {
   }
 
   /** The newest stored checkpoint: the time and GTID set up to which the archive is complete. */
-  get checkpoint(): Checkpoint | undefined {
+  get checkpoint(): ArchiveCheckpoint | undefined {
     return this.#checkpoint;
   }
 
@@ -228,7 +228,7 @@ export class BinlogArchiveWriter {
             "turn off binlog_encryption and use spec.archive.encryptionKeySecret",
         );
       }
-      const name = chunkName(log.stored, to);
+      const name = binlogChunkName(log.stored, to);
       await store.put(
         `${log.folder}/${name}`,
         toUploadBody(await compressAndEncrypt(data, name, key)),

@@ -212,7 +212,7 @@ export class BinlogArchiver implements Task {
     const epoch = epochOf(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
-      // Discard the BinlogArchiveWriter if its last run failed. This is not done right after the failure,
+      // Discard the writer if its last run failed. This is not done right after the failure,
       // because #finalUpload needs the writer if mysqld exits between two runs. Discarding the
       // writer also closes the storage client, so the storage credentials are read again.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();

@@ -26,8 +26,8 @@ export type MemberSchemaReader = {
 export type SchemaDifference = SchemaObject & { readonly on: "own" | "peer" | "both" };
 
 /**
- * The maximum number of schema objects named in the warning. findSchemaDifferences returns one extra
- * object, so that the warning can end with "and more".
+ * The maximum number of schema objects named in the warning. findSchemaDifferences returns one
+ * extra object, so that the warning can end with "and more".
  */
 const MAX_OBJECTS_IN_MESSAGE = 5;
 const MAX_OBJECTS_TO_CONFIRM = 50;
