@@ -5,15 +5,18 @@
 // may not be synced to disk yet, and could be lost in a crash.
 
 import {
-  type EpochInputs,
-  epochOf,
-  logsFolder,
-  parseCheckpoint,
+  binlogArchiveFolder,
+  type HistoryIdInputs,
+  parseArchiveCheckpoint,
+  transactionHistoryId,
 } from "../../../api/backup/log-archive.ts";
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { formatTime, startDeadline } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
-import { readCaughtUpGtids, readLogPosition } from "../../../mysql/binlog/binary-logs.ts";
+import {
+  readBinlogPosition,
+  readExecutedGtidsIfCaughtUp,
+} from "../../../mysql/binlog/binary-logs.ts";
 import { unionGtidSets } from "../../../mysql/replication/gtid.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { StoreError } from "../../../objectstore/object-store.ts";
@@ -99,7 +102,7 @@ export class BinlogArchiver implements Task {
     const lags = this.#options.clock.monotonic() > this.#checkpointDeadline;
     const cause = this.#error ||
       (lags
-        ? "archiving lags: either the storage is slow or does not answer, or the primary still has transactions to apply"
+        ? "archiving lags: either the storage is slow or does not answer, or the primary has an applier backlog"
         : "");
     if (cause === "" || this.#archivedUntil === undefined) return cause;
     return `${cause}; the last restorable time is ${formatTime(this.#archivedUntil)}`;
@@ -120,17 +123,17 @@ export class BinlogArchiver implements Task {
    * in the archive.
    * @throws if the storage cannot be read
    */
-  async readArchived(history: EpochInputs | undefined): Promise<string | undefined> {
+  async readArchived(history: HistoryIdInputs | undefined): Promise<string | undefined> {
     if (this.#writer !== undefined && !this.#isWriterStale) {
       return this.#writer.gtidsBeforeCurrentLog;
     }
-    const epoch = epochOf(history);
+    const epoch = transactionHistoryId(history);
     const location = epoch === undefined ? undefined : await this.#options.place();
     if (epoch === undefined || location === undefined) return undefined;
-    const key = `${logsFolder(location.root, epoch)}/alive`;
+    const key = `${binlogArchiveFolder(location.root, epoch)}/alive`;
     const text = await getObjectText(location.store, key, this.#stop.signal)
       .finally(() => location.store.close());
-    const stored = parseCheckpoint(text)?.gtids;
+    const stored = parseArchiveCheckpoint(text)?.gtids;
     if (this.#uploaded?.epoch !== epoch) return stored;
     return unionGtidSets(this.#uploaded.gtids, stored ?? "");
   }
@@ -207,9 +210,9 @@ export class BinlogArchiver implements Task {
     return IDLE_POLL_INTERVAL_MS;
   }
 
-  async #round(history: EpochInputs | undefined): Promise<number> {
+  async #round(history: HistoryIdInputs | undefined): Promise<number> {
     const { clock, log, openSession, place: openLocation } = this.#options;
-    const epoch = epochOf(history);
+    const epoch = transactionHistoryId(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
       // Discard the writer if its last run failed. This is not done right after the failure,
@@ -252,8 +255,8 @@ export class BinlogArchiver implements Task {
       this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity };
     }
     const at = clock.now();
-    const gtids = await readCaughtUpGtids(session);
-    const { number, position } = await readLogPosition(session);
+    const gtids = await readExecutedGtidsIfCaughtUp(session);
+    const { number, position } = await readBinlogPosition(session);
     await this.#writer.finishLogsBefore(session, number);
     const previous = this.#sample;
     this.#sample = { at, gtids, number, position };

@@ -22,7 +22,7 @@ const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
 export function binlogsPurgedTooEarlyWarning(reader: string): Finding {
   const consequence = reader === ARCHIVE_DISPLAY_NAME
     ? "Check the Cluster's Archiving condition. If its reason is NoBackup, the archive has a gap, so create a new Backup"
-    : `If no other member has the purged logs, ${reader} will need a clone to rejoin the group`;
+    : `If no other member has the purged logs, ${reader} rejoins by cloning a donor`;
   const message =
     `the volume was almost full, so the agent purged binary logs that ${reader} may ` +
     `still need. ${consequence}. To keep more logs, ${EXPAND_VOLUME_ADVICE}`;
