@@ -7,22 +7,22 @@ import { clusterSpecSchema, clusterStatusSchema } from "../src/api/cluster/clust
 import { backupSpecSchema, backupStatusSchema } from "../src/api/backup/backup.ts";
 import { scheduleSpecSchema, scheduleStatusSchema } from "../src/api/backup/backup-schedule.ts";
 import {
+  BACKUP_CONDITION_REASONS,
   BACKUP_CONDITION_TYPES,
-  BACKUP_REASONS,
-  CONDITION_TYPES,
-  REASONS,
+  CLUSTER_CONDITION_REASONS,
+  CLUSTER_CONDITION_TYPES,
+  RESTORE_CONDITION_REASONS,
   RESTORE_CONDITION_TYPES,
-  RESTORE_REASONS,
+  SCHEDULE_CONDITION_REASONS,
   SCHEDULE_CONDITION_TYPES,
-  SCHEDULE_REASONS,
   WAIT_REASONS,
 } from "../src/api/conditions.ts";
-import { clusterDefinition, type CrdDefinition } from "../src/api/definition.ts";
+import { clusterCrdDefinition, type CrdDefinition } from "../src/api/definition.ts";
 import { operatorManagedVariables } from "../src/api/cluster/mysqld-field.ts";
 import { restoreSpecSchema, restoreStatusSchema } from "../src/api/backup/restore.ts";
 import { storageProviderSchema } from "../src/api/backup/storage-provider.ts";
 import { CLUSTER_EVENT_DEFINITIONS } from "../src/controllers/cluster/status/events.ts";
-import { refusalReason } from "../src/mysql/config/my-cnf.ts";
+import { whySettingIsForbidden } from "../src/mysql/config/my-cnf.ts";
 import { type Schema, structuralSchema } from "./structural-schema.ts";
 
 /** Fields whose subfields are not listed: Kubernetes' own types, and types with their own table. */
@@ -77,28 +77,30 @@ function specTables(): Tables {
 }
 
 function statusTables(): Tables {
-  const operatorReasons = Object.entries(REASONS).filter(([reason]) => !(reason in WAIT_REASONS));
+  const operatorReasons = Object.entries(CLUSTER_CONDITION_REASONS).filter(([reason]) =>
+    !(reason in WAIT_REASONS)
+  );
   const events = Object.entries(CLUSTER_EVENT_DEFINITIONS).map(([reason, { type, when }]) => [
     code(reason),
     type,
     when,
   ]);
   return {
-    "columns": columnTable(clusterDefinition),
-    "conditions": conditionTable(CONDITION_TYPES),
+    "columns": columnTable(clusterCrdDefinition),
+    "conditions": conditionTable(CLUSTER_CONDITION_TYPES),
     "reasons": reasonTable(Object.fromEntries(operatorReasons)),
     "wait-reasons": reasonTable(WAIT_REASONS),
     "status": statusTable(clusterStatusSchema),
     "events": table(["reason", "type", "when"], events),
     "backup-status": statusTable(backupStatusSchema),
     "backup-conditions": conditionTable(BACKUP_CONDITION_TYPES),
-    "backup-reasons": reasonTable(BACKUP_REASONS),
+    "backup-reasons": reasonTable(BACKUP_CONDITION_REASONS),
     "restore-status": statusTable(restoreStatusSchema, ["restoredTo"]),
     "restore-conditions": conditionTable(RESTORE_CONDITION_TYPES),
-    "restore-reasons": reasonTable(RESTORE_REASONS),
+    "restore-reasons": reasonTable(RESTORE_CONDITION_REASONS),
     "schedule-status": statusTable(scheduleStatusSchema),
     "schedule-conditions": conditionTable(SCHEDULE_CONDITION_TYPES),
-    "schedule-reasons": reasonTable(SCHEDULE_REASONS),
+    "schedule-reasons": reasonTable(SCHEDULE_CONDITION_REASONS),
   };
 }
 
@@ -135,7 +137,10 @@ function reasonTable(reasons: Readonly<Record<string, string>>): string {
 
 /** Variables that are refused for the same reason share a row. */
 function refusedVariableTable(): string {
-  const byReason = Map.groupBy(operatorManagedVariables, (name) => refusalReason(name) ?? "");
+  const byReason = Map.groupBy(
+    operatorManagedVariables,
+    (name) => whySettingIsForbidden(name) ?? "",
+  );
   const rows = [...byReason].map(([reason, names]) => [names.map(code).join(", "), reason]);
   return table(["variable", "why"], rows);
 }

@@ -29,7 +29,7 @@ import { createDiskIo, type DiskIo } from "./agent/observe/disk.ts";
 import type { MyCnfFilesReader } from "./agent/observe/pending.ts";
 import { type AgentSettings, type Identity, parseAgentSettings } from "./agent/settings.ts";
 import { AGENT_USER } from "./api/names.ts";
-import { archiveRoot } from "./api/backup/log-archive.ts";
+import { clusterStorageRoot } from "./api/backup/log-archive.ts";
 import { hashConfigTexts } from "./api/agent/instance-report.ts";
 import { POD_PATHS, RESTORED_BACKUP_INFO_FILE } from "./api/agent/pod-paths.ts";
 import { storagePrefixOf } from "./api/backup/storage-provider.ts";
@@ -38,9 +38,9 @@ import type { Clock } from "./base/clock.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
 import type { AgentConfig } from "./cli/config.ts";
-import { createExec, type Exec, withLogSizeLimit } from "./mysql/exec.ts";
+import { createExec, type Exec, withLogFileSizeLimit } from "./mysql/exec.ts";
 import { normaliseGtidSet } from "./mysql/replication/gtid.ts";
-import { renderOperatorSettings } from "./mysql/config/my-cnf.ts";
+import { renderMyCnfWithoutUserSettings } from "./mysql/config/my-cnf.ts";
 import { type Login, openSession } from "./mysql/session.ts";
 import { readAccounts } from "./mysql/accounts/stored-accounts.ts";
 
@@ -129,7 +129,7 @@ export function createAgentIo(
     `${agentDirectory}/root-passwords.json`,
   );
   return {
-    exec: withLogSizeLimit(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
+    exec: withLogFileSizeLimit(createExec(clock), `${agentDirectory}/shell/mysqlsh.log`),
     open: openSession,
     readAccounts,
     login: async () => {
@@ -177,7 +177,7 @@ export function createAgentIo(
       },
       wanted: {
         text: (await renderMyCnfFromMountedFiles(await readMyCnfInputs(config, identity))).text,
-        own: renderOperatorSettings(),
+        own: renderMyCnfWithoutUserSettings(),
       },
       user: {
         userText: await readOptionalFile(config.userConfigFile),
@@ -213,7 +213,7 @@ async function openArchive(
   return {
     key: await readBackupEncryptionKey(storage),
     store: openBackupStore(storage, ARCHIVE_RETRY_TIMEOUT_MS),
-    root: archiveRoot(storagePrefixOf(archive.storageProvider), { name, namespace, uid }),
+    root: clusterStorageRoot(storagePrefixOf(archive.storageProvider), { name, namespace, uid }),
     intervalMs: archive.intervalSeconds * 1000,
   };
 }

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { COMMANDS } from "./plugin/commands.ts";
+import { PLUGIN_COMMANDS } from "./plugin/commands.ts";
 import { Kubectl, KubectlError } from "./plugin/kubectl.ts";
 
 const text = { type: "string" } as const;
@@ -24,7 +24,7 @@ const PLUGIN_FLAGS = {
 } as const;
 
 const usage = (): string =>
-  Object.entries(COMMANDS).map(([words, { summary, names }]) =>
+  Object.entries(PLUGIN_COMMANDS).map(([words, { summary, names }]) =>
     `  ${`${words} ${names}`.padEnd(28)}${summary}`
   ).join("\n");
 
@@ -36,7 +36,7 @@ function main(args: string[]): number {
   });
   const given = positionals.join(" ");
   const [words, command] =
-    Object.entries(COMMANDS).find(([words]) => `${given} `.startsWith(`${words} `)) ?? [];
+    Object.entries(PLUGIN_COMMANDS).find(([words]) => `${given} `.startsWith(`${words} `)) ?? [];
   const names = positionals.slice(words?.split(" ").length);
   if (values.help || command === undefined || names.length !== command.names.split(" ").length) {
     const out = values.help ? process.stdout : process.stderr;

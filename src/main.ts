@@ -16,11 +16,18 @@ import { PERMANENT_FAILURE_EXIT_CODE } from "./api/agent/pod-paths.ts";
 import { setUnrefTimer, systemClock } from "./base/clock.ts";
 import { createAbortError, describeError, TerminalError } from "./base/errors.ts";
 import { createLogger, type Logger } from "./base/log.ts";
-import { type Command, type OfflineCommand, parseCommandLine, UsageError } from "./cli/config.ts";
+import {
+  type OfflineBackupCommand,
+  parseCommandLine,
+  type ParsedCommand,
+  UsageError,
+} from "./cli/config.ts";
 
 const EXIT_CODE_FAILURE = 1;
 const EXIT_CODE_USAGE = 2;
-/** How long the process waits for open handles to close after its command ends, before exiting. */
+/**
+ * After a command ends, open handles get this long to close before the process is forced to exit.
+ */
 const FORCED_EXIT_DELAY_MS = 250;
 
 exitWhenIdle(await main());
@@ -41,7 +48,7 @@ function disableCompilers(): void {
 }
 
 async function main(): Promise<number> {
-  let command: Command;
+  let command: ParsedCommand;
   try {
     command = parseCommandLine({ args: process.argv.slice(2), env: process.env, readFile });
   } catch (error) {
@@ -70,11 +77,15 @@ async function main(): Promise<number> {
   }
 }
 
-/** Prints the result on stdout, and progress and a failure's cause on stderr. */
-async function runOfflineCommand(command: OfflineCommand, log: Logger): Promise<number> {
-  const { runOffline } = await import("./run-offline.ts");
+/** Runs the command. Its result goes to stdout. Progress and errors go to stderr. */
+async function runOfflineCommand(command: OfflineBackupCommand, log: Logger): Promise<number> {
+  const { runOfflineBackupCommand } = await import("./run-offline.ts");
   try {
-    const text = await runOffline(command, { log, clock: systemClock }, abortOnSignals(log));
+    const text = await runOfflineBackupCommand(
+      command,
+      { log, clock: systemClock },
+      abortOnSignals(log),
+    );
     process.stdout.on("error", () => {}); // a reader such as `head` may close the pipe early
     // Wait for the write: exiting earlier would truncate the output for a slow reader.
     const error = await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
@@ -85,7 +96,7 @@ async function runOfflineCommand(command: OfflineCommand, log: Logger): Promise<
   }
 }
 
-type InClusterCommand = Exclude<Command, { type: "print" } | OfflineCommand>;
+type InClusterCommand = Exclude<ParsedCommand, { type: "print" } | OfflineBackupCommand>;
 
 async function run(command: InClusterCommand, log: Logger, signal: AbortSignal): Promise<void> {
   exitOnUncaughtErrors(log);
@@ -96,8 +107,13 @@ async function run(command: InClusterCommand, log: Logger, signal: AbortSignal):
     return await runOperator(command.config, { log, clock, env }, signal);
   }
   if (command.type === "backup") {
-    const { runBackup } = await import("./run-backup.ts");
-    return await runBackup(command.verb, { ...command.config, env }, { log, clock }, signal);
+    const { runBackupSubcommand } = await import("./run-backup.ts");
+    return await runBackupSubcommand(
+      command.verb,
+      { ...command.config, env },
+      { log, clock },
+      signal,
+    );
   }
   // Disable V8's JIT compilers to save 12 MB in every MySQL Pod. The agent needs little CPU, so it
   // can do without them. The Node.js options that apply to every command are in deploy/Dockerfile.
@@ -121,7 +137,7 @@ function abortOnSignals(log: Logger): AbortSignal {
   return controller.signal;
 }
 
-/** An uncaught error is a bug and leaves the process in an unknown state, so it exits. */
+/** Exits on an uncaught error, because such a bug leaves the process in an unknown state. */
 function exitOnUncaughtErrors(log: Logger): void {
   for (const name of ["uncaughtException", "unhandledRejection"] as const) {
     process.on(name, (error: unknown) => {

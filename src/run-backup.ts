@@ -8,8 +8,8 @@ import { parseAgentSettings } from "./agent/settings.ts";
 import { instanceHost, MAX_MEMBERS } from "./api/names.ts";
 import { renderBackupResult } from "./api/backup/backup.ts";
 import {
+  binlogReplayDirectory,
   dataDirectoryOn,
-  replayingDirectory,
   RESTORED_BACKUP_INFO_FILE,
   TEMP_SERVER_ERRORS_FILE,
   TEMP_SERVER_EXIT_CODE_FILE,
@@ -28,12 +28,12 @@ import type { Clock } from "./base/clock.ts";
 import { describeError, TerminalError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
 import { Secret } from "./base/secret.ts";
-import { type BackupConfig, VERSION } from "./cli/config.ts";
+import { type BackupCommandConfig, OPERATOR_VERSION } from "./cli/config.ts";
 import { failureCauseFromLog } from "./controllers/pod-problem.ts";
 import { renderOptionFile } from "./mysql/accounts/accounts.ts";
 import type { Login } from "./mysql/session.ts";
 
-export type BackupOptions = BackupConfig & {
+export type BackupOptions = BackupCommandConfig & {
   readonly env: Readonly<Record<string, string | undefined>>;
 };
 type Deps = { readonly log: Logger; readonly clock: Clock };
@@ -50,7 +50,7 @@ const SUBCOMMANDS = { check, create, restore, replay, remove, dump, load };
  * Runs one `backup` subcommand, and writes its result or its error to the result file.
  * @throws the error of a failed subcommand, after writing it
  */
-export async function runBackup(
+export async function runBackupSubcommand(
   verb: keyof typeof SUBCOMMANDS,
   options: BackupOptions,
   deps: Deps,
@@ -58,8 +58,8 @@ export async function runBackup(
 ): Promise<void> {
   let notice = "";
   const writeResult = (text: string) => writeFile(options.resultFile, notice + text);
-  // Record the deletion of the volume's previous data in the result file immediately, so that the
-  // operator learns of it even if this process is killed.
+  // A restore calls this before it deletes the volume's previous data. The notice goes into the
+  // result file at once, so the operator learns of the deletion even if this process is killed.
   const reportDeletion = (): Promise<void> => {
     notice = `${PREVIOUS_DATA_DELETED_MESSAGE}\n`;
     return writeResult("");
@@ -70,7 +70,9 @@ export async function runBackup(
     );
   } catch (thrown) {
     const error = await readTemporaryServerError(options) ?? thrown;
-    if (error !== thrown) deps.log.warn("the server has exited", { err: describeError(thrown) });
+    if (error !== thrown) {
+      deps.log.warn("the temporary mysqld exited", { err: describeError(thrown) });
+    }
     await writeResult(describeError(error).slice(0, MAX_ERROR_LENGTH));
     throw error;
   }
@@ -82,7 +84,8 @@ async function readTemporaryServerError(
 ): Promise<Error | undefined> {
   const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
   const code = (await read(TEMP_SERVER_EXIT_CODE_FILE)).trim();
-  // InnoDB logs the operating system's error first, and the file that it concerns two lines later.
+  // Use three lines: InnoDB logs the operating system's error first, and the affected file two
+  // lines later.
   const errors = (await read(TEMP_SERVER_ERRORS_FILE)).split("\n").slice(0, 3);
   const cause = errors.map(failureCauseFromLog).join(" ").trim().replace(/\.$/, "");
   if (code === "" || code === "0" || cause === "") return undefined;
@@ -126,7 +129,7 @@ async function readRecoveryPoint({ volumeDirectory }: BackupOptions): Promise<st
 }
 
 async function replay(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  const dataDirectory = replayingDirectory(options.volumeDirectory);
+  const dataDirectory = binlogReplayDirectory(options.volumeDirectory);
   const server = await temporaryServerOf(options);
   return renderRecoveryPoint(await replayLogs({ ...options, ...server, dataDirectory }, signal));
 }
@@ -144,8 +147,8 @@ async function remove(options: BackupOptions & Deps, signal: AbortSignal): Promi
 }
 
 /**
- * Writes a MySQL option file with root's login for the mysqldump and mysql programs, and returns
- * `options` with the file's path added. The file is on a memory-backed volume.
+ * Writes root's credentials to a MySQL option file on a memory-backed volume, for the programs
+ * mysqldump and mysql. Returns `options` plus the file's path.
  */
 async function withClientOptionFile(options: BackupOptions & Deps) {
   const group = await readGroupAccess(options);
@@ -180,7 +183,7 @@ async function create(options: BackupOptions & Deps, signal: AbortSignal): Promi
     namespace,
     attempt: attemptIdOf(options),
     dataDirectory: dataDirectoryOn(options.volumeDirectory),
-    madeBy: VERSION,
+    madeBy: OPERATOR_VERSION,
     checkTables: options.verify === "Check",
   }, signal);
   return renderBackupResult(result);

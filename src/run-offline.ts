@@ -9,7 +9,7 @@ import { formatBackupInventory } from "./backup/offline/inventory-table.ts";
 import type { Clock } from "./base/clock.ts";
 import { describeError } from "./base/errors.ts";
 import type { Logger } from "./base/log.ts";
-import type { OfflineCommand } from "./cli/config.ts";
+import type { OfflineBackupCommand } from "./cli/config.ts";
 import { REPLAY_MYSQLD_OPTIONS } from "./controllers/jobs/restore-job.ts";
 
 type Deps = { readonly log: Logger; readonly clock: Clock };
@@ -18,8 +18,8 @@ type Deps = { readonly log: Logger; readonly clock: Clock };
  * Runs `backup list` or `backup extract`, and returns the text for standard output.
  * @throws an error whose message names command-line flags instead of resource fields
  */
-export async function runOffline(
-  command: OfflineCommand,
+export async function runOfflineBackupCommand(
+  command: OfflineBackupCommand,
   deps: Deps,
   signal: AbortSignal,
 ): Promise<string> {
@@ -46,10 +46,10 @@ export async function runOffline(
 }
 
 /**
- * Error messages of the shared backup code refer to fields of the resources. These replacements
- * make them refer to the command-line flags instead.
+ * The backup code is shared with the Jobs, so its error messages name fields of Kubernetes
+ * resources. These replacements make the messages name command-line flags instead.
  */
-export const REMEDIES: readonly (readonly [RegExp, string])[] = [
+export const ERROR_TEXT_REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
   [/name the archive's Secret as until\.encryptionKeySecret/, "add its key to --key-file"],
   [/in the credentials' Secret/, "in --credentials"],
   [/the credentials' Secret/, "--credentials"],
@@ -63,4 +63,7 @@ export const REMEDIES: readonly (readonly [RegExp, string])[] = [
 ];
 
 const replaceFieldsWithFlags = (message: string): string =>
-  REMEDIES.reduce((text, [remedy, instead]) => text.replace(remedy, instead), message);
+  ERROR_TEXT_REPLACEMENTS.reduce(
+    (text, [remedy, instead]) => text.replace(remedy, instead),
+    message,
+  );

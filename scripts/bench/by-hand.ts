@@ -4,7 +4,7 @@
 import { mysqlOptionFilePath } from "../../src/agent/init/init.ts";
 import { MYSQL_PORT, POD_PATHS } from "../../src/api/agent/pod-paths.ts";
 import { countTransactions } from "../../src/mysql/replication/gtid.ts";
-import { type ShellCall, shellRequest } from "../../src/mysql/shell/request.ts";
+import { buildShellCommand, type ShellCall } from "../../src/mysql/shell/request.ts";
 import { type Database, everyoneIsOnline, getPods, MEMBERS, sql } from "../../test/e2e/database.ts";
 import { kubectl, patchSpec } from "../../test/e2e/kubectl.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
@@ -69,7 +69,7 @@ export async function formGroup(database: Database, pods: readonly string[]): Pr
   };
   const session = await endpointOf(first);
   const run = async (call: ShellCall): Promise<void> => {
-    const { args, file } = shellRequest(call, session, {
+    const { args, file } = buildShellCommand(call, session, {
       file: "/usr/bin/mysqlsh",
       optionFile: mysqlOptionFilePath(POD_PATHS.agent),
       workDirectory: "/tmp",

@@ -6,7 +6,7 @@
 import { z } from "zod";
 import { instanceHost, MAX_MEMBERS, ordinalOf, podName } from "../api/names.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
-import { address, type Endpoint } from "../mysql/shell/request.ts";
+import { type Endpoint, formatEndpoint } from "../mysql/shell/request.ts";
 
 const settingsSchema = z.object({
   clusterUid: z.string().default(""),
@@ -99,7 +99,7 @@ export function ownEndpoint(identity: Identity): Endpoint {
 
 /** The `host:port` of the instance with this ordinal, as MySQL Shell's metadata records it. */
 export function addressOfOrdinal(identity: Identity, ordinal: number): string {
-  return address(identity.endpointOf(ordinal));
+  return formatEndpoint(identity.endpointOf(ordinal));
 }
 
 /** The name of a member's Pod; undefined if the member does not belong to this Cluster. */

@@ -3,7 +3,7 @@
 // those files or tables.
 
 import { basename, relative, resolve } from "node:path";
-import { quoteName } from "../mysql/quote.ts";
+import { quoteIdentifier } from "../mysql/quote.ts";
 import { type Session, sqlErrno } from "../mysql/session.ts";
 
 export type InnodbFile = {
@@ -116,7 +116,7 @@ export async function assertClonableTables(session: Session, host: string): Prom
       DICTIONARY_TIMEOUT_MS,
     )
   ) {
-    const table = quoteName(schema, name);
+    const table = quoteIdentifier(schema, name);
     if (!ENGINES_CLONED_EMPTY.has(String(engine)) || await hasRows(session, table)) {
       lost.push(`${table} (${engine})`);
     }

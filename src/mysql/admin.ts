@@ -6,7 +6,7 @@
 import type { Exec, ExecRequest, ExecResult } from "./exec.ts";
 import type { Endpoint } from "./shell/request.ts";
 
-export type Ping =
+export type PingResult =
   | { readonly state: "alive" } // the server answers, even if only with an error
   | { readonly state: "down"; readonly detail: string } // nothing listens on the port
   | { readonly state: "unusable"; readonly detail: string }; // the port is open, but no session is possible
@@ -36,7 +36,7 @@ export function buildPingCommand(
  * even if with an error. For other exit codes, the client's error number shows whether the server
  * is down.
  */
-export function parsePing(result: ExecResult): Ping {
+export function parsePingResult(result: ExecResult): PingResult {
   if (result.code === 0) return { state: "alive" };
   const detail = result.error?.message ?? (result.stderr.trim().split("\n").at(-1) || "no answer");
   // 2002 and 2003: no listener. 2005: unknown host. 2013: connection lost before the handshake.
@@ -44,12 +44,12 @@ export function parsePing(result: ExecResult): Ping {
   return { state: down || result.timedOut ? "down" : "unusable", detail };
 }
 
-/** Whether the server answers at all. */
-export async function ping(
+/** Runs `mysqladmin ping` to find out whether the server answers. */
+export async function pingServer(
   exec: Exec,
   server: Endpoint,
   paths: { file: string; optionFile: string; path: string },
   signal: AbortSignal,
-): Promise<Ping> {
-  return parsePing(await exec(buildPingCommand(server, paths), signal));
+): Promise<PingResult> {
+  return parsePingResult(await exec(buildPingCommand(server, paths), signal));
 }

@@ -14,17 +14,17 @@
 export const FENCE_MARKER = "CLOSED_BY_THE_AGENT;";
 
 /** An SQL expression that is true while `init_connect` starts with the fence marker. */
-export const IS_FENCED_SQL =
+export const HAS_FENCE_MARKER_SQL =
   `LEFT(@@global.init_connect, ${FENCE_MARKER.length}) = '${FENCE_MARKER}'`;
 
 const USER_INIT_CONNECT = `REPLACE(@@global.init_connect, '${FENCE_MARKER}', '')`;
 
 /** Assignments for a SET statement that add or remove the fence marker. Both are idempotent. */
-export const ADD_FENCE_MARKER =
+export const ADD_FENCE_MARKER_SQL =
   `GLOBAL init_connect = CONCAT('${FENCE_MARKER}', ${USER_INIT_CONNECT})`;
-export const REMOVE_FENCE_MARKER = `GLOBAL init_connect = ${USER_INIT_CONNECT}`;
+export const REMOVE_FENCE_MARKER_SQL = `GLOBAL init_connect = ${USER_INIT_CONNECT}`;
 
-/** Returns the user's part of an `init_connect` value. */
+/** Removes the fence marker from an `init_connect` value, which leaves the user's own SQL. */
 export function withoutFenceMarker(value: string): string {
   return value.replace(FENCE_MARKER, "");
 }

@@ -1,6 +1,6 @@
 // Reads the client activity that can block a switchover. Statement texts are never read.
 //
-// `readClients` uses only performance_schema, one table at a time: during a switchover the primary
+// `readClientConnections` uses only performance_schema, one table at a time: during a switchover the primary
 // refuses every statement that names another table, even a derived one.
 
 import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "./session.ts";
@@ -16,7 +16,7 @@ export type Client = {
   readonly writes?: boolean;
   /** The explicit lock that the connection holds between statements, if any. */
   readonly lock?: "LOCK TABLES" | "FLUSH TABLES WITH READ LOCK" | undefined;
-  /** Rows changed by the open transaction. Set only by `withRowsModified`. */
+  /** Rows changed by the open transaction. Set only by `addModifiedRowCounts`. */
   readonly rowsModified?: number;
 };
 
@@ -42,8 +42,8 @@ const STATEMENTS_SQL = `
    WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'statement/sql/%' ORDER BY EVENT_ID`;
 
 /**
- * Matches the kinds of statements that write. It is the fallback for servers on which
- * performance_schema does not record metadata locks.
+ * Matches statements that change data or schema. Writers are normally recognised by their metadata
+ * locks. This pattern is for servers whose performance_schema does not record those locks.
  */
 const WRITE_STATEMENT =
   /^(INSERT|UPDATE|DELETE|REPLACE|LOAD|ALTER|CREATE|DROP|OPTIMIZE|RENAME|TRUNCATE)/;
@@ -53,7 +53,10 @@ const WRITE_STATEMENT =
  * Replication.
  * @throws SqlError
  */
-export async function readClients(session: Session, agentUser: string): Promise<Client[]> {
+export async function readClientConnections(
+  session: Session,
+  agentUser: string,
+): Promise<Client[]> {
   const threads = await session.query(THREADS_SQL, [agentUser]);
   if (threads.length === 0) return [];
   const locks = await session.query(LOCKS_SQL);
@@ -67,7 +70,7 @@ export async function readClients(session: Session, agentUser: string): Promise<
     const statement = command === "Sleep" ? undefined : kinds.get(thread) ?? "statement";
     const writes = statement !== undefined &&
       (holds("INTENTION_EXCLUSIVE") || WRITE_STATEMENT.test(statement));
-    // ALTER TABLE briefly takes the same metadata locks as LOCK TABLES, so it is excluded.
+    // Do not mistake ALTER TABLE for LOCK TABLES: it briefly takes the same metadata locks.
     const locksTables = (holds("SHARED_READ_ONLY") || holds("SHARED_NO_READ_WRITE")) &&
       !statement?.startsWith("ALTER");
     const globalLock = holds("SHARED") ? "FLUSH TABLES WITH READ LOCK" : undefined;
@@ -94,7 +97,7 @@ function statementKindOf(eventName: string): string {
  * this query during a switchover.
  * @throws SqlError
  */
-export async function withRowsModified(
+export async function addModifiedRowCounts(
   session: Session,
   clients: readonly Client[],
 ): Promise<Client[]> {
@@ -107,7 +110,7 @@ export async function withRowsModified(
 }
 
 const ER_NO_SUCH_THREAD = 1094;
-/** The MySQL error for a session without SYSTEM_USER that tries to kill a session with it. */
+/** MySQL's error when KILL targets a SYSTEM_USER session and the caller lacks that privilege. */
 export const ER_KILL_DENIED = 1095;
 
 /** Kills a connection. The server rolls back its transaction afterwards. @throws SqlError */

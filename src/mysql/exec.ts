@@ -42,7 +42,7 @@ const STDOUT_LIMIT_BYTES = 16 << 20;
 export const STDERR_LIMIT_BYTES = 64 << 10;
 
 /** Collects output up to a limit, so that a program cannot exhaust this process's memory. */
-export class BoundedText {
+export class BoundedTextBuffer {
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
   readonly #limit: number;
@@ -64,8 +64,9 @@ export class BoundedText {
 }
 
 /**
- * Sends a signal to the child process. It avoids child.kill(), because Deno then treats the process
- * as exited at once. A later SIGKILL would not be sent, and the exit code would be lost.
+ * Sends a signal to the child process without using child.kill(). After child.kill(), Deno treats
+ * the process as exited at once. A later SIGKILL would then not be sent, and the exit code would be
+ * lost.
  */
 function sendSignal(child: ChildProcess, name: "SIGINT" | "SIGKILL"): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -80,8 +81,8 @@ function sendSignal(child: ChildProcess, name: "SIGINT" | "SIGKILL"): void {
 export function createExec(clock: Clock): Exec {
   return (request, signal) =>
     new Promise((resolve) => {
-      const stdout = new BoundedText(STDOUT_LIMIT_BYTES);
-      const stderr = new BoundedText(STDERR_LIMIT_BYTES);
+      const stdout = new BoundedTextBuffer(STDOUT_LIMIT_BYTES);
+      const stderr = new BoundedTextBuffer(STDERR_LIMIT_BYTES);
       const child = spawn(request.file, [...request.args], {
         env: { ...request.env },
         cwd: request.cwd,
@@ -118,11 +119,11 @@ export function createExec(clock: Clock): Exec {
 const MAX_LOG_BYTES = 1 << 20;
 
 /**
- * Wraps `exec` so that the log file `file` is deleted before a run if it has grown too large. MySQL
- * Shell's log grows with every failure, and shares a memory-backed volume with mysqld's socket.
- * Nothing is lost, because the agent logs the same messages.
+ * Wraps `exec` so that it deletes the log file `file` before a run if the file is too large. MySQL
+ * Shell's log grows with every failure, and could fill the memory-backed volume that also holds
+ * mysqld's socket. Deleting the file loses nothing, because the agent logs the same messages.
  */
-export function withLogSizeLimit(exec: Exec, file: string): Exec {
+export function withLogFileSizeLimit(exec: Exec, file: string): Exec {
   return async (request, signal) => {
     const size = await stat(file).then((found) => found.size, () => 0); // may not exist yet
     if (size > MAX_LOG_BYTES) await rm(file, { force: true });

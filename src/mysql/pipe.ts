@@ -3,7 +3,7 @@
 
 import { spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
-import { BoundedText, type ExecRequest, STDERR_LIMIT_BYTES } from "./exec.ts";
+import { BoundedTextBuffer, type ExecRequest, STDERR_LIMIT_BYTES } from "./exec.ts";
 
 export type ProgramExit = { readonly code: number | null; readonly stderr: string };
 
@@ -25,7 +25,7 @@ export function spawnStreamingProcess(
   signal: AbortSignal,
 ): StreamingProcess {
   const child = spawn(file, [...args], { env: { ...env }, shell: false, stdio: "pipe" });
-  const stderr = new BoundedText(STDERR_LIMIT_BYTES);
+  const stderr = new BoundedTextBuffer(STDERR_LIMIT_BYTES);
   child.stderr.on("data", (chunk: Uint8Array) => stderr.add(chunk));
   const kill = (): unknown => child.kill("SIGKILL");
   const end = new Promise<ProgramExit>((resolve) => {

@@ -1,11 +1,11 @@
 // The read-only queries with which the agent observes a server. Statements that change a server are
-// in statements.ts. `readMember` is a single query, cheap enough to run every second.
+// in statements.ts. `readMemberFacts` is a single query, cheap enough to run every second.
 //
 // The columns read here are the same from MySQL 8.0 to 9.7.
 
 import { Secret } from "../base/secret.ts";
 import { DATA_CONFLICT_ERROR_SQL } from "./replication/applier.ts";
-import { IS_FENCED_SQL } from "./client-fencing.ts";
+import { HAS_FENCE_MARKER_SQL } from "./client-fencing.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
 
@@ -41,8 +41,8 @@ export type MemberFacts = {
    */
   readonly members: readonly ViewMember[];
   /**
-   * Set if another member reports that the group has expelled this server, while this server has
-   * not noticed yet. The value is the ID of the group's view that no longer includes this server.
+   * Set if the group has expelled this server, but the server has not noticed yet. The value comes
+   * from another member: it is the ID of a Group Replication view without this server.
    */
   readonly expelledIn?: string | undefined;
 };
@@ -70,27 +70,27 @@ export type DataFacts = {
   readonly starting: "no" | "atBoot" | "autoRejoin";
   readonly userSchemas: number;
   /**
-   * The applier's error message if it proves that this server's data differs from the group's, such
-   * as a duplicate key. Otherwise "".
+   * The applier's error message, if the error (such as a duplicate key) proves that this server's
+   * data differs from the group's. Otherwise "".
    */
   readonly conflict: string;
   /**
-   * True if the server numbers transactions differently from its group. `conflict` then has the
-   * evidence. Only the server's own agent knows this.
+   * True if this server gives transactions different GTIDs than the rest of its group does.
+   * `conflict` then describes the mismatch. Only the agent in this server's Pod sets this field.
    */
   readonly isMisnumbered?: boolean;
   /**
-   * True if the marker channel of `dba.createCluster()` exists. MySQL Shell creates this
-   * replication channel while it creates a cluster, and leaves it behind if it is interrupted.
+   * True if `dba.createCluster()` is running or was interrupted. This is detected by a temporary
+   * replication channel, which MySQL Shell removes only when that call finishes.
    */
   readonly creating: boolean;
   /** True if the password of the session's account has a limited lifetime. */
   readonly expires: boolean;
-  readonly metadata: MetadataFacts | undefined;
+  readonly metadata: AdminApiMetadata | undefined;
 };
 
 /** The AdminAPI's metadata, as stored on this server. */
-export type MetadataFacts = {
+export type AdminApiMetadata = {
   readonly clusters: readonly { readonly name: string; readonly groupName: string }[];
   readonly instances: readonly {
     readonly uuid: string;
@@ -104,7 +104,7 @@ export type MetadataFacts = {
 const MEMBER_SQL = `
   SELECT @@server_uuid uuid, @@version version, @@server_id serverId,
          @@global.super_read_only superReadOnly, @@global.offline_mode offlineMode,
-         ${IS_FENCED_SQL} refusing,
+         ${HAS_FENCE_MARKER_SQL} refusing,
          m.MEMBER_ID memberId, m.MEMBER_HOST host, m.MEMBER_PORT port, m.MEMBER_STATE state,
          m.MEMBER_ROLE role, s.VIEW_ID viewId,
          s.COUNT_TRANSACTIONS_IN_QUEUE + s.COUNT_TRANSACTIONS_REMOTE_IN_APPLIER_QUEUE queued
@@ -118,7 +118,7 @@ const MEMBER_SQL = `
  * its main loop.
  * @throws SqlError
  */
-export async function readMember(session: Session, attempts = 3): Promise<MemberFacts> {
+export async function readMemberFacts(session: Session, attempts = 3): Promise<MemberFacts> {
   const rows = await session.query(MEMBER_SQL);
   const first = rows[0] ?? {};
   const uuid = text(first.uuid);
@@ -129,7 +129,7 @@ export async function readMember(session: Session, attempts = 3): Promise<Member
   // return a row twice.
   const isInconsistent = localRow === undefined && members.length > 0 ||
     new Set(members.map((one) => one.uuid)).size < members.length;
-  if (isInconsistent && attempts > 1) return await readMember(session, attempts - 1);
+  if (isInconsistent && attempts > 1) return await readMemberFacts(session, attempts - 1);
   return {
     uuid,
     version: text(first.version),
@@ -177,7 +177,7 @@ const DATA_SQL = `
         AND COALESCE(password_lifetime, @@global.default_password_lifetime) > 0) expires`;
 
 /** Reads the server's GTID sets and metadata, and which group it belongs to. @throws SqlError */
-export async function readData(session: Session): Promise<DataFacts> {
+export async function readGtidsAndMetadata(session: Session): Promise<DataFacts> {
   const [row = {}] = await session.query(DATA_SQL);
   const threads = text(row.threads);
   return {
@@ -212,7 +212,7 @@ const INSTANCES_SQL =
   `SELECT mysql_server_uuid uuid, addresses->>'$.mysqlClassic' address, instance_name label
          FROM ${METADATA_SCHEMA}.instances ORDER BY address`;
 
-async function readMetadata(session: Session): Promise<MetadataFacts | undefined> {
+async function readMetadata(session: Session): Promise<AdminApiMetadata | undefined> {
   try {
     const clusters = await session.query(CLUSTERS_SQL);
     const instances = await session.query(INSTANCES_SQL);
@@ -230,7 +230,7 @@ async function readMetadata(session: Session): Promise<MetadataFacts | undefined
   }
 }
 
-/** The part of `set` that is not in `within`, computed by the server. @throws SqlError */
+/** Returns the GTID set `set` minus `within`, as computed by the server. @throws SqlError */
 export async function subtractGtids(
   session: Session,
   set: string,
@@ -241,7 +241,9 @@ export async function subtractGtids(
 }
 
 /** Lists the binary logs, oldest first, each with its Previous_gtids set. @throws SqlError */
-export async function binaryLogs(session: Session): Promise<{ name: string; before: string }[]> {
+export async function listBinaryLogs(
+  session: Session,
+): Promise<{ name: string; before: string }[]> {
   const logs: { name: string; before: string }[] = [];
   for (const row of await session.query("SHOW BINARY LOGS")) {
     const name = text(row.Log_name);
@@ -255,7 +257,7 @@ export async function binaryLogs(session: Session): Promise<{ name: string; befo
 const EVENTS_PER_PAGE = 5_000;
 const EVENTS_TIMEOUT_MS = 60_000;
 
-/** The events of a binary log, in pages. @throws SqlError */
+/** Yields the events of a binary log, fetching them in batches. @throws SqlError */
 export async function* readBinaryLogEvents(
   session: Session,
   name: string,
@@ -279,7 +281,7 @@ export async function* readBinaryLogEvents(
  * `sets[i]` minus `held[j]`.
  * @throws SqlError
  */
-export async function compareGtids(
+export async function subtractGtidSetsPairwise(
   session: Session,
   sets: readonly string[],
   held: readonly string[],
@@ -302,7 +304,7 @@ export async function compareGtids(
  * GROUP_REPLICATION retries the login for a minute and then fails.
  * @throws SqlError
  */
-export async function readRecoveryLogin(session: Session): Promise<Login | undefined> {
+export async function readRecoveryChannelCredentials(session: Session): Promise<Login | undefined> {
   const [row] = await session.query(
     `SELECT User_name user, User_password password FROM mysql.slave_master_info
       WHERE Channel_name = 'group_replication_recovery'`,

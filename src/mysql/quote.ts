@@ -1,5 +1,5 @@
-// Quotes identifiers for the places in a statement that take no placeholder.
+// Quotes SQL identifiers, for statements in which a `?` placeholder cannot be used.
 
 /** Quotes each part with backticks and joins the parts with dots, as in `schema`.`name`. */
-export const quoteName = (...parts: readonly unknown[]): string =>
+export const quoteIdentifier = (...parts: readonly unknown[]): string =>
   parts.map((part) => `\`${String(part).replaceAll("`", "``")}\``).join(".");

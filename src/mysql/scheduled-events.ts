@@ -3,8 +3,12 @@
 // enabled. The primary's agent therefore records the disabled events in the AdminAPI's metadata, as
 // a cluster tag. That metadata is replicated and cloned with the data.
 
-import { applyEventChanges, type EventChange, type EventName } from "./binlog/logged-statements.ts";
-import { quoteName } from "./quote.ts";
+import {
+  applyScheduledEventChanges,
+  type ScheduledEventChange,
+  type ScheduledEventName,
+} from "./binlog/logged-statements.ts";
+import { quoteIdentifier } from "./quote.ts";
 import type { Session } from "./session.ts";
 
 const DISABLED_EVENTS_TAG = "operator_events_off";
@@ -17,11 +21,12 @@ const DISABLED_EVENTS_SQL =
 
 /**
  * Enables the scheduled events that were enabled on the previous primary, and returns their names.
- * Also updates the metadata tag that lists the disabled events. If that tag does not exist yet, no
- * event is enabled. Needs the EVENT privilege and the privilege to set any definer.
+ * A tag in the AdminAPI's metadata lists the events that must stay disabled, and this function also
+ * updates that tag. If the tag does not exist yet, no event is enabled. The session needs the EVENT
+ * privilege and the privilege to set any definer.
  * @throws SqlError
  */
-export async function syncScheduledEvents(session: Session): Promise<string[]> {
+export async function syncScheduledEventsOnPrimary(session: Session): Promise<string[]> {
   const events = await readEvents(session);
   const text = (await session.query(DISABLED_EVENTS_SQL))[0]?.record;
   const record = typeof text === "string" ? JSON.parse(text) as string[] : undefined;
@@ -40,7 +45,10 @@ export async function syncScheduledEvents(session: Session): Promise<string[]> {
 /**
  * Enables the scheduled events `ids` on a server that was cloned from a replica. @throws SqlError
  */
-export async function enableEvents(session: Session, ids: readonly string[]): Promise<void> {
+export async function enableScheduledEvents(
+  session: Session,
+  ids: readonly string[],
+): Promise<void> {
   for (const event of await readEvents(session)) {
     if (isReplicaSideDisabled(event) && ids.includes(event.id)) await enable(session, event);
   }
@@ -61,34 +69,34 @@ export async function readEnableEventStatements(
     .map(enableEventStatement);
 }
 
-export type EventStates = readonly (EventName & { readonly enabled: boolean })[];
+export type ScheduledEventStates = readonly (ScheduledEventName & { readonly enabled: boolean })[];
 
 /** @throws SqlError */
-export async function readEventStates(session: Session): Promise<EventStates> {
+export async function readScheduledEventStates(session: Session): Promise<ScheduledEventStates> {
   return (await readEvents(session)).map(({ plainName, schema, status }) => (
     { schema, name: plainName, enabled: status === "ENABLED" }
   ));
 }
 
 /**
- * After binary logs were replayed, gives each scheduled event the status that it had in the
- * original cluster at `time`. Returns the names of the events whose status is unknown. Those events
- * stay disabled.
+ * Gives each scheduled event the status that it had in the original cluster at `time`. Call it
+ * after replaying binary logs. Events whose status is unknown stay disabled, and their names are
+ * returned.
  * @throws SqlError
  */
-export async function restoreEventStates(
+export async function restoreScheduledEventStates(
   session: Session,
   { before, eventChanges, time }: {
-    readonly before: EventStates;
-    readonly eventChanges: readonly EventChange[];
+    readonly before: ScheduledEventStates;
+    readonly eventChanges: readonly ScheduledEventChange[];
     readonly time: number;
   },
 ): Promise<string[]> {
   const [{ folded } = {}] = await session.query("SELECT @@lower_case_table_names folded");
-  const keyOf = ({ name, schema }: EventName): string =>
+  const keyOf = ({ name, schema }: ScheduledEventName): string =>
     `${Number(folded) === 0 ? schema : schema.toLowerCase()}\0${name.toLowerCase()}`;
   const initial = new Map(before.map((event) => [keyOf(event), event.enabled]));
-  const states = applyEventChanges(initial, eventChanges, keyOf);
+  const states = applyScheduledEventChanges(initial, eventChanges, keyOf);
   const unknown: string[] = [];
   for (const event of await readEvents(session)) {
     const enabled = states.get(keyOf({ schema: event.schema, name: event.plainName }));
@@ -124,7 +132,7 @@ async function readEvents(session: Session): Promise<UserEvent[]> {
     schema: String(row.schema),
     plainName: String(row.name),
     executeAt: row.executeAt === null ? undefined : Number(row.executeAt),
-    name: quoteName(row.schema, row.name),
+    name: quoteIdentifier(row.schema, row.name),
     definer: quoteDefiner(String(row.definer)),
     status: String(row.status),
   }));
@@ -156,5 +164,7 @@ async function writeDisabledEventsTag(
 
 function quoteDefiner(definer: string): string {
   const at = definer.lastIndexOf("@");
-  return [definer.slice(0, at), definer.slice(at + 1)].map((part) => quoteName(part)).join("@");
+  return [definer.slice(0, at), definer.slice(at + 1)].map((part) => quoteIdentifier(part)).join(
+    "@",
+  );
 }

@@ -12,8 +12,8 @@ export type SchemaObject = {
   readonly name: string;
 };
 
-/** The checksum of each schema object. The map's keys identify the objects; see `keyOf`. */
-export type Checksums = Map<string, string>;
+/** The checksum of each schema object. The map's keys identify the objects; see `schemaObjectKey`. */
+export type SchemaObjectChecksums = Map<string, string>;
 
 /**
  * What a checksum covers. "names" covers only the names and types of objects. "definitions" also
@@ -30,7 +30,7 @@ const SESSION_SETUP_SQL =
 const SYSTEM_SCHEMAS = "'mysql', 'sys', 'information_schema', 'performance_schema', " +
   ["", "_bkp", "_previous"].map((end) => `'mysql_innodb_cluster_metadata${end}'`).join(", ");
 
-/** A view of information_schema, and the expressions that describe an object in it. */
+/** An information_schema view, with the SQL expressions that describe each object that it lists. */
 type DictionaryView = {
   readonly view: string;
   readonly kind: string;
@@ -66,7 +66,7 @@ export async function prepareChecksumSession(session: Session): Promise<void> {
 }
 
 /** A counter that changes whenever the server has run or applied DDL. @throws SqlError */
-export async function readDdlCount(session: Session): Promise<number> {
+export async function readDdlStatementCount(session: Session): Promise<number> {
   const rows = await session.query(
     "SHOW GLOBAL STATUS WHERE Variable_name REGEXP " +
       "'^Com_(create|alter|drop|rename)_(db|table|index|view|procedure|function)$'",
@@ -89,15 +89,15 @@ export async function readSchemaDigest(
 }
 
 /**
- * Reads the checksum of each schema object. `only` narrows the query to the given objects, but the
- * result may still include others.
+ * Reads the checksum of each schema object. Pass `only` to speed up the query if just some objects
+ * are needed. The result may still include other objects.
  * @throws SqlError
  */
-export async function readChecksums(
+export async function readSchemaObjectChecksums(
   session: Session,
   depth: SchemaChecksumScope,
   only?: readonly SchemaObject[],
-): Promise<Checksums> {
+): Promise<SchemaObjectChecksums> {
   const { sql, values } = checksumRowsSql(depth, only);
   const rows = await session.query(
     `SELECT kind, db, name, SUM(crc) crc FROM (${sql}) parts GROUP BY kind, db, name`,
@@ -105,7 +105,7 @@ export async function readChecksums(
     QUERY_TIMEOUT_MS,
   );
   return new Map(rows.map(({ crc, db, kind, name }) => [
-    keyOf({ kind: String(kind), schema: String(db), name: String(name) }),
+    schemaObjectKey({ kind: String(kind), schema: String(db), name: String(name) }),
     String(crc),
   ]));
 }
@@ -114,7 +114,7 @@ export async function readChecksums(
  * Waits until `follower` has applied everything that `leader` has executed so far.
  * @throws SqlError, or Error if it lags too far behind
  */
-export async function waitForTransactions(follower: Session, leader: Session): Promise<void> {
+export async function waitUntilCaughtUpWith(follower: Session, leader: Session): Promise<void> {
   const [row] = await leader.query("SELECT @@global.gtid_executed gtids");
   const [result] = await follower.query(
     `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_TIMEOUT_SECONDS}) late`,
@@ -122,18 +122,18 @@ export async function waitForTransactions(follower: Session, leader: Session): P
     QUERY_TIMEOUT_MS,
   );
   if (Number(result?.late) !== 0) {
-    throw new Error(`a member lags by over ${CATCH_UP_TIMEOUT_SECONDS} s`);
+    throw new Error(`a member did not catch up with its peer within ${CATCH_UP_TIMEOUT_SECONDS} s`);
   }
 }
 
 /**
  * Returns an object's map key. The keys sort by database, with each database before its objects.
  */
-export function keyOf({ kind, name, schema }: SchemaObject): string {
+export function schemaObjectKey({ kind, name, schema }: SchemaObject): string {
   return [schema, name, kind].join("\0");
 }
 
-export function parseObjectKey(key: string): SchemaObject {
+export function parseSchemaObjectKey(key: string): SchemaObject {
   const [schema = "", name = "", kind = ""] = key.split("\0");
   return { kind, schema, name };
 }

@@ -95,8 +95,8 @@ export class Session {
   readonly #options: SessionOptions;
   #broken = false;
   /**
-   * The functions that reject the promises of the pending statements. The session must call them
-   * itself, because mysql2 never runs a statement's callback after the connection is destroyed.
+   * One function per pending statement, which rejects that statement's promise. They are needed
+   * because mysql2 never runs a statement's callback after the connection is destroyed.
    */
   readonly #abandon = new Set<() => void>();
 
@@ -223,8 +223,9 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
 }
 
 function toSqlError(error: QueryError): SqlError {
-  // Keep `errno` only for errors from the server. Those have an sqlState, unlike driver and network
-  // errors. The exception is "too many connections", which the server sends before the handshake.
+  // Keep `errno` only for errors that the server sent. Unlike driver and network errors, they have
+  // an sqlState. Only "too many connections" has none, because the server sends it before the
+  // handshake.
   const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
   const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
   return new SqlError(error.message || error.code, {

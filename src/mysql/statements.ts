@@ -3,7 +3,7 @@
 // creation. Nothing here connects to another member.
 
 import { randomInt } from "node:crypto";
-import { ADD_FENCE_MARKER, REMOVE_FENCE_MARKER } from "./client-fencing.ts";
+import { ADD_FENCE_MARKER_SQL, REMOVE_FENCE_MARKER_SQL } from "./client-fencing.ts";
 import { CREATE_CLUSTER_MARKER_CHANNEL } from "./queries.ts";
 import { type Session, sqlErrno } from "./session.ts";
 
@@ -16,23 +16,23 @@ const STOP_TIMEOUT_MS = 120_000;
 const CATCH_UP_TIMEOUT_MS = 24 * 60 * 60_000;
 
 /** Makes the server reject all writes, including root's. @throws SqlError */
-export async function fence(session: Session): Promise<void> {
+export async function enableSuperReadOnly(session: Session): Promise<void> {
   await session.query("SET GLOBAL super_read_only = ON");
 }
 
 /** Makes the server writable again. Run it on a primary only. @throws SqlError */
-export async function liftFence(session: Session): Promise<void> {
+export async function disableReadOnly(session: Session): Promise<void> {
   await session.query("SET GLOBAL read_only = OFF");
 }
 
 /** Disconnects and rejects all clients except those with CONNECTION_ADMIN. @throws SqlError */
 export async function enterOfflineMode(session: Session): Promise<void> {
-  await session.query(`SET ${ADD_FENCE_MARKER}, GLOBAL offline_mode = ON`);
+  await session.query(`SET ${ADD_FENCE_MARKER_SQL}, GLOBAL offline_mode = ON`);
 }
 
 /** Accepts clients again. @throws SqlError */
 export async function leaveOfflineMode(session: Session): Promise<void> {
-  await session.query(`SET ${REMOVE_FENCE_MARKER}, GLOBAL offline_mode = OFF`);
+  await session.query(`SET ${REMOVE_FENCE_MARKER_SQL}, GLOBAL offline_mode = OFF`);
 }
 
 /**
@@ -40,8 +40,8 @@ export async function leaveOfflineMode(session: Session): Promise<void> {
  * off. It is safe to call in any state of Group Replication.
  * @throws SqlError
  */
-export async function refuseClients(session: Session): Promise<void> {
-  await session.query(`SET ${ADD_FENCE_MARKER}`);
+export async function rejectNewClients(session: Session): Promise<void> {
+  await session.query(`SET ${ADD_FENCE_MARKER_SQL}`);
 }
 
 /**
@@ -50,14 +50,14 @@ export async function refuseClients(session: Session): Promise<void> {
  * majority. The longer its applier queue, the longer the wait.
  * @throws SqlError
  */
-export async function catchUp(session: Session): Promise<void> {
+export async function waitUntilCaughtUpWithGroup(session: Session): Promise<void> {
   await session.query(
     `SET SESSION group_replication_consistency = 'BEFORE', wait_timeout = ${
       CATCH_UP_TIMEOUT_MS / 1000
     }`,
   );
-  // Query an arbitrary table, because consistency level BEFORE does not delay statements that read
-  // no table.
+  // This query does the waiting. It reads an arbitrary table, because consistency level BEFORE
+  // delays only statements that read a table.
   await session.query(
     "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.clusters",
     [],
@@ -66,9 +66,9 @@ export async function catchUp(session: Session): Promise<void> {
 }
 
 /**
- * The group_replication_member_weight that makes a member the last choice for primary. This exact
- * value is reserved for the agent. If the agent finds it after a restart, it can assume that it set
- * the value itself, and restore the normal weight.
+ * The group_replication_member_weight that makes a member the last choice for primary. Only the
+ * agent is expected to use this exact value. So a restarted agent that finds this weight may
+ * restore the normal one.
  */
 const LOWERED_ELECTION_WEIGHT = 1;
 
@@ -98,28 +98,31 @@ export async function startGroupReplication(session: Session): Promise<void> {
 }
 
 /**
- * Starts Group Replication on an expelled member, after changing the letter case of its local
- * address. The change is not persisted.
+ * Starts Group Replication on an expelled member, after changing the letter case of
+ * group_replication_local_address. The change is not persisted.
  *
- * The other members keep retrying the expelled member's address, with a backoff that grows by a
- * second each time. If the member rejoined with the same spelling, writes would stall until the
- * next retry. With a different spelling, the other members see a new address and connect at once.
+ * This avoids a stall. The other members keep trying to reconnect to the expelled member's address,
+ * and wait a second longer after each attempt. If the member rejoined with the same address, writes
+ * would stall until their next attempt. In different letter case the address looks new to them, so
+ * they connect at once.
  * @throws SqlError
  */
-export async function startGroupReplicationWithNewAddressCase(session: Session): Promise<void> {
+export async function startGroupReplicationWithRespelledAddress(session: Session): Promise<void> {
   const [row] = await session.query("SELECT @@group_replication_local_address address");
-  const address = randomizeCase(String(row?.address), () => randomInt(2) === 1);
+  const address = randomizeLetterCase(String(row?.address), () => randomInt(2) === 1);
   await session.query("SET GLOBAL group_replication_local_address = ?", [address]);
   await startGroupReplication(session);
 }
 
 /** Returns the address in different letter case. DNS names are case-insensitive. */
-export function randomizeCase(address: string, isUpper: () => boolean): string {
+export function randomizeLetterCase(address: string, isUpper: () => boolean): string {
   const changed = address.replace(
     /[a-z]/gi,
     (letter) => isUpper() ? letter.toUpperCase() : letter.toLowerCase(),
   );
-  return changed === address && /[a-z]/i.test(address) ? randomizeCase(address, isUpper) : changed;
+  return changed === address && /[a-z]/i.test(address)
+    ? randomizeLetterCase(address, isUpper)
+    : changed;
 }
 
 /**
@@ -182,8 +185,8 @@ export async function discardRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Undoes an interrupted `dba.createCluster()`, so that it can run again. Afterwards gtid_executed
- * is empty or, on a server restored from a backup, equals `restored`.
+ * Undoes an interrupted `dba.createCluster()`, so that it can run again. It resets gtid_executed to
+ * `restored`, which is empty unless the server was restored from a backup.
  *
  * Call this only if the Cluster has never been recorded as having a group. Otherwise clients may
  * already have written to the group, and their transactions' GTIDs would be erased.

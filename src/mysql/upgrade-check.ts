@@ -1,7 +1,7 @@
 // Read-only checks for anything that would block an upgrade to the next MySQL release series.
 
-import { readMember } from "./queries.ts";
-import { formatNames, MAX_LISTED_NAMES } from "./shell/reboot-check.ts";
+import { readMemberFacts } from "./queries.ts";
+import { formatTruncatedNameList, MAX_LISTED_NAMES } from "./shell/reboot-check.ts";
 import type { Session } from "./session.ts";
 
 /** A query that selects the names of affected objects, and the message that reports them. */
@@ -22,7 +22,7 @@ const NATIVE_PASSWORD_CHECK: UpgradeCheck = {
   sql: accountsSql("plugin = 'mysql_native_password'"),
   describe: (accounts) =>
     "accounts that log in with mysql_native_password, which 8.4 disables and 9.x removes: " +
-    `${formatNames(accounts)}. Change the plugin of each account: ` +
+    `${formatTruncatedNameList(accounts)}. Change the plugin of each account: ` +
     `ALTER USER ${accounts[0]} IDENTIFIED WITH caching_sha2_password BY '...'`,
 };
 
@@ -33,11 +33,11 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
          WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%auto_increment%'`,
   describe: (columns) =>
     `FLOAT or DOUBLE columns with AUTO_INCREMENT, on which the upgrade to 8.4 fails: ${
-      formatNames(columns)
+      formatTruncatedNameList(columns)
     }. ` +
-    "Give each an integer type: ALTER TABLE ... MODIFY ... BIGINT AUTO_INCREMENT",
+    "Give each column an integer type: ALTER TABLE ... MODIFY ... BIGINT AUTO_INCREMENT",
 }, {
-  // PARTITION BY KEY () names no columns, and 8.4 then rejects a prefix index on any column.
+  // If PARTITION BY KEY () has an empty column list, 8.4 rejects a prefix index on any column.
   sql: `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
           FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
          WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
@@ -46,24 +46,24 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
                 OR LOCATE(CONCAT('\`', s.COLUMN_NAME, '\`'), p.PARTITION_EXPRESSION) > 0)`,
   describe: (tables) =>
     `tables that combine PARTITION BY KEY with a prefix index, on which the upgrade to 8.4 fails: ${
-      formatNames(tables)
+      formatTruncatedNameList(tables)
     }. ` +
-    "Name only columns without a prefix index in KEY (...), or run ALTER TABLE ... REMOVE PARTITIONING",
+    "Partition each table by columns that have no prefix index, or run ALTER TABLE ... REMOVE PARTITIONING",
 }, {
   sql: accountsSql(
     "plugin = 'authentication_fido' OR User_attributes->'$.multi_factor_authentication' LIKE '%authentication_fido%'",
   ),
   describe: (accounts) =>
     `accounts that log in with authentication_fido, which 8.4 does not have: ${
-      formatNames(accounts)
+      formatTruncatedNameList(accounts)
     }. ` +
-    "Give each another authentication method with ALTER USER",
+    "Give each account another authentication method with ALTER USER",
 }, {
   sql: `SELECT PLUGIN_NAME name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'
            AND PLUGIN_NAME IN ('authentication_fido', 'keyring_file', 'keyring_encrypted_file', 'keyring_oci')`,
   describe: (plugins) =>
     `plugins that 8.4 does not have: ${
-      formatNames(plugins)
+      formatTruncatedNameList(plugins)
     }. Migrate a keyring's keys to the keyring ` +
     "component, then stop loading the plugin",
 }];
@@ -73,7 +73,7 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
  * @throws SqlError
  */
 export async function readUpgradeObstacles(session: Session): Promise<string[]> {
-  const { version } = await readMember(session);
+  const { version } = await readMemberFacts(session);
   const checks = [
     NATIVE_PASSWORD_CHECK,
     ...version.startsWith("8.0.") ? REMOVED_IN_8_4_CHECKS : [],

@@ -6,18 +6,18 @@ import t from "tap";
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { BinlogArchiver } from "../../src/agent/tasks/archive/archive.ts";
 import {
-  groupKeysIntoLogs,
-  parseCheckpoint,
-  parseLogEnd,
-  parseMarker,
+  groupObjectKeysByBinlog,
+  parseArchiveCheckpoint,
+  parseArchivePosition,
+  parseBinlogEndRecord,
 } from "../../src/api/backup/log-archive.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { BinlogScanner, type Transaction } from "../../src/mysql/binlog/file.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../src/mysql/binlog/file.ts";
 import { formatGtid } from "../../src/mysql/replication/gtid-set.ts";
 import {
-  executedGtids,
-  readLogPosition,
+  readBinlogPosition,
+  readExecutedGtids,
   readPreviousGtids,
 } from "../../src/mysql/binlog/binary-logs.ts";
 import { toUploadBody } from "../../src/objectstore/object-store.ts";
@@ -33,8 +33,8 @@ const signal = AbortSignal.timeout(250_000);
 const status = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" } };
 const key = deriveEncryptionKey("a text that has more than 32 characters");
 
-function transactionsOf(bytes: Buffer): Transaction[] {
-  const found: Transaction[] = [];
+function transactionsOf(bytes: Buffer): BinlogTransaction[] {
+  const found: BinlogTransaction[] = [];
   new BinlogScanner((transaction) => found.push(transaction)).push(bytes);
   return found;
 }
@@ -96,12 +96,12 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   const folder = "c/logs/aaaaaaaa-0";
   const keys: string[] = [];
   for await (const { key } of store.list(`${folder}/`)) keys.push(key);
-  const newest = parseCheckpoint(String(await store.get(`${folder}/alive`, signal)));
-  t.equal(newest?.gtids, await withSession(second, executedGtids), "the checkpoint");
-  const logs = groupKeysIntoLogs(folder, keys);
+  const newest = parseArchiveCheckpoint(String(await store.get(`${folder}/alive`, signal)));
+  t.equal(newest?.gtids, await withSession(second, readExecutedGtids), "the checkpoint");
+  const logs = groupObjectKeysByBinlog(folder, keys);
   const servers = new Map<string, Mysqld>();
   for (const server of [first, second]) {
-    const { server: uuid } = await withSession(server, readLogPosition);
+    const { server: uuid } = await withSession(server, readBinlogPosition);
     servers.set(uuid.slice(0, 8), server);
   }
   t.strictSame(logs.map(({ isClosed }) => isClosed), [true, false, false], "one was closed");
@@ -132,7 +132,8 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
       if (age < 0 || age > 250_000) t.fail(`committed ${age} ms ago`);
     }
     if (!isClosed) continue;
-    const { after } = parseLogEnd(String(await store.get(`${folder}/end.json`, signal))) ?? {};
+    const { after } = parseBinlogEndRecord(String(await store.get(`${folder}/end.json`, signal))) ??
+      {};
     t.equal(after, await withSession(server, (session) => readPreviousGtids(session, number + 1)));
   }
 
@@ -140,7 +141,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   const later = { bootstrap: { ...status.bootstrap, groupName: "bbbbbbbb-1111" } };
   const read = async (name: string) => {
     const text = await store.get(`c/logs/bbbbbbbb-0/${name}`, signal);
-    return parseMarker(text?.toString())?.until;
+    return parseArchivePosition(text?.toString())?.until;
   };
   const three = archiveOf(second, later);
   await three.until(await write(second, "INSERT INTO app.t VALUES (10)"));
@@ -166,7 +167,7 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
   const last = logs.at(-1);
   const kept: string[] = [];
   for await (const { key } of store.list(`${last?.folder}/`)) kept.push(key);
-  const end = groupKeysIntoLogs(folder, kept).at(-1)?.chunks.at(-1)?.to;
+  const end = groupObjectKeysByBinlog(folder, kept).at(-1)?.chunks.at(-1)?.to;
   const file = `${second.directory}/data/binlog.${String(last?.number).padStart(6, "0")}`;
   t.equal(end, readFileSync(file).length, "what a server wrote before it ended is there");
 });

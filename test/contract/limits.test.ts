@@ -15,7 +15,7 @@ import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { executedGtids } from "../../src/mysql/binlog/binary-logs.ts";
+import { readExecutedGtids } from "../../src/mysql/binlog/binary-logs.ts";
 import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
@@ -178,7 +178,9 @@ await t.test("the relay log of a server without max_relay_log_size is rotated", 
     for (const agent of agents) await until("the share", fits(agent));
   }
   await until("a new relay log", async () => await secondary.volume.relayLogBytes() < 16 * MIB);
-  const [mine, theirs] = await Promise.all(servers.map((one) => withSession(one, executedGtids)));
+  const [mine, theirs] = await Promise.all(
+    servers.map((one) => withSession(one, readExecutedGtids)),
+  );
   t.equal(mine, theirs, "without an errant transaction");
   t.ok(await primary.logMebibytes() > 14, "the share is kept");
   t.notMatch(primary.said() + secondary.said(), "BinaryLogsPurged");
@@ -212,7 +214,7 @@ await t.test("an absent member's logs stay until the volume is at risk", async (
   await second.query("STOP GROUP_REPLICATION");
   await churn(24);
   await says(primary, /BinaryLogsRetained: .* main-1 still needs/);
-  const has = await withSession(second, executedGtids);
+  const has = await withSession(second, readExecutedGtids);
   const [row] = await first.query(`SELECT GTID_SUBSET(@@global.gtid_purged, '${has}') canReturn`);
   t.equal(Number(row?.canReturn), 1, "it could return without a clone");
   await churn(26);

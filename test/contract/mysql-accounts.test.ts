@@ -21,7 +21,7 @@ import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { renderAgentSql } from "../../src/mysql/accounts/accounts.ts";
 import { ensureExporterAccount } from "../../src/mysql/accounts/exporter-account.ts";
-import { readRecoveryLogin } from "../../src/mysql/queries.ts";
+import { readRecoveryChannelCredentials } from "../../src/mysql/queries.ts";
 import { type Login, openSession, type Session, sqlErrno } from "../../src/mysql/session.ts";
 import { readAccounts } from "../../src/mysql/accounts/stored-accounts.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -174,7 +174,9 @@ t.test("the accounts of a group", async (t) => {
   const everyLoginWorks = async (): Promise<boolean> => {
     await sql("FLUSH PRIVILEGES");
     await replicated();
-    const recovery = await Promise.all(servers.map((one) => as(one, AGENT, readRecoveryLogin)));
+    const recovery = await Promise.all(
+      servers.map((one) => as(one, AGENT, readRecoveryChannelCredentials)),
+    );
     const logins = [AGENT, ROOT, EXPORTER, ...recovery as Login[]];
     const results = servers.flatMap((server) => logins.map((login) => letsIn(server, login)));
     return (await Promise.all(results)).every((result) => result === true);

@@ -3,8 +3,8 @@
 
 import t from "tap";
 import {
-  randomizeCase,
-  startGroupReplicationWithNewAddressCase,
+  randomizeLetterCase,
+  startGroupReplicationWithRespelledAddress,
 } from "../../src/mysql/statements.ts";
 import { withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
@@ -20,7 +20,7 @@ await t.test("a member comes back under an address that is spelt in another way"
   await server.query("STOP GROUP_REPLICATION");
   const given = `localhost:${server.port}`;
   await server.query(`SET PERSIST group_replication_local_address = '${given}'`);
-  await withSession(server, startGroupReplicationWithNewAddressCase);
+  await withSession(server, startGroupReplicationWithRespelledAddress);
   await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 3);
   const [row] = await server.query(ADDRESS);
   t.equal(String(row?.address).toLowerCase(), given);
@@ -35,8 +35,12 @@ await t.test("a member comes back under an address that is spelt in another way"
 t.test("only upper and lower case differ", (t) => {
   let count = 0;
   const everySecond = () => count++ % 2 === 0;
-  t.equal(randomizeCase("main-0.db.svc:3306", everySecond), "MaIn-0.Db.SvC:3306");
-  t.equal(randomizeCase("MaIn-0:3306", everySecond), "mAiN-0:3306", "never the same as before");
-  t.equal(randomizeCase("10.0.0.1:3306", everySecond), "10.0.0.1:3306");
+  t.equal(randomizeLetterCase("main-0.db.svc:3306", everySecond), "MaIn-0.Db.SvC:3306");
+  t.equal(
+    randomizeLetterCase("MaIn-0:3306", everySecond),
+    "mAiN-0:3306",
+    "never the same as before",
+  );
+  t.equal(randomizeLetterCase("10.0.0.1:3306", everySecond), "10.0.0.1:3306");
   t.end();
 });

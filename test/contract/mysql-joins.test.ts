@@ -11,7 +11,7 @@ import { GtidMismatchDetector } from "../../src/agent/tasks/drift/gtid-numbering
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { readMember } from "../../src/mysql/queries.ts";
+import { readMemberFacts } from "../../src/mysql/queries.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { identity, up } from "../unit/agent/builders.ts";
@@ -119,7 +119,7 @@ await t.test("a member that stays ONLINE after applying updates twice", async (t
   t.teardown(() => session.close());
   let now = 0;
   const fastClock = { ...clock, monotonic: () => now += 1_000 };
-  const view = async () => ({ isSteady: true, local: up(await readMember(session)) });
+  const view = async () => ({ isSteady: true, local: up(await readMemberFacts(session)) });
 
   await t.test("a correct member passes the probe under load", async (t) => {
     const { record, task, warnings } = numberingCheck(t, stage);

@@ -4,9 +4,9 @@ import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { describeOverrides } from "../../src/mysql/config/overrides.ts";
+import { describeOverriddenVariables } from "../../src/mysql/config/overrides.ts";
 import { openSession } from "../../src/mysql/session.ts";
-import { readVariables } from "../../src/mysql/config/variable-origins.ts";
+import { readVariablesWithOrigins } from "../../src/mysql/config/variable-origins.ts";
 
 t.setTimeout(300_000);
 
@@ -58,9 +58,9 @@ t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
     for (const statement of statements.split("; ")) await server.query(statement);
   };
   const overrides = async () => {
-    const variables = await readVariables(agent);
+    const variables = await readVariablesWithOrigins(agent);
     const user = { userText };
-    return describeOverrides({
+    return describeOverriddenVariables({
       variables,
       written: file,
       wanted: file,

@@ -3,7 +3,7 @@
 import type { Mysqld } from "../../fixtures/mysqld/mod.ts";
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
-import { type DataFacts, readData } from "../../src/mysql/queries.ts";
+import { type DataFacts, readGtidsAndMetadata } from "../../src/mysql/queries.ts";
 import { openSession, type Session } from "../../src/mysql/session.ts";
 
 export const login = { user: "root", password: new Secret("rootpw") };
@@ -11,7 +11,7 @@ const limits = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
 /** What data a server holds, as its agent would read it. */
 export async function dataOf(server: Mysqld): Promise<DataFacts> {
-  return await withSession(server, readData);
+  return await withSession(server, readGtidsAndMetadata);
 }
 
 /** A session as its agent has them; the caller closes it. */

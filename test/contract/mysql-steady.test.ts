@@ -2,7 +2,7 @@
 import t, { type Test } from "tap";
 import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock } from "../../src/base/clock.ts";
-import { readData } from "../../src/mysql/queries.ts";
+import { readGtidsAndMetadata } from "../../src/mysql/queries.ts";
 import { readGroupRebootBlockers } from "../../src/mysql/shell/reboot-check.ts";
 import { disablePasswordExpiry } from "../../src/mysql/statements.ts";
 import { readUpgradeObstacles } from "../../src/mysql/upgrade-check.ts";
@@ -63,9 +63,9 @@ t.test("readUpgradeObstacles()", async (t) => {
 
 t.test("a password that would expire, and does not any more", async (t) => {
   const { run, session } = await start(t, 10_391);
-  t.equal((await readData(session)).expires, false);
+  t.equal((await readGtidsAndMetadata(session)).expires, false);
   await run("SET GLOBAL default_password_lifetime = 90");
-  t.equal((await readData(session)).expires, true);
+  t.equal((await readGtidsAndMetadata(session)).expires, true);
   await disablePasswordExpiry(session);
-  t.equal((await readData(session)).expires, false);
+  t.equal((await readGtidsAndMetadata(session)).expires, false);
 });

@@ -2,7 +2,7 @@
 // processors. Whoever finds it broken gets a new one.
 
 import type { Test } from "tap";
-import { quoteName } from "../../src/mysql/quote.ts";
+import { quoteIdentifier } from "../../src/mysql/quote.ts";
 import { type Database, getCluster, manifest, primaryOf, sql, waitUntilRight } from "./database.ts";
 import { nodeOf } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
@@ -36,7 +36,7 @@ async function dropDatabases(primary: string): Promise<void> {
   const others =
     `SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN (${own})`;
   for (const name of await sql(DATABASE, primary, others)) {
-    await sql(DATABASE, primary, `DROP DATABASE ${quoteName(name)}`);
+    await sql(DATABASE, primary, `DROP DATABASE ${quoteIdentifier(name)}`);
   }
 }
 

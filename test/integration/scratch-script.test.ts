@@ -8,7 +8,7 @@ import { POD_PATHS } from "../../src/api/agent/pod-paths.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { temporaryServerContainer } from "../../src/controllers/jobs/job-pod.ts";
-import { type BackupOptions, runBackup } from "../../src/run-backup.ts";
+import { type BackupOptions, runBackupSubcommand } from "../../src/run-backup.ts";
 import { waitFor } from "../e2e/wait.ts";
 import { statefulSet } from "../unit/controllers/restore/builders.ts";
 
@@ -42,7 +42,12 @@ t.test("a server that cannot start fails the restore with its own reason", async
   // The program fails for lack of a password here; the server's failure is the cause that it names.
   const resultFile = `${root}/result`;
   const options = { runDirectory: root, volumeDirectory: root, resultFile } as BackupOptions;
-  const replay = runBackup("replay", options, { clock, log }, AbortSignal.timeout(20_000));
+  const replay = runBackupSubcommand(
+    "replay",
+    options,
+    { clock, log },
+    AbortSignal.timeout(20_000),
+  );
   await t.rejects(replay, { code: "TERMINAL" });
   t.match(
     readFileSync(resultFile, "utf8"),

@@ -3,7 +3,7 @@
 
 import { type Groups, WRONG_PASSWORDS } from "./group.ts";
 import { clusterSpecSchema } from "../../src/api/cluster/spec.ts";
-import { ADD_FENCE_MARKER } from "../../src/mysql/client-fencing.ts";
+import { ADD_FENCE_MARKER_SQL } from "../../src/mysql/client-fencing.ts";
 import type { Mysqld } from "./server.ts";
 import { subtractSets } from "./transactions.ts";
 
@@ -135,7 +135,7 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
     answer([]);
   }],
   [/^SET GLOBAL init_connect/, ({ server, sql }, answer) => {
-    server.refusing = sql.startsWith(`SET ${ADD_FENCE_MARKER}`);
+    server.refusing = sql.startsWith(`SET ${ADD_FENCE_MARKER_SQL}`);
     const [, offline] = /GLOBAL offline_mode = (ON|OFF)$/.exec(sql) ?? [];
     if (offline !== undefined) server.offlineMode = offline === "ON";
     if (offline === "ON") server.endClients();

@@ -2,11 +2,14 @@
 
 import { globSync, readFileSync } from "node:fs";
 import t from "tap";
-import { REMEDIES } from "../../src/run-offline.ts";
+import { ERROR_TEXT_REPLACEMENTS } from "../../src/run-offline.ts";
 
 t.test("every remedy that is reworded still occurs in a message", async (t) => {
   const files = globSync(`${import.meta.dirname}/../../src/{backup,objectstore}/**/*.ts`);
   const source = files.map((file) => readFileSync(file, "utf8")).join("\n")
     .replace(/["`] \+\n\s*["`]/g, "");
-  t.strictSame(REMEDIES.map(([remedy]) => remedy).filter((remedy) => !remedy.test(source)), []);
+  t.strictSame(
+    ERROR_TEXT_REPLACEMENTS.map(([remedy]) => remedy).filter((remedy) => !remedy.test(source)),
+    [],
+  );
 });

@@ -5,16 +5,16 @@
 import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import {
+  addModifiedRowCounts,
   ER_KILL_DENIED,
   isRefusingNewTransactions,
   killConnection,
-  readClients,
+  readClientConnections,
   waitForSecondaryCatchUp,
-  withRowsModified,
 } from "../../mysql/clients.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
 import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
-import { address } from "../../mysql/shell/request.ts";
+import { formatEndpoint } from "../../mysql/shell/request.ts";
 import type { ContextFields } from "../context.ts";
 import { describeBlockers, findBlockers, type SwitchoverBlocker } from "../decide/blockers.ts";
 import { addressOf } from "../decide/facts.ts";
@@ -96,7 +96,7 @@ export class SwitchoverBlockerKiller {
         const session = await this.#session(this.#primary);
         const now = clock.monotonic();
         refusingSince = await isRefusingNewTransactions(session) ? refusingSince ?? now : undefined;
-        const clients = await readClients(session, AGENT_USER);
+        const clients = await readClientConnections(session, AGENT_USER);
         await this.#kill(findBlockers(clients, now - (refusingSince ?? now)));
       } catch (error) {
         const err = describeError(error);
@@ -114,7 +114,9 @@ export class SwitchoverBlockerKiller {
 
   async #find(): Promise<SwitchoverBlocker[]> {
     const session = await this.#session(this.#primary);
-    return findBlockers(await withRowsModified(session, await readClients(session, AGENT_USER)));
+    return findBlockers(
+      await addModifiedRowCounts(session, await readClientConnections(session, AGENT_USER)),
+    );
   }
 
   async #kill(blockers: readonly SwitchoverBlocker[]): Promise<void> {
@@ -139,7 +141,7 @@ export class SwitchoverBlockerKiller {
     const key = `${login.user}@${addressOf(member)}`;
     const known = this.#sessions.get(key);
     if (known?.broken === false) return known;
-    const isLocal = addressOf(member) === address(ownEndpoint(identity));
+    const isLocal = addressOf(member) === formatEndpoint(ownEndpoint(identity));
     const session = await open({
       server: isLocal ? identity.local : { host: member.host, port: member.port },
       login,

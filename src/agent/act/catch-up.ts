@@ -5,7 +5,7 @@
 
 import type { MemberFacts } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
-import { catchUp } from "../../mysql/statements.ts";
+import { waitUntilCaughtUpWithGroup } from "../../mysql/statements.ts";
 import { isOnline, rejectsClients } from "../decide/facts.ts";
 
 type Attempt = { done: boolean; session?: Session | undefined };
@@ -43,7 +43,7 @@ export class ApplierBacklogCheck {
   async #run(attempt: Attempt): Promise<void> {
     try {
       attempt.session = await this.#open();
-      if (this.#attempt === attempt) await catchUp(attempt.session);
+      if (this.#attempt === attempt) await waitUntilCaughtUpWithGroup(attempt.session);
       attempt.done = true;
     } catch {
       if (this.#attempt === attempt) this.#attempt = undefined;

@@ -11,7 +11,7 @@ import { describeError } from "../../base/errors.ts";
 import { pods } from "../../api/kinds.ts";
 import type { ViewMember } from "../../mysql/queries.ts";
 import { isConnectionLimitError, sqlErrno } from "../../mysql/session.ts";
-import { address } from "../../mysql/shell/request.ts";
+import { formatEndpoint } from "../../mysql/shell/request.ts";
 import type { ContextFields } from "../context.ts";
 import { SWITCHOVER_TRANSACTION_TIMEOUT_SECONDS } from "../decide/blockers.ts";
 import {
@@ -290,7 +290,9 @@ export class SwitchoverAndShutdownHandler {
       if (pod !== undefined) await roles.pointPrimary(pod, viewId, signal);
       // Disconnect clients so that they reconnect to the new primary. If the local server is the
       // new primary, the old primary's agent disconnects them.
-      if (addressOf(target) !== address(ownEndpoint(identity))) await this.#options.endClients();
+      if (addressOf(target) !== formatEndpoint(ownEndpoint(identity))) {
+        await this.#options.endClients();
+      }
       return `switched over to ${pod ?? target.host}`;
     } finally {
       roles.release();

@@ -3,10 +3,10 @@
 // in status.recovery when it starts and when it completes.
 
 import type { RecoveryPlan } from "../../api/agent/recovery-plan.ts";
-import { readData, subtractGtids } from "../../mysql/queries.ts";
+import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
-import { address } from "../../mysql/shell/request.ts";
-import { discardRelayLog, fence } from "../../mysql/statements.ts";
+import { formatEndpoint } from "../../mysql/shell/request.ts";
+import { discardRelayLog, enableSuperReadOnly } from "../../mysql/statements.ts";
 import type { AgentAction } from "../decide/actions.ts";
 import type { Facts } from "../decide/facts.ts";
 import { podNameOf } from "../decide/recovery/outage.ts";
@@ -34,7 +34,11 @@ export async function rebootCluster(
   const seed = ownEndpoint(context.options.identity);
   const beyond = plan?.members.find(({ fate }) => fate === "Seed")?.beyond;
   if (beyond !== undefined) await discardReceived(beyond, context);
-  await callMysqlShell({ type: "reboot-cluster", name, seed, force }, address(seed), context);
+  await callMysqlShell(
+    { type: "reboot-cluster", name, seed, force },
+    formatEndpoint(seed),
+    context,
+  );
 }
 
 // Discards the transactions that the seed (the member that reboots the group) has received but
@@ -45,7 +49,7 @@ export async function rebootCluster(
 // approved recovery plan lists it as "Absent" or "Diverges".
 async function discardReceived(planned: string, { options, permit }: ActionContext): Promise<void> {
   await options.local.withSession(async (session) => {
-    const { conflict, executed, received } = await readData(session);
+    const { conflict, executed, received } = await readGtidsAndMetadata(session);
     const unapplied = await subtractGtids(session, received, executed);
     if (conflict === "" || unapplied !== planned) {
       throw new ActionError(
@@ -85,7 +89,7 @@ export async function recloneInstance(
 ): Promise<void> {
   const { identity, local } = context.options;
   await local.withSession(async (session) => {
-    await fence(session);
+    await enableSuperReadOnly(session);
     await saveDiscarded(session, { conflict, errant }, context.options);
   });
   const target = ownEndpoint(identity);

@@ -7,15 +7,15 @@ import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { AGENT_USER } from "../../api/names.ts";
-import { type MemberFacts, readMember } from "../../mysql/queries.ts";
+import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 import {
+  disableReadOnly,
+  enableSuperReadOnly,
   enterOfflineMode,
-  fence,
   killClientConnections,
   leaveOfflineMode,
-  liftFence,
-  refuseClients,
+  rejectNewClients,
 } from "../../mysql/statements.ts";
 import {
   decideFencing,
@@ -76,9 +76,9 @@ const REFENCE_DELAY_MS = 2_500;
 const FENCING_STATEMENTS: Readonly<Record<FencingStep, (session: Session) => Promise<unknown>>> = {
   enterOfflineMode,
   leaveOfflineMode,
-  refuseClients,
-  fence,
-  liftFence,
+  refuseClients: rejectNewClients,
+  fence: enableSuperReadOnly,
+  liftFence: disableReadOnly,
   endClients: (session) => killClientConnections(session, AGENT_USER),
 };
 
@@ -125,7 +125,7 @@ export class FencingLoop {
   async #read(session: Session): Promise<MemberStateObservation> {
     const now = this.#options.clock.monotonic();
     if (this.#reading === undefined || now - this.#reading.at > SHARED_READ_WINDOW_MS) {
-      this.#reading = { at: now, member: readMember(session) };
+      this.#reading = { at: now, member: readMemberFacts(session) };
     }
     const { at, member } = this.#reading;
     return { at, member: await member };

@@ -12,8 +12,8 @@
 // transaction is then untagged. If a heartbeat comes too late and the bug strikes anyway,
 // tasks/drift/gtid-numbering.ts detects the damage.
 
-import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
-import { readMember } from "../../mysql/queries.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import { readMemberFacts } from "../../mysql/queries.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
@@ -94,9 +94,9 @@ async function writeHeartbeats(
   let covered = 0n;
   const poll = async (): Promise<number> => {
     session ??= await open({ server, login: await login(), ...timeouts, clock });
-    const tagged = countTagged(await executedGtids(session));
+    const tagged = countTagged(await readExecutedGtids(session));
     if (tagged === covered) return POLL_INTERVAL_MS;
-    const member = await readMember(session);
+    const member = await readMemberFacts(session);
     if (!isPrimary(member) || member.superReadOnly) return RETRY_DELAY_MS;
     failedWrites++;
     await writeEmptyTransaction(session);

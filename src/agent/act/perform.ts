@@ -4,17 +4,17 @@
 // Lease is still held.
 
 import { assertNever, describeError } from "../../base/errors.ts";
-import { parseGroupView } from "../../mysql/shell/group-view.ts";
+import { parseShellClusterStatus } from "../../mysql/shell/group-view.ts";
 import { readApplierError } from "../../mysql/replication/applier.ts";
-import { readData } from "../../mysql/queries.ts";
-import { address, type Endpoint } from "../../mysql/shell/request.ts";
+import { readGtidsAndMetadata } from "../../mysql/queries.ts";
+import { type Endpoint, formatEndpoint } from "../../mysql/shell/request.ts";
 import { sqlErrno } from "../../mysql/session.ts";
 import {
   disablePasswordExpiry,
+  enableSuperReadOnly,
   enterOfflineMode,
-  fence,
   startGroupReplication,
-  startGroupReplicationWithNewAddressCase,
+  startGroupReplicationWithRespelledAddress,
   stopGroupReplication,
   undoCreateCluster,
 } from "../../mysql/statements.ts";
@@ -90,7 +90,11 @@ export async function perform(
       return await leaveGroup(options.local);
     case "set-label": {
       const label = options.identity.podName;
-      return await callMysqlShell({ type: "set-label", target, label }, address(target), context);
+      return await callMysqlShell(
+        { type: "set-label", target, label },
+        formatEndpoint(target),
+        context,
+      );
     }
     case "keep-account":
       return await options.local.withSession(disablePasswordExpiry);
@@ -140,13 +144,17 @@ async function createCluster(
     throw new ActionError("other", "the Cluster's spec is invalid or cannot be read");
   }
   const options = { multiPrimary: facts.self.multiPrimary, ...groupReplication };
-  await callMysqlShell({ type: "create-cluster", name, options }, address(endpoint), context);
+  await callMysqlShell(
+    { type: "create-cluster", name, options },
+    formatEndpoint(endpoint),
+    context,
+  );
   await recordBootstrap(await verifyCreatedGroup(context.options), facts, context);
 }
 
 // Verifies that the metadata is complete, since MySQL Shell's success does not prove it.
 async function verifyCreatedGroup({ identity, local }: ActionDependencies): Promise<string> {
-  const { creating, groupName, metadata } = await local.withSession(readData);
+  const { creating, groupName, metadata } = await local.withSession(readGtidsAndMetadata);
   const hasClusterName =
     metadata?.clusters.some(({ name }) => name === identity.clusterName) === true;
   if (groupName !== "" && hasClusterName && !creating) return groupName;
@@ -174,9 +182,9 @@ async function removeMissingMember(
   context: ActionContext,
 ): Promise<void> {
   const { options, permit } = context;
-  const targetAddress = address(target);
+  const targetAddress = formatEndpoint(target);
   const outcome = await options.shell.run({ type: "status" }, parseAddress(via), permit.signal);
-  const view = outcome.ok ? parseGroupView(outcome.output) : undefined;
+  const view = outcome.ok ? parseShellClusterStatus(outcome.output) : undefined;
   const entry = view?.members.find(({ address }) => address === targetAddress);
   if (entry === undefined || entry.status !== "(MISSING)") {
     const seen = entry?.status ?? (outcome.ok ? "no entry" : outcome.failure.message);
@@ -198,12 +206,12 @@ async function startMember(
   const group = findRunningGroup(facts);
   const hasLeft = group.type === "group" &&
     !group.view.some(({ uuid }) => uuid === server.member.uuid);
-  const join = hasLeft ? startGroupReplicationWithNewAddressCase : startGroupReplication;
+  const join = hasLeft ? startGroupReplicationWithRespelledAddress : startGroupReplication;
   const start = () =>
     options.local.withSession(async (session) => {
       // Turn super_read_only on first. If START GROUP_REPLICATION fails, it resets super_read_only
       // to the value from before the statement, which must not be OFF.
-      await fence(session);
+      await enableSuperReadOnly(session);
       if (mustStopBeforeRejoin(server)) await stopGroupReplication(session);
       assertLeaseHeld(permit);
       await join(session).catch(async (error: unknown) => {

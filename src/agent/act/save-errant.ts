@@ -20,7 +20,12 @@ import {
 } from "node:fs/promises";
 import { shortHash } from "../../base/hash.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
-import { binaryLogs, readBinaryLogEvents, readData, subtractGtids } from "../../mysql/queries.ts";
+import {
+  listBinaryLogs,
+  readBinaryLogEvents,
+  readGtidsAndMetadata,
+  subtractGtids,
+} from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
 /** The local data that a clone or a reboot is about to discard. */
@@ -89,7 +94,7 @@ type Log = {
 /** The logs that contain, or may contain, the transactions to save. */
 async function findLogs(options: SaveErrantTransactionsOptions): Promise<Log[]> {
   const { conflict, dataDirectory, errant, session } = options;
-  const { executed, purged } = await readData(session);
+  const { executed, purged } = await readGtidsAndMetadata(session);
   const lost = await intersectGtids(session, errant, purged);
   if (lost !== "") {
     throw new Error(
@@ -97,7 +102,7 @@ async function findLogs(options: SaveErrantTransactionsOptions): Promise<Log[]> 
         "transactions, delete this member's volume claim and Pod",
     );
   }
-  const all = await binaryLogs(session);
+  const all = await listBinaryLogs(session);
   const logs: Log[] = [];
   for (const [index, { name, before }] of all.entries()) {
     const inside = await subtractGtids(session, all[index + 1]?.before ?? executed, before);

@@ -5,7 +5,7 @@
 import type { ClusterSpec, GroupRebootRecord } from "../../api/cluster/cluster.ts";
 import type { SwitchoverInputs } from "../../api/agent/switchover.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
-import type { DataFacts, MemberFacts, MetadataFacts, ViewMember } from "../../mysql/queries.ts";
+import type { AdminApiMetadata, DataFacts, MemberFacts, ViewMember } from "../../mysql/queries.ts";
 
 /** An observation of the local server. */
 export type LocalServerState =
@@ -301,7 +301,7 @@ export function allMembersOnline(local: LocalServerState): boolean {
 }
 
 /** Whether the server is registered in the InnoDB Cluster metadata. */
-export function isInMetadata(metadata: MetadataFacts | undefined, uuid: string): boolean {
+export function isInMetadata(metadata: AdminApiMetadata | undefined, uuid: string): boolean {
   return metadata?.instances.some((row) => row.uuid === uuid) === true;
 }
 

@@ -2,7 +2,7 @@
 // reachable member is ONLINE in it and has quorum. Two running groups are a split brain if their
 // names differ or they have no member in common.
 
-import type { MetadataFacts, ViewMember } from "../../mysql/queries.ts";
+import type { AdminApiMetadata, ViewMember } from "../../mysql/queries.ts";
 import { isOlderView } from "../../mysql/replication/view-id.ts";
 import { addressOf, type Facts, hasQuorum, type ReachablePeer, stateOf } from "./facts.ts";
 
@@ -19,7 +19,7 @@ export type Group =
     /** The reachable peers that are ONLINE in the group. */
     readonly online: readonly ReachablePeer[];
     /** The InnoDB Cluster metadata as read from the primary, or else from another ONLINE member. */
-    readonly metadata: MetadataFacts | undefined;
+    readonly metadata: AdminApiMetadata | undefined;
   };
 
 export type RunningGroup = Extract<Group, { type: "group" }>;

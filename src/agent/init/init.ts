@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { chmod, mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { AGENT_USER } from "../../api/names.ts";
-import type { PreviousData } from "../../api/backup/restore.ts";
+import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { parseVersion, seriesOf } from "../../api/cluster/version.ts";
 import type { Logger } from "../../base/log.ts";
 import { decodeText } from "../../base/text.ts";
@@ -18,9 +18,9 @@ import {
 } from "../../mysql/accounts/accounts.ts";
 import {
   type InstanceConfig,
-  type MyCnf,
+  type RenderedMyCnf,
   renderMyCnf,
-  renderOperatorSettings,
+  renderMyCnfWithoutUserSettings,
 } from "../../mysql/config/my-cnf.ts";
 import {
   dataDirectoryPath,
@@ -48,7 +48,7 @@ export type AgentInitOptions = {
    * belongs to that group is moved aside.
    */
   readonly endedGroup?: string;
-  readonly previousData?: PreviousData;
+  readonly previousData?: PreviousDataPolicy;
   readonly log: Logger;
 };
 
@@ -98,7 +98,7 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
   const caFile = caFileIfTls(options);
   const files: (readonly [name: string, text: string, mode: number])[] = [
     ["my.cnf", myCnf.text, 0o644],
-    [BUILT_IN_SETTINGS_FILE, renderOperatorSettings(), 0o644],
+    [BUILT_IN_SETTINGS_FILE, renderMyCnfWithoutUserSettings(), 0o644],
     ["initialize.cnf", (await renderMyCnfFromMountedFiles(options, true)).text, 0o644],
     ["initialize.sh", renderDataDirectoryInitScript(options, owner), 0o755],
     ["mysqld.sh", renderMysqldWrapperScript(options), 0o755],
@@ -175,7 +175,7 @@ type ServerFileOptions = Omit<
 export async function renderMyCnfFromMountedFiles(
   options: ServerFileOptions,
   initialize = false,
-): Promise<MyCnf> {
+): Promise<RenderedMyCnf> {
   const userText = (await Promise.all(options.userConfigFiles.map(readOptionalFile))).join("\n");
   const { mysqld } = options.settings;
   return renderMyCnf({ place: instanceConfigOf(options), userText, mysqld, initialize });

@@ -3,11 +3,11 @@
 // Cluster's addresses, and the agent would send its password there.
 
 import { describeError } from "../../base/errors.ts";
-import { readData, readMember } from "../../mysql/queries.ts";
+import { readGtidsAndMetadata, readMemberFacts } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import { Shell, type ShellOptions, type ShellOutcome } from "../../mysql/shell/shell.ts";
 import { parseShellOutput } from "../../mysql/shell/output.ts";
-import { address, type Endpoint, type ShellCall } from "../../mysql/shell/request.ts";
+import { type Endpoint, formatEndpoint, type ShellCall } from "../../mysql/shell/request.ts";
 import type { ContextFields, OpenSession } from "../context.ts";
 import { addressOf, primariesOf, stateOf } from "../decide/facts.ts";
 import { type Identity, ownEndpoint, podNameOfMember } from "../settings.ts";
@@ -74,19 +74,21 @@ export class MemberRestrictedMysqlShell extends Shell {
     }
     // "create-cluster" needs no metadata check: it replaces any metadata from a restored backup.
     if (call.type === "create-cluster") return undefined;
-    const { primary = address(session), refusal } = await this.#inspect(address(session));
-    if (refusal !== undefined || primary === address(session)) return refusal;
+    const { primary = formatEndpoint(session), refusal } = await this.#inspect(
+      formatEndpoint(session),
+    );
+    if (refusal !== undefined || primary === formatEndpoint(session)) return refusal;
     // MySQL Shell also reads the metadata on the primary, so check the primary's copy too.
     return (await this.#inspect(primary)).refusal;
   }
 
   async #inspect(at: string): Promise<{ primary?: string | undefined; refusal?: string }> {
     const { identity, local } = this.#options;
-    const localSession = at === address(ownEndpoint(identity)) ? local.session : undefined;
+    const localSession = at === formatEndpoint(ownEndpoint(identity)) ? local.session : undefined;
     const session: Session = localSession ?? await openPeerSession(at, this.#options);
     try {
-      const member = await readMember(session);
-      const { groupName, metadata } = await readData(session);
+      const member = await readMemberFacts(session);
+      const { groupName, metadata } = await readGtidsAndMetadata(session);
       const foreignMember = member.members.find((row) =>
         row.host !== "" && !isMemberAddress(identity, addressOf(row))
       );

@@ -3,7 +3,7 @@
 // still reports ONLINE with quorum, and would serve stale reads while a new primary accepts writes.
 // So the agent queries the peers in the background, and more often when it suspects an expulsion.
 
-import { type MemberFacts, readMember } from "../../mysql/queries.ts";
+import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import { addressOf, isInView, isOnline, provesExpulsion, stateOf } from "../decide/facts.ts";
 import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
@@ -128,7 +128,7 @@ export class ExpulsionObserver {
       if (peer.session?.broken !== false) {
         peer.session = await openPeerSession(address, this.#options);
       }
-      const peerView = await readMember(peer.session);
+      const peerView = await readMemberFacts(peer.session);
       if (provesExpulsion(member, peerView)) this.#proof = peerView;
       else if (isOnline(peerView) && isInView(peerView, member.uuid)) {
         this.#confirmedAt = clock.monotonic();

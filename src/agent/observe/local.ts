@@ -3,8 +3,13 @@
 // the server does not answer, the result says why.
 
 import { describeError } from "../../base/errors.ts";
-import type { Ping } from "../../mysql/admin.ts";
-import { type DataFacts, type MemberFacts, readData, readMember } from "../../mysql/queries.ts";
+import type { PingResult } from "../../mysql/admin.ts";
+import {
+  type DataFacts,
+  type MemberFacts,
+  readGtidsAndMetadata,
+  readMemberFacts,
+} from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { type LocalServerState, ownMemberRow, type RunningServer } from "../decide/facts.ts";
@@ -14,7 +19,7 @@ import type { GtidMisnumberingMarkerFile } from "./misnumbering.ts";
 type LocalOptions = ContextFields<"login" | "open" | "clock"> & {
   readonly server: Endpoint;
   /** Runs mysqladmin ping. Used only when a session fails without a MySQL error number. */
-  readonly ping: (signal: AbortSignal) => Promise<Ping>;
+  readonly ping: (signal: AbortSignal) => Promise<PingResult>;
   /** Whether the wrapper script mysqld.sh currently has a mysqld process running. */
   readonly isRunning: () => Promise<boolean>;
   /** Sets `expelledIn` if a peer has shown that this member was expelled (see expulsion.ts). */
@@ -43,7 +48,7 @@ export class LocalServerObserver {
   readonly #options: LocalOptions;
   #session: Session | undefined;
   #data: { key: string; at: number; facts: DataFacts } | undefined;
-  #ping: { at: number; result: Ping } | undefined;
+  #ping: { at: number; result: PingResult } | undefined;
   #everUp = false;
   #connectMs = CONNECT_TIMEOUT_MS;
   /**
@@ -135,7 +140,8 @@ export class LocalServerObserver {
         // A quick failure means that the other loop's session was closed, so retry on this session.
         if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
-      const { at, member: seen } = shared ?? { at: now, member: await readMember(this.#session) };
+      const { at, member: seen } = shared ??
+        { at: now, member: await readMemberFacts(this.#session) };
       const member = this.#options.checkExpulsion(seen);
       const data = await this.#dataOf(this.#session, member);
       this.#everUp = true;
@@ -156,7 +162,7 @@ export class LocalServerObserver {
     const cached = this.#data;
     const fresh = state === "ONLINE" && cached?.key === key && now - cached.at < DATA_CACHE_TTL_MS;
     if (fresh) return cached.facts;
-    const data = await readData(session);
+    const data = await readGtidsAndMetadata(session);
     const conflict = await this.#options.misnumbering?.read(session);
     const facts = conflict ? { ...data, conflict, isMisnumbered: true } : data;
     this.#data = { key, at: now, facts };
@@ -185,7 +191,7 @@ export class LocalServerObserver {
     return { server, detail, isSlow: server !== "down" || await this.#options.isRunning() };
   }
 
-  async #lastPing(signal: AbortSignal): Promise<Ping> {
+  async #lastPing(signal: AbortSignal): Promise<PingResult> {
     const now = this.#options.clock.monotonic();
     if (this.#ping === undefined || now - this.#ping.at >= PING_INTERVAL_MS) {
       this.#ping = { at: now, result: await this.#options.ping(signal) };

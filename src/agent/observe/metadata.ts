@@ -7,7 +7,11 @@ import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import type { PeriodicRunner } from "../../base/rounds.ts";
 import { readJoinProgress } from "../../mysql/replication/applier.ts";
-import { type DataFacts, type MetadataFacts, readData } from "../../mysql/queries.ts";
+import {
+  type AdminApiMetadata,
+  type DataFacts,
+  readGtidsAndMetadata,
+} from "../../mysql/queries.ts";
 import type { ContextFields } from "../context.ts";
 import { type Facts, stateOf } from "../decide/facts.ts";
 import { addressOfOrdinal, type Identity } from "../settings.ts";
@@ -51,7 +55,7 @@ export class MetadataDamageObserver {
     const { session } = local;
     if (session === undefined) return RECHECK_INTERVAL_MS;
     try {
-      const damage = describeMetadataDamage(input, await readData(session), identity);
+      const damage = describeMetadataDamage(input, await readGtidsAndMetadata(session), identity);
       // A clone begins by dropping every database, including the metadata.
       const isCloning = damage !== undefined &&
         (await readJoinProgress(session))?.startsWith("clone");
@@ -102,7 +106,7 @@ export function isMemberAddress(identity: Identity, address: string): boolean {
  * is none. If `groupName` is "", only the member addresses are checked.
  */
 export function describeForeignMetadata(
-  { clusters, instances }: MetadataFacts,
+  { clusters, instances }: AdminApiMetadata,
   groupName: string,
   identity: Identity,
 ): string | undefined {

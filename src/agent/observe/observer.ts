@@ -7,10 +7,10 @@ import { MAX_MEMBERS } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
 import {
-  compareGtids,
   type DataFacts,
-  readRecoveryLogin,
+  readRecoveryChannelCredentials,
   subtractGtids,
+  subtractGtidSetsPairwise,
 } from "../../mysql/queries.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
@@ -219,7 +219,7 @@ export class ObservationCollector {
         ),
       );
       const held = holdings.map(({ gtids }) => gtids);
-      const beyond = (await compareGtids(session, sets, held))
+      const beyond = (await subtractGtidSetsPairwise(session, sets, held))
         .map((row, i) => row.map((own, j) => i === j ? own : discarded[i] || own));
       return { holdings, beyond, ...await compareExecuted(session, local.data, peers) };
     } catch (error) {
@@ -238,9 +238,9 @@ export class ObservationCollector {
       return cached.current;
     }
     const members = group.online.map(({ address }) => peers.sessionOf(address));
-    const ours = local.session && await readRecoveryLogin(local.session);
+    const ours = local.session && await readRecoveryChannelCredentials(local.session);
     const theirs = await Promise.all(
-      members.map((session) => session && readRecoveryLogin(session)),
+      members.map((session) => session && readRecoveryChannelCredentials(session)),
     );
     const logins = theirs.map((login): [Endpoint, Login | undefined] => [identity.local, login]);
     if (group.primary !== undefined) logins.push([parseAddress(group.primary), ours]);
@@ -301,7 +301,11 @@ async function compareExecuted(
 ): Promise<Pick<OutageFacts, "unapplied" | "lackPurged">> {
   const reachable = peers.filter((peer) => peer.reachable);
   const executed = [local.executed, ...reachable.map(({ data }) => data.executed)];
-  const [received, purged] = await compareGtids(session, [local.received, local.purged], executed);
+  const [received, purged] = await subtractGtidSetsPairwise(
+    session,
+    [local.received, local.purged],
+    executed,
+  );
   return {
     unapplied: received?.[0] ?? "",
     lackPurged: reachable.filter((_, i) => purged?.[i + 1] !== "").map(({ address }) => address),

@@ -3,7 +3,7 @@
 // not delay every iteration of the agent's main loop.
 
 import { describeError } from "../../base/errors.ts";
-import { readData, readMember } from "../../mysql/queries.ts";
+import { readGtidsAndMetadata, readMemberFacts } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import type { ContextFields } from "../context.ts";
@@ -66,8 +66,8 @@ export class PeerObserver {
       if (peer.session === undefined || peer.session.broken) {
         peer.session = await openPeerSession(address, this.#options);
       }
-      const member = await readMember(peer.session);
-      const data = await readData(peer.session);
+      const member = await readMemberFacts(peer.session);
+      const data = await readGtidsAndMetadata(peer.session);
       peer.view = { address, at, reachable: true, member, data };
       peer.notBefore = at + MIN_QUERY_INTERVAL_MS;
     } catch (error) {

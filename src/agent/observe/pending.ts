@@ -7,7 +7,7 @@ import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { PeriodicRunner } from "../../base/rounds.ts";
 import { withoutFenceMarker } from "../../mysql/client-fencing.ts";
-import type { UserSettings } from "../../mysql/config/my-cnf.ts";
+import type { UserMysqldSettings } from "../../mysql/config/my-cnf.ts";
 import { parseOptionFile } from "../../mysql/config/option-file.ts";
 
 export type MyCnfFile = {
@@ -26,7 +26,7 @@ export type MyCnfFilesReader = () => Promise<{
   /** Hash of the inputs from which `wanted` was rendered. */
   readonly by: string;
   /** The part of `wanted` that the user wrote. */
-  readonly user?: UserSettings;
+  readonly user?: UserMysqldSettings;
 }>;
 
 const CHECK_INTERVAL_MS = 15_000;

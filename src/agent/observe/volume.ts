@@ -4,8 +4,8 @@
 import { readdir, readFile, rm, stat, statfs } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { dataDirectoryOn, POD_PATHS } from "../../api/agent/pod-paths.ts";
-import { fileOf } from "../../mysql/binlog/binary-logs.ts";
-import type { LogFile } from "../../mysql/binlog/retention.ts";
+import { binlogFileName } from "../../mysql/binlog/binary-logs.ts";
+import type { BinlogFile } from "../../mysql/binlog/retention.ts";
 import { ignoreNotFound } from "../../objectstore/folder.ts";
 
 /** Size and free space of the file system, in bytes. */
@@ -26,7 +26,7 @@ const RELAY_LOG_INDEX_FILE = "relay-bin-group_replication_applier.index";
 
 export class DataVolumeFiles {
   readonly #directory: string;
-  #listed: { readonly index: string; readonly closed: readonly LogFile[] } | undefined;
+  #listed: { readonly index: string; readonly closed: readonly BinlogFile[] } | undefined;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -38,9 +38,9 @@ export class DataVolumeFiles {
   }
 
   /** The binary logs, oldest first. */
-  async binaryLogs(): Promise<readonly LogFile[]> {
+  async binaryLogs(): Promise<readonly BinlogFile[]> {
     const names = await this.#namesIn("binlog.index");
-    const describe = async (name: string): Promise<LogFile> => ({
+    const describe = async (name: string): Promise<BinlogFile> => ({
       number: Number(name.split(".").at(-1)),
       bytes: await this.#sizeOf(name),
     });
@@ -56,7 +56,7 @@ export class DataVolumeFiles {
    * `binaryLogs` still lists that log, with a size of 0.
    */
   async removeBinaryLog(number: number): Promise<void> {
-    await rm(this.#pathOf(fileOf(number)), { force: true });
+    await rm(this.#pathOf(binlogFileName(number)), { force: true });
     this.#listed = undefined;
   }
 

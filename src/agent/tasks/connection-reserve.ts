@@ -8,8 +8,8 @@ import type { Finding } from "../../api/agent/findings.ts";
 import {
   changeConnectionLimits,
   type ConnectionLimits,
+  raisedConnectionLimits,
   readConnectionUsage,
-  withConnectionReserve,
 } from "../../mysql/config/connection-limits.ts";
 import { isConnectionLimitError, type Session } from "../../mysql/session.ts";
 import type { ContextFields } from "../context.ts";
@@ -107,7 +107,7 @@ export class ConnectionLimitRaiser implements Task {
     const original = this.#original;
     const now = this.#options.clock.monotonic();
     // True if the raised max_connections has been overwritten by an administrator or a restart.
-    const isStale = original !== undefined && use.total !== withConnectionReserve(original).total;
+    const isStale = original !== undefined && use.total !== raisedConnectionLimits(original).total;
     if (isStale) return await this.#closeReserve(session, original);
     const limit = (original ?? use).total;
     if (use.connected >= limit || use.refused > this.#refusedCount) {
@@ -133,7 +133,7 @@ export class ConnectionLimitRaiser implements Task {
     writeFileSync(`${this.#file}.new`, JSON.stringify(original));
     renameSync(`${this.#file}.new`, this.#file);
     this.#original = original;
-    await changeConnectionLimits(session, { from: original, to: withConnectionReserve(original) });
+    await changeConnectionLimits(session, { from: original, to: raisedConnectionLimits(original) });
     this.#options.log.warn(
       "max_connections reached; raised the connection limits temporarily",
       original,
@@ -141,7 +141,7 @@ export class ConnectionLimitRaiser implements Task {
   }
 
   async #closeReserve(session: Session, original: ConnectionLimits): Promise<void> {
-    await changeConnectionLimits(session, { from: withConnectionReserve(original), to: original });
+    await changeConnectionLimits(session, { from: raisedConnectionLimits(original), to: original });
     rmSync(this.#file, { force: true });
     this.#original = undefined;
     this.#options.log.info("restored the original connection limits", original);

@@ -5,8 +5,8 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Logger } from "../../base/log.ts";
 import {
-  type GroupSettings,
-  readDifferingSettings,
+  findDifferingGroupSettings,
+  type GroupReplicationSettings,
   setGroupSettings,
 } from "../../mysql/config/group-settings.ts";
 import { isOnline } from "../decide/facts.ts";
@@ -61,12 +61,12 @@ export class GroupSettingsSync implements Task<LocalStateTaskInput> {
     scheduler.startIfDue(() => this.#apply(wanted));
   }
 
-  async #apply(wanted: GroupSettings): Promise<number> {
+  async #apply(wanted: GroupReplicationSettings): Promise<number> {
     const { local, log } = this.#options;
     try {
       // Read the variables on the agent's shared MySQL session, which is much cheaper than a new
       // login. Set them on a separate session, because a SET statement may block on disk I/O.
-      const differing = local.session && await readDifferingSettings(local.session, wanted);
+      const differing = local.session && await findDifferingGroupSettings(local.session, wanted);
       const names = differing?.length === 0
         ? []
         : await local.withSession((session) => setGroupSettings(session, wanted));

@@ -6,9 +6,9 @@
 import { formatTime } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
-import { enableEvents } from "../../mysql/scheduled-events.ts";
+import { enableScheduledEvents } from "../../mysql/scheduled-events.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
-import { quoteName } from "../../mysql/quote.ts";
+import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
 import { logCloneProgress } from "./clone-progress.ts";
 import {
@@ -106,7 +106,7 @@ export async function cloneMember(
   }
   await removeGroupReplicationState(session);
   const copy = await readScheduledEventVersions(session);
-  await enableEvents(session, selectScheduledEventsToEnable({ before, after, copy }));
+  await enableScheduledEvents(session, selectScheduledEventsToEnable({ before, after, copy }));
   // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
   const files = pathsInDataDirectory(await listInnodbFiles(session));
@@ -260,7 +260,7 @@ async function checkTables(session: Session, { clock, log }: CloneOptions): Prom
   });
   let done = 0;
   for (const { schema, name, bytes } of tables) {
-    const table = quoteName(schema, name);
+    const table = quoteIdentifier(schema, name);
     const rows = await session.query(`CHECK TABLE ${table}`, [], CLONE_TIMEOUT_MS);
     const failure = rows.find(({ Msg_type: type, Msg_text: text }) =>
       type === "error" || type === "status" && text !== "OK"

@@ -1,9 +1,12 @@
 // Pure: renders a point-in-time recovery as SQL that the user runs with the mysql client. It has
-// the same steps as point-in-time/apply-logs.ts and restoreEventStates() in
+// the same steps as point-in-time/apply-logs.ts and restoreScheduledEventStates() in
 // mysql/scheduled-events.ts.
 
 import { formatGtid } from "../../mysql/replication/gtid-set.ts";
-import type { EventChange, EventName } from "../../mysql/binlog/logged-statements.ts";
+import type {
+  ScheduledEventChange,
+  ScheduledEventName,
+} from "../../mysql/binlog/logged-statements.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
 import type { RecoveryPlan } from "../point-in-time/recovery-chain.ts";
 
@@ -111,9 +114,9 @@ SELECT 'DROP SCHEMA ${WORK_SCHEMA};';
 
 /**
  * Renders one change to a scheduled event as statements on the helper table `states`. Follows the
- * same rules as applyEventChanges().
+ * same rules as applyScheduledEventChanges().
  */
-function renderEventChange(change: EventChange): string[] {
+function renderEventChange(change: ScheduledEventChange): string[] {
   if (change.type === "dropSchema") {
     return [`DELETE FROM states WHERE db = ${schemaKey(literal(change.schema))}`];
   }
@@ -129,6 +132,6 @@ function renderEventChange(change: EventChange): string[] {
   return statements;
 }
 
-function eventKeyExpressions({ name, schema }: EventName): { db: string; name: string } {
+function eventKeyExpressions({ name, schema }: ScheduledEventName): { db: string; name: string } {
   return { db: schemaKey(literal(schema)), name: eventKey(literal(name)) };
 }

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
-import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { formatGtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../mysql/session.ts";
@@ -71,7 +71,7 @@ async function waitForTarget(
   signal: AbortSignal,
 ): Promise<void> {
   const readMissing = async (): Promise<GtidSet> =>
-    target.minus(new GtidSet(await executedGtids(session)));
+    target.minus(new GtidSet(await readExecutedGtids(session)));
   let missing = await readMissing();
   let progressAt = clock.monotonic();
   const total = missing.size;

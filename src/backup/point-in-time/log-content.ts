@@ -1,9 +1,12 @@
 // Pure: collects the transactions that one archived binary log adds to a point-in-time recovery.
 
 import { describeError } from "../../base/errors.ts";
-import { BinlogScanner, type Transaction } from "../../mysql/binlog/file.ts";
+import { BinlogScanner, type BinlogTransaction } from "../../mysql/binlog/file.ts";
 import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
-import { classifyStatement, type EventChange } from "../../mysql/binlog/logged-statements.ts";
+import {
+  classifyStatementForReplay,
+  type ScheduledEventChange,
+} from "../../mysql/binlog/logged-statements.ts";
 import { isPastRecoveryTarget, type Until } from "./target.ts";
 
 export class BinaryLogTransactionCollector {
@@ -19,7 +22,7 @@ export class BinaryLogTransactionCollector {
    * accounts or InnoDB Cluster metadata, which the backup does not contain.
    */
   readonly skipped: Gtid[] = [];
-  readonly eventChanges: EventChange[] = [];
+  readonly eventChanges: ScheduledEventChange[] = [];
   first: Gtid | undefined;
   /** Whether the log has a transaction after the recovery target. */
   isCut = false;
@@ -50,7 +53,7 @@ export class BinaryLogTransactionCollector {
     }
   }
 
-  #take(transaction: Transaction): void {
+  #take(transaction: BinlogTransaction): void {
     const { at, bytes, committedAt, gtid, statement } = transaction;
     this.first ??= gtid;
     this.all.add(gtid);
@@ -62,7 +65,7 @@ export class BinaryLogTransactionCollector {
     if (!isNew) return;
     this.added.add(gtid);
     this.neededBytes = at + bytes;
-    const special = statement && classifyStatement(statement);
+    const special = statement && classifyStatementForReplay(statement);
     if (special?.type === "ofOldGroup") this.skipped.push(gtid);
     else if (special !== undefined) this.eventChanges.push(special);
   }

@@ -8,11 +8,11 @@
 // also reached once the recovered set contains the GTID set of a checkpoint taken at or after that
 // time.
 
-import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
+import { type ArchiveCheckpoint, archivedLogId } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { type Gtid, GtidSet } from "../../mysql/replication/gtid-set.ts";
-import type { EventChange } from "../../mysql/binlog/logged-statements.ts";
+import type { ScheduledEventChange } from "../../mysql/binlog/logged-statements.ts";
 import type { ArchivedLogWithMetadata, BinaryLogArchiveIndex } from "./archive-index.ts";
 import { BinaryLogTransactionCollector } from "./log-content.ts";
 import { backupRecoveryPointTime, type Manifest } from "../manifest.ts";
@@ -27,7 +27,7 @@ export type RecoveryPlan = {
   readonly time: number;
   /** The GTIDs in `target` that are committed as empty transactions instead of being applied. */
   readonly skipped: readonly Gtid[];
-  readonly eventChanges: readonly EventChange[];
+  readonly eventChanges: readonly ScheduledEventChange[];
 };
 
 export class PointInTimeRecoveryPlanner {
@@ -122,8 +122,10 @@ export class PointInTimeRecoveryPlanner {
    * the server's executed GTID set at that offset. The records come from the checkpoints and from
    * the log's `end.json`.
    */
-  #recordsOf({ end, folder }: ArchivedLogWithMetadata): Pick<Checkpoint, "bytes" | "gtids">[] {
-    const own = this.#index.checkpoints.filter(({ log }) => log === logId(folder));
+  #recordsOf(
+    { end, folder }: ArchivedLogWithMetadata,
+  ): Pick<ArchiveCheckpoint, "bytes" | "gtids">[] {
+    const own = this.#index.checkpoints.filter(({ log }) => log === archivedLogId(folder));
     return end === undefined ? own : [...own, { gtids: end.after, bytes: end.bytes }];
   }
 
@@ -131,7 +133,7 @@ export class PointInTimeRecoveryPlanner {
   #findContradiction(
     { begin, folder }: ArchivedLogWithMetadata,
     { all, first, readBytes }: BinaryLogTransactionCollector,
-    records: readonly Pick<Checkpoint, "bytes" | "gtids">[],
+    records: readonly Pick<ArchiveCheckpoint, "bytes" | "gtids">[],
   ): string | undefined {
     // A cloned server has transactions that are not in its binary logs. Earlier operator releases
     // did not record them, so a gap before this log would go unnoticed. Accept such a log only if

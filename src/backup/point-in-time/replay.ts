@@ -5,12 +5,15 @@ import { readFile, rename, writeFile } from "node:fs/promises";
 import {
   dataDirectoryOn,
   RESTORED_BACKUP_INFO_FILE,
-  restoredDirectory,
+  restoredDataDirectory,
 } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { TerminalError } from "../../base/errors.ts";
-import { executedGtids } from "../../mysql/binlog/binary-logs.ts";
-import { readEventStates, restoreEventStates } from "../../mysql/scheduled-events.ts";
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import {
+  readScheduledEventStates,
+  restoreScheduledEventStates,
+} from "../../mysql/scheduled-events.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../mysql/session.ts";
@@ -46,7 +49,7 @@ export async function replayLogs(
 ): Promise<RecoveryPoint> {
   const { beside = "", dataDirectory, log, path, volumeDirectory: volume } = options;
   const isInUse = beside === "" && await exists(dataDirectoryOn(volume));
-  if (isInUse || await exists(restoredDirectory(volume))) {
+  if (isInUse || await exists(restoredDataDirectory(volume))) {
     log.info("the binary logs are already replayed");
     return await readRecordedPoint(volume);
   }
@@ -55,10 +58,10 @@ export async function replayLogs(
     const fileOf = (number: number): string => `${dataDirectory}/${relayLogName(number)}`;
     const plan = await prepareRecovery({ ...options, fileOf }, signal);
     await verifyGtids(session, new GtidSet(plan.backup.gtidExecuted), "the backup's manifest");
-    const before = await readEventStates(session);
+    const before = await readScheduledEventStates(session);
     await applyBinaryLogs(session, plan, options, signal);
     await removeGroupReplicationState(session);
-    const unknown = await restoreEventStates(session, { ...plan, before });
+    const unknown = await restoreScheduledEventStates(session, { ...plan, before });
     if (unknown.length > 0) {
       log.warn("these scheduled events stay disabled, because their original status is unknown", {
         events: unknown,
@@ -70,7 +73,7 @@ export async function replayLogs(
     await stopTemporaryServer(session, options, signal);
     const record = JSON.stringify({ folder: path, ...point, beside });
     await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
-    await rename(dataDirectory, restoredDirectory(volume));
+    await rename(dataDirectory, restoredDataDirectory(volume));
     await syncFolder(volume);
     return point;
   } finally {
@@ -80,7 +83,7 @@ export async function replayLogs(
 
 /** Returns the server's gtid_executed. @throws if it differs from `expected` */
 async function verifyGtids(session: Session, expected: GtidSet, source: string): Promise<string> {
-  const text = await executedGtids(session);
+  const text = await readExecutedGtids(session);
   const executed = new GtidSet(text);
   const missing = expected.minus(executed);
   const extra = executed.minus(expected);

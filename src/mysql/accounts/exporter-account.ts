@@ -37,10 +37,13 @@ export async function ensureExporterAccount(
   await session.query(`ALTER USER ${identified} ACCOUNT UNLOCK`, login);
 }
 
-/** Returns whether the account existed. Run it on the primary only. @throws SqlError */
+/**
+ * Drops the account, and returns whether it existed. Run it on the primary only.
+ * @throws SqlError
+ */
 export async function dropExporterAccount(session: Session, user: string): Promise<boolean> {
   const account = [user, EXPORTER_HOST];
-  // DROP USER IF EXISTS would write a transaction even if the account does not exist.
+  // Check first: DROP USER IF EXISTS would write a transaction even if the account is missing.
   const found = await session.query(
     "SELECT 1 FROM mysql.user WHERE User = ? AND Host = ?",
     account,

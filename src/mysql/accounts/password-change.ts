@@ -11,7 +11,11 @@ const OLD_PASSWORDS_SQL = `
   SELECT Host host, password_last_changed < NOW() - INTERVAL ${GRACE_PERIOD_MINUTES} MINUTE isOver FROM mysql.user
     WHERE User = ? AND Host IN (?, ?) AND JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password')`;
 
-/** With `retain`, the old password keeps working as the secondary password. @throws SqlError */
+/**
+ * Sets the account's password. If `retain` is true, the old password keeps working as the secondary
+ * password.
+ * @throws SqlError
+ */
 export async function changePassword(
   session: Session,
   { password, user }: Login,
@@ -34,7 +38,7 @@ export async function changePassword(
 const TRANSIENT_ERRORS = [1053, 1205, 1290, 1317, 3100, 3101, 4094];
 
 /** True if the server rejected the password itself, for example because of a password policy. */
-export function isNewPasswordRejected(error: unknown): boolean {
+export function isPasswordRejectedError(error: unknown): boolean {
   const errno = sqlErrno(error);
   return errno !== undefined && !TRANSIENT_ERRORS.includes(errno);
 }

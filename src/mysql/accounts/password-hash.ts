@@ -35,7 +35,11 @@ export function hashPassword(password: string, saltSeed: string): string {
 }
 
 /** Whether `hash` (in latin1) matches the password. Undefined if the hash format is unknown. */
-export function matchesHash(plugin: string, hash: string, password: string): boolean | undefined {
+export function passwordMatchesHash(
+  plugin: string,
+  hash: string,
+  password: string,
+): boolean | undefined {
   if (hash === "") return false;
   if (plugin === "mysql_native_password") {
     const once = createHash("sha1").update(password).digest();

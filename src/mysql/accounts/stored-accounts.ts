@@ -97,9 +97,11 @@ export async function grantPrivileges(session: Session, account: AccountDefiniti
 }
 
 /**
- * Sets the account's password and privileges. Run it on the primary only. `isMissing` means that
- * the grant tables lack the account. The account is then dropped first, because the server may
- * still have it in memory, where CREATE USER would do nothing and ALTER USER would fail.
+ * Sets the account's password and privileges. Run it on the primary only.
+ *
+ * `isMissing` means that the account is not in the grant tables. The server may still have it
+ * cached in memory. CREATE USER would then do nothing and ALTER USER would fail, so the account is
+ * dropped first.
  * @throws SqlError
  */
 export async function repairAccount(
@@ -115,12 +117,14 @@ export async function repairAccount(
 }
 
 /**
- * Sets root's password and privileges, using one session logged in as root and one as the agent.
+ * Sets root's password and privileges. It needs two sessions: one as root and one as the agent.
  *
- * If the root account is missing, the agent's session drops and recreates it. Root's session cannot
- * do that if root is the definer of a view: CREATE USER then needs a dynamic privilege, which the
- * session loses with DROP USER. Root's session runs the GRANT statements afterwards, because it
- * keeps its static privileges, and the agent's account does not have them all.
+ * If the root account is missing, the agent's session drops and recreates it. Root's session might
+ * fail at that: after DROP USER it loses its dynamic privileges, and CREATE USER needs one of them
+ * if root is the definer of a view.
+ *
+ * Root's session then runs the GRANT statements. It still has all static privileges, and the
+ * agent's account does not.
  * @throws SqlError
  */
 export async function repairRootAccount(

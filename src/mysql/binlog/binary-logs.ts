@@ -4,7 +4,7 @@ import { normaliseGtidSet, unionGtidSets } from "../replication/gtid.ts";
 import { GtidSet } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";
 
-export type LogPosition = {
+export type BinlogPosition = {
   /** The server's server_uuid. */
   readonly server: string;
   /** The sequence numbers of all binary logs on the server, oldest first. */
@@ -15,10 +15,11 @@ export type LogPosition = {
 };
 
 const logNumberOf = (name: unknown): number => Number(String(name).split(".").at(-1));
-export const fileOf = (number: number): string => `binlog.${String(number).padStart(6, "0")}`;
+export const binlogFileName = (number: number): string =>
+  `binlog.${String(number).padStart(6, "0")}`;
 
 /** @throws SqlError */
-export async function readLogPosition(session: Session): Promise<LogPosition> {
+export async function readBinlogPosition(session: Session): Promise<BinlogPosition> {
   const [{ server, version } = {}] = await session.query(
     "SELECT @@server_uuid server, VERSION() version",
   );
@@ -41,15 +42,15 @@ export async function readLogPosition(session: Session): Promise<LogPosition> {
  * @throws SqlError
  */
 export async function readPreviousGtids(session: Session, number: number): Promise<string> {
-  const events = await session.query(`SHOW BINLOG EVENTS IN '${fileOf(number)}' LIMIT 2`);
+  const events = await session.query(`SHOW BINLOG EVENTS IN '${binlogFileName(number)}' LIMIT 2`);
   const event = events.find(({ Event_type: type }) => type === "Previous_gtids");
-  if (event === undefined) throw new Error(`${fileOf(number)} has no Previous_gtids event`);
+  if (event === undefined) throw new Error(`${binlogFileName(number)} has no Previous_gtids event`);
   const [{ purged } = {}] = await session.query("SELECT @@GLOBAL.gtid_purged purged");
   return unionGtidSets(String(event.Info), String(purged));
 }
 
 /** Reads gtid_executed. @throws SqlError */
-export async function executedGtids(session: Session): Promise<string> {
+export async function readExecutedGtids(session: Session): Promise<string> {
   const [row] = await session.query("SELECT @@GLOBAL.gtid_executed executed");
   return normaliseGtidSet(String(row?.executed));
 }
@@ -65,18 +66,18 @@ const WAIT_FOR_BACKLOG_SQL = `
  * member has already acknowledged to a client.
  * @throws SqlError
  */
-export async function readCaughtUpGtids(session: Session): Promise<string | undefined> {
+export async function readExecutedGtidsIfCaughtUp(session: Session): Promise<string | undefined> {
   const [{ timedOut } = {}] = await session.query(WAIT_FOR_BACKLOG_SQL);
-  return Number(timedOut) === 0 ? await executedGtids(session) : undefined;
+  return Number(timedOut) === 0 ? await readExecutedGtids(session) : undefined;
 }
 
 /**
- * Returns the number of the oldest binary log that has a transaction missing from `executed`. If no
- * transaction is missing, returns the number of the active log. Returns undefined if `executed`
- * lacks transactions that are in none of these logs.
+ * Finds the oldest binary log that a reader with the GTID set `executed` still needs, and returns
+ * its number. Returns the active log's number if the reader has every transaction. Returns
+ * undefined if the reader lacks transactions that are in none of these logs.
  * @throws SqlError
  */
-export async function findOldestNeededLog(
+export async function findOldestNeededBinlog(
   session: Session,
   numbers: readonly number[],
   executed: GtidSet,
@@ -101,8 +102,8 @@ const PURGE_TIMEOUT_MS = 60_000;
  * that a replica is reading.
  * @throws SqlError
  */
-export async function purgeLogsBefore(session: Session, number: number): Promise<void> {
-  await session.query("PURGE BINARY LOGS TO ?", [fileOf(number)], PURGE_TIMEOUT_MS);
+export async function purgeBinlogsBefore(session: Session, number: number): Promise<void> {
+  await session.query("PURGE BINARY LOGS TO ?", [binlogFileName(number)], PURGE_TIMEOUT_MS);
 }
 
 /**
@@ -115,8 +116,8 @@ export async function rotateRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Waits until no commit holds the binary log's mutex. Call it before SET GLOBAL max_binlog_size,
- * which would block every login while it waits for that mutex.
+ * Waits until no commit holds the binary log's mutex. Call it before SET GLOBAL max_binlog_size.
+ * That statement needs the mutex too, and blocks every login while it waits for it.
  * @throws SqlError
  */
 export async function waitForBinaryLogMutex(session: Session): Promise<void> {
@@ -130,7 +131,7 @@ export async function waitForBinaryLogMutex(session: Session): Promise<void> {
  * connections.
  * @throws if an earlier session still holds the lock
  */
-export async function acquireTaskLock(session: Session, task: string): Promise<void> {
+export async function acquireAgentTaskLock(session: Session, task: string): Promise<void> {
   const [row] = await session.query("SELECT GET_LOCK(?, 1) locked", [`mysql-agent-${task}`]);
   if (Number(row?.locked) !== 1) {
     throw new Error(

@@ -4,31 +4,36 @@ import type { Gtid } from "../replication/gtid-set.ts";
 
 export const EVENT_HEADER_BYTES = 19;
 
-export const EVENT_TYPES = { query: 2, formatDescription: 15, gtid: 33, taggedGtid: 42 } as const;
+export const BINLOG_EVENT_TYPES = {
+  query: 2,
+  formatDescription: 15,
+  gtid: 33,
+  taggedGtid: 42,
+} as const;
 
-export type EventHeader = {
+export type BinlogEventHeader = {
   readonly type: number;
   readonly length: number;
   /** Offset of the event's end in its log, modulo 2^32. */
   readonly end: number;
 };
 
-export function readEventHeader(bytes: Buffer): EventHeader {
+export function readEventHeader(bytes: Buffer): BinlogEventHeader {
   return { type: bytes.readUInt8(4), length: bytes.readUInt32LE(9), end: bytes.readUInt32LE(13) };
 }
 
 export type GtidEvent = {
   readonly gtid: Gtid;
-  /** When the originating server committed it, in milliseconds since 1970. */
+  /** When the originating server committed the transaction, in milliseconds since 1970. */
   readonly committedAt: number;
-  /** Size of all events of the transaction, this one included. */
+  /** The total size of the transaction's events, including this GTID event. */
   readonly bytes: number;
 };
 
 /** @throws RangeError if the event is too short */
 export function readGtidEvent(event: Buffer): GtidEvent {
   const body = event.subarray(EVENT_HEADER_BYTES);
-  return readEventHeader(event).type === EVENT_TYPES.gtid
+  return readEventHeader(event).type === BINLOG_EVENT_TYPES.gtid
     ? readPlainGtid(body)
     : readTaggedGtid(body);
 }
@@ -71,7 +76,7 @@ const TAGGED_GTID_FIELD_IDS = {
 function readTaggedGtid(body: Buffer): GtidEvent {
   let at = 0;
   const next = (): bigint => {
-    // The number of trailing 1 bits in the first byte is the number of bytes that follow.
+    // The first byte encodes the integer's length: each trailing 1 bit means one more byte.
     const first = body.readUInt8(at);
     const more = 31 - Math.clz32(~first & (first + 1));
     let value = 0n;
@@ -114,14 +119,14 @@ export function readChecksumLength(formatDescription: Buffer): number {
   return formatDescription.readUInt8(formatDescription.length - 5) === 0 ? 0 : 4;
 }
 
-export type Statement = {
+export type QueryEvent = {
   /** The session's default schema; "" if it had none. */
   readonly schema: string;
   readonly text: string;
 };
 
 /** `event` must not include its checksum. @throws RangeError if it is too short */
-export function readStatement(event: Buffer): Statement {
+export function decodeQueryEvent(event: Buffer): QueryEvent {
   const schemaAt = EVENT_HEADER_BYTES + 13 + event.readUInt16LE(EVENT_HEADER_BYTES + 11);
   const schemaEnd = schemaAt + event.readUInt8(EVENT_HEADER_BYTES + 8);
   return {

@@ -2,53 +2,55 @@
 // structure only; the server that applies the log verifies the checksums.
 
 import {
+  BINLOG_EVENT_TYPES,
+  type BinlogEventHeader,
+  decodeQueryEvent,
   EVENT_HEADER_BYTES,
-  EVENT_TYPES,
-  type EventHeader,
   type GtidEvent,
+  type QueryEvent,
   readChecksumLength,
   readEventHeader,
   readGtidEvent,
-  readStatement,
-  type Statement,
 } from "./events.ts";
 
-export const MAGIC = Buffer.from([0xfe, 0x62, 0x69, 0x6e]);
+export const BINLOG_MAGIC_NUMBER = Buffer.from([0xfe, 0x62, 0x69, 0x6e]);
 
 /** Longer statement events are truncated to this size. */
 const MAX_EVENT_BYTES = 128 * 1024;
 
-export type Transaction = GtidEvent & {
+export type BinlogTransaction = GtidEvent & {
   /** The offset of the transaction's first byte in the binary log. */
   readonly at: number;
   /**
    * The transaction's first statement, which is DDL or BEGIN. Absent if the transaction is
    * compressed. MySQL never compresses DDL.
    */
-  statement?: Statement;
+  statement?: QueryEvent;
 };
 
 export class BinlogScanner {
-  readonly #onTransaction: (transaction: Transaction) => void;
+  readonly #onTransaction: (transaction: BinlogTransaction) => void;
   /** The offset of the event that is being read. 0 while the log's magic number is being read. */
   #at = 0;
-  #header: EventHeader | undefined;
+  #header: BinlogEventHeader | undefined;
   /** The buffered first bytes of the event that is being read. */
   #buffered: Buffer = EMPTY;
   /** How many bytes of the current event have arrived. */
   #receivedBytes = 0;
   #checksumBytes = 0;
-  #transaction: Transaction | undefined;
+  #transaction: BinlogTransaction | undefined;
 
   /** The callback gets each transaction when its last byte has arrived. */
-  constructor(onTransaction: (transaction: Transaction) => void) {
+  constructor(onTransaction: (transaction: BinlogTransaction) => void) {
     this.#onTransaction = onTransaction;
   }
 
   /** Consumes the next bytes of the log. @throws if they are not valid binary log data */
   push(bytes: Buffer): void {
     for (let offset = 0; offset < bytes.length;) {
-      const needed = this.#at === 0 ? MAGIC.length : this.#header?.length ?? EVENT_HEADER_BYTES;
+      const needed = this.#at === 0
+        ? BINLOG_MAGIC_NUMBER.length
+        : this.#header?.length ?? EVENT_HEADER_BYTES;
       const piece = bytes.subarray(offset, offset + needed - this.#receivedBytes);
       offset += piece.length;
       this.#receivedBytes += piece.length;
@@ -68,19 +70,19 @@ export class BinlogScanner {
     this.#buffered = this.#buffered.length === 0 ? kept : Buffer.concat([this.#buffered, kept]);
   }
 
-  #needsBody({ type }: EventHeader): boolean {
-    if (type === EVENT_TYPES.query) return this.#transaction?.statement === undefined;
-    return isGtidEvent(type) || type === EVENT_TYPES.formatDescription;
+  #needsBody({ type }: BinlogEventHeader): boolean {
+    if (type === BINLOG_EVENT_TYPES.query) return this.#transaction?.statement === undefined;
+    return isGtidEvent(type) || type === BINLOG_EVENT_TYPES.formatDescription;
   }
 
   #readMagic(): void {
-    if (!this.#buffered.equals(MAGIC)) {
-      throw new Error("it does not start with the magic number of a binary log");
+    if (!this.#buffered.equals(BINLOG_MAGIC_NUMBER)) {
+      throw new Error("the file does not start with the magic number of a binary log");
     }
-    this.#advance(MAGIC.length);
+    this.#advance(BINLOG_MAGIC_NUMBER.length);
   }
 
-  #readEventHeader(): EventHeader {
+  #readEventHeader(): BinlogEventHeader {
     const header = readEventHeader(this.#buffered);
     if (header.length < EVENT_HEADER_BYTES || header.end !== (this.#at + header.length) % 2 ** 32) {
       throw new Error(`the event at byte ${this.#at} has an invalid length or position`);
@@ -88,16 +90,16 @@ export class BinlogScanner {
     return header;
   }
 
-  #readEvent({ length, type }: EventHeader): void {
-    if (type === EVENT_TYPES.formatDescription) {
+  #readEvent({ length, type }: BinlogEventHeader): void {
+    if (type === BINLOG_EVENT_TYPES.formatDescription) {
       this.#checksumBytes = readChecksumLength(this.#buffered);
     } else if (isGtidEvent(type)) {
       if (this.#transaction) {
         throw new Error(`the transaction at byte ${this.#transaction.at} is incomplete`);
       }
       this.#transaction = { ...readGtidEvent(this.#buffered), at: this.#at };
-    } else if (type === EVENT_TYPES.query && this.#transaction !== undefined) {
-      this.#transaction.statement ??= readStatement(
+    } else if (type === BINLOG_EVENT_TYPES.query && this.#transaction !== undefined) {
+      this.#transaction.statement ??= decodeQueryEvent(
         this.#buffered.subarray(0, length - this.#checksumBytes),
       );
     }
@@ -121,4 +123,4 @@ export class BinlogScanner {
 const EMPTY = Buffer.alloc(0);
 
 const isGtidEvent = (type: number): boolean =>
-  type === EVENT_TYPES.gtid || type === EVENT_TYPES.taggedGtid;
+  type === BINLOG_EVENT_TYPES.gtid || type === BINLOG_EVENT_TYPES.taggedGtid;

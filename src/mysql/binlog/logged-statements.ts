@@ -8,22 +8,22 @@
 //   - Statements about views and routines in MySQL Shell's metadata schema, which a backup does not
 //     contain either. The replay's replication filter skips only that schema's tables.
 
-import type { Statement } from "./events.ts";
+import type { QueryEvent } from "./events.ts";
 
-export type EventName = { readonly schema: string; readonly name: string };
+export type ScheduledEventName = { readonly schema: string; readonly name: string };
 
-export type EventChange =
+export type ScheduledEventChange =
   | {
     readonly type: "createEvent" | "alterEvent";
-    readonly event: EventName;
-    readonly renamedTo: EventName | undefined;
-    /** Undefined if the statement names no status. */
+    readonly event: ScheduledEventName;
+    readonly renamedTo: ScheduledEventName | undefined;
+    /** Undefined if the statement has no ENABLE or DISABLE clause. */
     readonly enabled: boolean | undefined;
   }
-  | { readonly type: "dropEvent"; readonly event: EventName }
+  | { readonly type: "dropEvent"; readonly event: ScheduledEventName }
   | { readonly type: "dropSchema"; readonly schema: string };
 
-export type LoggedStatement = EventChange | { readonly type: "ofOldGroup" };
+export type SpecialReplayStatement = ScheduledEventChange | { readonly type: "ofOldGroup" };
 
 type Token = {
   /** The token in upper case, or "" if the token is quoted. */
@@ -33,7 +33,7 @@ type Token = {
 
 /**
  * Matches one SQL token. The content of a versioned comment is always treated as SQL. That is safe,
- * because if the server did not execute such a comment, it logs it as an ordinary comment.
+ * because the server logs a versioned comment that it skipped as an ordinary comment.
  */
 const SQL_TOKEN =
   /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
@@ -60,7 +60,9 @@ function tokenize(sql: string): Token[] {
 }
 
 /** Returns undefined for a statement that needs no special handling. */
-export function classifyStatement({ schema, text }: Statement): LoggedStatement | undefined {
+export function classifyStatementForReplay(
+  { schema, text }: QueryEvent,
+): SpecialReplayStatement | undefined {
   if (text === "BEGIN") return undefined;
   const tokens = tokenize(text);
   const verb = tokens.shift()?.word ?? "";
@@ -104,7 +106,7 @@ function skipAccount(tokens: Token[]): void {
   do tokens.shift(); while (consumeWords(tokens, "."));
 }
 
-function consumeQualifiedName(tokens: Token[], defaultSchema: string): EventName {
+function consumeQualifiedName(tokens: Token[], defaultSchema: string): ScheduledEventName {
   const first = tokens.shift()?.text ?? "";
   if (!consumeWords(tokens, ".")) return { schema: defaultSchema, name: first };
   return { schema: first, name: tokens.shift()?.text ?? "" };
@@ -113,8 +115,8 @@ function consumeQualifiedName(tokens: Token[], defaultSchema: string): EventName
 function readEventClauses(
   tokens: Token[],
   schema: string,
-): { renamedTo: EventName | undefined; enabled: boolean | undefined } {
-  let renamedTo: EventName | undefined;
+): { renamedTo: ScheduledEventName | undefined; enabled: boolean | undefined } {
+  let renamedTo: ScheduledEventName | undefined;
   while (tokens.length > 0 && !consumeWords(tokens, "DO") && !consumeWords(tokens, "COMMENT")) {
     if (consumeWords(tokens, "RENAME", "TO")) renamedTo = consumeQualifiedName(tokens, schema);
     else if (consumeWords(tokens, "ENABLE")) return { renamedTo, enabled: true };
@@ -155,10 +157,10 @@ function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
  * returns the new map. `keyOf` builds the map keys. An event's key must start with `keyOf({ schema,
  * name: "" })`, so that DROP DATABASE can find the schema's events by prefix.
  */
-export function applyEventChanges(
+export function applyScheduledEventChanges(
   before: ReadonlyMap<string, boolean>,
-  changes: readonly EventChange[],
-  keyOf: (event: EventName) => string,
+  changes: readonly ScheduledEventChange[],
+  keyOf: (event: ScheduledEventName) => string,
 ): Map<string, boolean> {
   const events = new Map(before);
   for (const change of changes) {

@@ -1,21 +1,21 @@
-// Finds out which GTID each member gives to one transaction. Members assign GTIDs independently of
-// each other, and only their binary logs show the result.
+// Commits a recognisable test transaction (a "probe"), and finds the GTID that each member gave it.
+// Members assign GTIDs independently of each other, and only their binary logs show the result.
 
 import { readBinaryLogEvents } from "../queries.ts";
 import { parseGtidSet } from "../replication/gtid.ts";
 import type { Gtid } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";
-import { fileOf, type LogPosition, readLogPosition } from "./binary-logs.ts";
+import { binlogFileName, type BinlogPosition, readBinlogPosition } from "./binary-logs.ts";
 
-/** A search ends without a result after this many events. */
+/** The search for the probe transaction gives up after this many binary log events. */
 const MAX_EVENTS = 200_000;
 
 /**
- * Commits a transaction that changes no data and that `findProbe` can recognise by `id`. Run it on a
+ * Commits a transaction that changes no data and that `findProbeTransactionGtid` can recognise by `id`. Run it on a
  * primary only, like `writeEmptyTransaction`.
  * @throws SqlError
  */
-export async function writeProbe(session: Session, id: number): Promise<void> {
+export async function commitProbeTransaction(session: Session, id: number): Promise<void> {
   await session.query(probeStatement(id));
 }
 
@@ -24,17 +24,17 @@ export async function writeProbe(session: Session, id: number): Promise<void> {
  * contain the probe.
  * @throws SqlError
  */
-export async function findProbe(
+export async function findProbeTransactionGtid(
   session: Session,
   id: number,
-  start: LogPosition,
+  start: BinlogPosition,
 ): Promise<Gtid | undefined> {
-  const { numbers } = await readLogPosition(session);
+  const { numbers } = await readBinlogPosition(session);
   let events = 0;
   let gtidEvent = "";
   for (const number of numbers.filter((one) => one >= start.number)) {
     const from = number === start.number ? start.position : undefined;
-    for await (const { info, type } of readBinaryLogEvents(session, fileOf(number), from)) {
+    for await (const { info, type } of readBinaryLogEvents(session, binlogFileName(number), from)) {
       if (type.startsWith("Gtid")) gtidEvent = info;
       if (type === "Query" && info === probeStatement(id)) return parseGtidEvent(gtidEvent);
       if (++events === MAX_EVENTS) return undefined;

@@ -2,37 +2,34 @@
 // and the oldest are purged first. A log that the archive or another member needs is kept until the
 // volume runs low on space. deploy/docs/configure.md has the same rules for users.
 
-import { clampSize } from "../config/cache-sizes.ts";
+import { clampAndRoundToMiB } from "../config/cache-sizes.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 
-export type LogFile = { readonly number: number; readonly bytes: number };
+export type BinlogFile = { readonly number: number; readonly bytes: number };
 
 /** A consumer of binary logs (the archiver or another member), and the oldest log that it needs. */
-export type LogConsumer = { readonly name: string; readonly needsFrom: number };
+export type BinlogConsumer = { readonly name: string; readonly needsFrom: number };
 
-export type LogRetentionInput = {
+export type BinlogRetentionInput = {
   /** The server's binary logs, oldest first. The last one is the active log. */
-  readonly logs: readonly LogFile[];
+  readonly logs: readonly BinlogFile[];
   /** The volume's size in bytes: the file system's size or the PVC's size, whichever is smaller. */
   readonly capacity: number;
   /** Free bytes of the file system, which may be the node's entire disk. */
   readonly free: number;
-  readonly readers: readonly LogConsumer[];
+  readonly readers: readonly BinlogConsumer[];
   /** True if the member is RECOVERING, or is ONLINE in a group with quorum. */
   readonly isInGroup: boolean;
 };
 
-export type Retention = {
+export type BinlogPurgeDecision = {
   /** Logs with a lower number are purged. Undefined if nothing is purged. */
   readonly keepFrom: number | undefined;
-  /** The names of the consumers (archiver or members) that still need a log that is purged. */
+  /** The consumers (archiver or members) that will lose a log that they still need, by name. */
   readonly givenUp: readonly string[];
-  /**
-   * The names of the consumers that keep logs from being purged although the logs exceed their size
-   * limit.
-   */
+  /** The consumers for which logs are kept beyond the size limit, by name. */
   readonly retainedFor: readonly string[];
 };
 
@@ -45,24 +42,25 @@ export type BinaryLogSpaceLimits = {
   readonly reserve: number;
 };
 
-export function computeLogSpaceLimits(capacity: number): BinaryLogSpaceLimits {
+export function computeBinlogSpaceLimits(capacity: number): BinaryLogSpaceLimits {
   return {
     share: capacity / 4,
-    file: clampSize(capacity / 64, MIB, GIB),
+    file: clampAndRoundToMiB(capacity / 64, MIB, GIB),
     reserve: Math.min(capacity / 4, Math.max(GIB, capacity / 20)),
   };
 }
 
-export function decideRetention(facts: LogRetentionInput): Retention {
+export function decideBinlogPurge(facts: BinlogRetentionInput): BinlogPurgeDecision {
   const { capacity, isInGroup, logs, readers } = facts;
-  const { file, reserve, share } = computeLogSpaceLimits(capacity);
+  const { file, reserve, share } = computeBinlogSpaceLimits(capacity);
   const before = logs.reduce((sum, { bytes }) => sum + bytes, 0);
   const givenUp = new Set<string>();
   let total = before;
   let keepFrom: number | undefined;
   for (const { bytes, number } of logs.slice(0, -1)) {
-    // Stop once the logs take up no more than two full files. Purging those would free almost
-    // nothing, and could force a lagging member to clone or leave a gap in the archive.
+    // Stop purging once the remaining logs are no larger than two full files. Purging further would
+    // free almost nothing. It could also force a lagging member to clone, or leave a gap in the
+    // archive.
     if (total <= 2 * file) break;
     // Limit the free space to what is left of the PVC's size. On a hostPath volume, the file system
     // reports the free space of the node's entire disk.

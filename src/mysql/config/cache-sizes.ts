@@ -8,7 +8,10 @@ const GIB = 2 ** 30;
 const BASE_MEMORY_BYTES = 512 * MIB;
 
 /** The memory limit and request of the mysqld container, in bytes. */
-export type Memory = { readonly limit?: number | undefined; readonly request?: number | undefined };
+export type ContainerMemory = {
+  readonly limit?: number | undefined;
+  readonly request?: number | undefined;
+};
 
 export type CacheSizes = {
   readonly group_replication_message_cache_size: number;
@@ -23,19 +26,26 @@ export type CacheSizes = {
  * request. Any write workload eventually fills that cache. At its default size it would push the
  * Pod far above its request, and the kubelet evicts such Pods first.
  */
-export function decideCacheSizes({ limit, request }: Memory, bufferPoolBytes: number): CacheSizes {
+export function decideCacheSizes(
+  { limit, request }: ContainerMemory,
+  bufferPoolBytes: number,
+): CacheSizes {
   const spare = (memory = Infinity): number => memory - bufferPoolBytes - BASE_MEMORY_BYTES;
   // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
-  const temptableDefault = clampSize(0.03 * (limit ?? 0), GIB, 4 * GIB);
+  const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
   return {
     // mysqld accepts no less than 128 MiB.
-    group_replication_message_cache_size: clampSize(spare(limit ?? request) / 4, 128 * MIB, GIB),
-    replica_pending_jobs_size_max: clampSize(spare(limit) / 8, 16 * MIB, 128 * MIB),
-    temptable_max_ram: clampSize(spare(limit) / 8, 16 * MIB, temptableDefault),
+    group_replication_message_cache_size: clampAndRoundToMiB(
+      spare(limit ?? request) / 4,
+      128 * MIB,
+      GIB,
+    ),
+    replica_pending_jobs_size_max: clampAndRoundToMiB(spare(limit) / 8, 16 * MIB, 128 * MIB),
+    temptable_max_ram: clampAndRoundToMiB(spare(limit) / 8, 16 * MIB, temptableDefault),
   };
 }
 
 /** Clamps a size and rounds it down to a multiple of 1 MiB, which mysqld accepts unchanged. */
-export function clampSize(bytes: number, min: number, max: number): number {
+export function clampAndRoundToMiB(bytes: number, min: number, max: number): number {
   return Math.floor(Math.min(Math.max(bytes, min), max) / MIB) * MIB;
 }

@@ -33,7 +33,7 @@ const MAX_CONNECTIONS_UPPER_BOUND = 100_000;
 /**
  * Returns the connection limits, raised to leave extra connections for the agents and MySQL Shell.
  */
-export function withConnectionReserve({ perAccount, total }: ConnectionLimits): ConnectionLimits {
+export function raisedConnectionLimits({ perAccount, total }: ConnectionLimits): ConnectionLimits {
   return {
     total: Math.min(total + RESERVE_CONNECTIONS, MAX_CONNECTIONS_UPPER_BOUND),
     perAccount: Math.min(perAccount || Infinity, RESERVE_PER_ACCOUNT),

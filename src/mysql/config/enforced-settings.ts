@@ -161,7 +161,7 @@ const MIN_PACKET_BYTES = 2 * 1024 * 1024;
  * Returns why a user's setting is ignored, or undefined if it is allowed. Accepts any spelling of
  * the option's name.
  */
-export function refusalReason(name: string, value = ""): string | undefined {
+export function whySettingIsForbidden(name: string, value = ""): string | undefined {
   const variable = canonicalVariableName(name);
   const known = REASON_BY_VARIABLE.get(variable);
   if (known !== undefined) return known;
@@ -175,16 +175,16 @@ export function refusalReason(name: string, value = ""): string | undefined {
     return "a member with replication filters would miss transactions";
   }
   if (UNSAFE_VARIABLES.has(variable)) {
-    return "it would let a member's data diverge from the group's";
+    return "this variable can let a member's data diverge from the group's";
   }
   if (variable === "max_allowed_packet" && parseByteSize(value) < MIN_PACKET_BYTES) {
-    return "cloning a member needs at least 2M";
+    return "the value must be at least 2M, because cloning a member needs packets of that size";
   }
   return undefined;
 }
 
-export function isRefusedVariable(name: string): boolean {
-  return refusalReason(name) !== undefined;
+export function isForbiddenVariable(name: string): boolean {
+  return whySettingIsForbidden(name) !== undefined;
 }
 
 /** Converts an option name to lower case with underscores, and removes the loose_ prefix. */

@@ -5,7 +5,7 @@
 import type { Session } from "../session.ts";
 import { IS_SET_BY_CURRENT_USER_SQL } from "./variables.ts";
 
-export type GroupSettings = {
+export type GroupReplicationSettings = {
   readonly expelTimeoutSeconds: number;
   readonly consistency: string;
   readonly autoRejoinTries: number;
@@ -18,7 +18,7 @@ const VARIABLE_BY_SETTING = {
   consistency: "group_replication_consistency",
   autoRejoinTries: "group_replication_autorejoin_tries",
   transactionSizeLimit: "group_replication_transaction_size_limit",
-} as const satisfies Record<keyof GroupSettings, string>;
+} as const satisfies Record<keyof GroupReplicationSettings, string>;
 
 const SETTINGS_SQL = `SELECT ${
   Object.entries(VARIABLE_BY_SETTING).map(([name, variable]) => `@@global.${variable} ${name}`)
@@ -29,24 +29,30 @@ const SETTINGS_SQL = `SELECT ${
 export const DEFAULT_TRANSACTION_SIZE_LIMIT = 150_000_000;
 
 /** Returns the settings whose value on the server differs from `wanted`. @throws SqlError */
-export async function readDifferingSettings(
+export async function findDifferingGroupSettings(
   session: Session,
-  wanted: GroupSettings,
-): Promise<(keyof GroupSettings)[]> {
+  wanted: GroupReplicationSettings,
+): Promise<(keyof GroupReplicationSettings)[]> {
   const [row = {}] = await session.query(SETTINGS_SQL);
-  const isManaged = (name: keyof GroupSettings): boolean =>
+  const isManaged = (name: keyof GroupReplicationSettings): boolean =>
     wanted[name] !== undefined || Number(row.isLimitOwn) === 1;
-  return (Object.keys(VARIABLE_BY_SETTING) as (keyof GroupSettings)[])
+  return (Object.keys(VARIABLE_BY_SETTING) as (keyof GroupReplicationSettings)[])
     .filter((name) => isManaged(name) && String(row[name]) !== String(wantedValueOf(wanted, name)));
 }
 
-function wantedValueOf(wanted: GroupSettings, name: keyof GroupSettings): string | number {
+function wantedValueOf(
+  wanted: GroupReplicationSettings,
+  name: keyof GroupReplicationSettings,
+): string | number {
   return wanted[name] ?? DEFAULT_TRANSACTION_SIZE_LIMIT;
 }
 
-/** Applies the settings that differ with SET PERSIST, and returns their names. @throws SqlError */
-export async function setGroupSettings(session: Session, wanted: GroupSettings): Promise<string[]> {
-  const changed = await readDifferingSettings(session, wanted);
+/** Runs SET PERSIST for each setting that differs, and returns their names. @throws SqlError */
+export async function setGroupSettings(
+  session: Session,
+  wanted: GroupReplicationSettings,
+): Promise<string[]> {
+  const changed = await findDifferingGroupSettings(session, wanted);
   for (const name of changed) {
     await session.query(`SET PERSIST ${VARIABLE_BY_SETTING[name]} = ?`, [
       wantedValueOf(wanted, name),

@@ -12,7 +12,7 @@ import {
   type EnforcedSetting,
   enforcedSettings,
   type InstanceConfig,
-  refusalReason,
+  whySettingIsForbidden,
 } from "./enforced-settings.ts";
 import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
 
@@ -20,22 +20,25 @@ export {
   type EnforcedSetting,
   enforcedSettings,
   type InstanceConfig,
-  isRefusedVariable,
+  isForbiddenVariable,
   normalizeOptionName,
-  refusalReason,
+  whySettingIsForbidden,
 } from "./enforced-settings.ts";
 
 /** The server settings that come from the user. */
-export type UserSettings = {
+export type UserMysqldSettings = {
   /** The text of the user's my.cnf. Only the option groups that mysqld reads are used. */
   readonly userText?: string | undefined;
-  /** `spec.mysqld`. */
+  /** The server variables from the Cluster's `spec.mysqld`. */
   readonly mysqld?: Readonly<Record<string, string | number>> | undefined;
 };
 
-export type MyCnfOptions = UserSettings & {
+export type MyCnfOptions = UserMysqldSettings & {
   readonly place: InstanceConfig;
-  /** For `mysqld --initialize`: the server is writable, and has no plugins and no binary log. */
+  /**
+   * Set this to render the file for `mysqld --initialize`. That file leaves the server writable,
+   * loads no plugins and disables the binary log.
+   */
   readonly initialize?: boolean;
 };
 
@@ -49,7 +52,7 @@ export type IgnoredSetting = {
   readonly fatal: boolean;
 };
 
-export type MyCnf = { readonly text: string; readonly ignored: readonly IgnoredSetting[] };
+export type RenderedMyCnf = { readonly text: string; readonly ignored: readonly IgnoredSetting[] };
 
 type OptionLine = { readonly name: string; readonly value: string | undefined };
 
@@ -59,7 +62,7 @@ export const MAX_RELAY_LOG_BYTES = 64 * 2 ** 20;
  * Defaults that differ from mysqld's, and that users may change. deploy/docs/configure.md lists
  * them.
  */
-export const defaultSettings: Readonly<Record<string, string>> = {
+export const defaultMysqldSettings: Readonly<Record<string, string>> = {
   disabled_storage_engines: "MyISAM,BLACKHOLE,FEDERATED,ARCHIVE,MEMORY",
   local_infile: "OFF",
   // Keep relay logs small. The server deletes a relay log only once it is full, by default at 1
@@ -70,7 +73,7 @@ export const defaultSettings: Readonly<Record<string, string>> = {
   // that has a table without one.
   sql_generate_invisible_primary_key: "ON",
 };
-/** The AdminAPI requires WRITESET on MySQL 8.0. From 8.4 on, the server always uses it. */
+/** The AdminAPI requires WRITESET dependency tracking. From 8.4 on, the server always uses it. */
 const MYSQL_8_0_DEFAULTS = { binlog_transaction_dependency_tracking: "WRITESET" };
 
 const PLUGINS = ["group_replication.so", "mysql_clone.so"];
@@ -91,13 +94,13 @@ const OPERATOR_SETTINGS_OMITTED_AT_INIT = new Set([
 const USER_SETTINGS_OMITTED_AT_INIT = new Set(["plugin_load_add", "default_time_zone"]);
 
 /** Renders the file for one instance. */
-export function renderMyCnf(options: MyCnfOptions): MyCnf {
+export function renderMyCnf(options: MyCnfOptions): RenderedMyCnf {
   const { place, initialize = false } = options;
-  const { used, ignored } = readUserSettings(options, place.series);
+  const { used, ignored } = parseUserSettings(options, place.series);
   const isSetByUser = (variable: string) =>
     used.some(({ name }) => canonicalVariableName(name) === variable);
   const defaults = Object.entries({
-    ...defaultSettings,
+    ...defaultMysqldSettings,
     ...(place.series === "8.0" && MYSQL_8_0_DEFAULTS),
   }).filter(([name]) =>
     !isSetByUser(name) && !(initialize && OPERATOR_SETTINGS_OMITTED_AT_INIT.has(name))
@@ -138,7 +141,7 @@ const PLACEHOLDER_INSTANCE: InstanceConfig = {
 };
 
 /** The option file that this operator version renders without any user settings. */
-export function renderOperatorSettings(): string {
+export function renderMyCnfWithoutUserSettings(): string {
   return renderMyCnf({ place: PLACEHOLDER_INSTANCE }).text;
 }
 
@@ -146,8 +149,8 @@ export function renderOperatorSettings(): string {
  * Splits the user's settings into those that are used, in their original order, and those that are
  * ignored. `series` is the MySQL release series, such as "8.4".
  */
-export function readUserSettings(
-  { userText = "", mysqld = {} }: UserSettings,
+export function parseUserSettings(
+  { userText = "", mysqld = {} }: UserMysqldSettings,
   series: string,
 ): { readonly used: readonly OptionLine[]; readonly ignored: readonly IgnoredSetting[] } {
   const file = parseOptionFile(userText, series);
@@ -156,7 +159,7 @@ export function readUserSettings(
   const ignored: IgnoredSetting[] = [...file.remarks];
   const used = [...file.options, ...map].filter((option) => {
     const { name, value } = option;
-    const reason = refusalReason(name, value && unquoteOptionValue(value));
+    const reason = whySettingIsForbidden(name, value && unquoteOptionValue(value));
     if (reason === undefined) return true;
     const message = `${name} is ignored: ${reason}`;
     ignored.push({ ...("line" in option && { line: option.line }), message, fatal: false });

@@ -5,7 +5,7 @@
 // non-breaking spaces and upper-case names.
 
 /** One setting from an option group that mysqld reads, such as [mysqld]. */
-export type Option = {
+export type OptionFileSetting = {
   /** The line number, starting at 1. */
   readonly line: number;
   readonly name: string;
@@ -16,7 +16,7 @@ export type Option = {
 };
 
 /** A line that is invalid or has no effect. */
-export type LineProblem = {
+export type OptionFileProblem = {
   readonly line: number;
   readonly message: string;
   /** True if mysqld would not start with this line. */
@@ -24,16 +24,19 @@ export type LineProblem = {
 };
 
 export type OptionFile = {
-  readonly options: readonly Option[];
-  readonly remarks: readonly LineProblem[];
+  readonly options: readonly OptionFileSetting[];
+  readonly remarks: readonly OptionFileProblem[];
 };
 
 const OPTION_NAME_PATTERN = /^[a-z][a-z0-9_.-]*$/i;
 
-/** Returns, in order, the settings of the option groups that this release series reads. */
+/**
+ * Returns the file's settings in order. Only option groups that mysqld reads are included, such as
+ * [mysqld], and [mysqld-8.4] if `series` is "8.4".
+ */
 export function parseOptionFile(text: string, series: string): OptionFile {
-  const options: Option[] = [];
-  const remarks: LineProblem[] = [];
+  const options: OptionFileSetting[] = [];
+  const remarks: OptionFileProblem[] = [];
   const serverGroups = new Set(["mysqld", "server", "mysql_cluster", `mysqld-${series}`]);
   let group: string | undefined;
   for (const [index, raw] of text.replace(/^\uFEFF/, "").split(/\r\n?|\n/).entries()) {
@@ -43,7 +46,7 @@ export function parseOptionFile(text: string, series: string): OptionFile {
     if (trimmed === "" || /^[#;]/.test(trimmed)) continue;
     if (trimmed.startsWith("!")) {
       remark(
-        "other files are not read: copy the settings of the included file into this file",
+        "include directives are ignored, so other files are not read: copy the settings of the included file into this file",
         false,
       );
     } else if (trimmed.startsWith("[")) {

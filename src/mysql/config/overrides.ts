@@ -4,29 +4,33 @@
 
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../client-fencing.ts";
-import { readUserSettings, type UserSettings } from "./my-cnf.ts";
+import { parseUserSettings, type UserMysqldSettings } from "./my-cnf.ts";
 import { parseOptionFile, unquoteOptionValue } from "./option-file.ts";
-import { isSameValue, parseSize, type VariableTypeInfo } from "./variable-value.ts";
-import type { Variable } from "./variable-origins.ts";
+import {
+  isEquivalentVariableValue,
+  parseSizeWithSuffix,
+  type VariableTypeInfo,
+} from "./variable-value.ts";
+import type { VariableWithOrigin } from "./variable-origins.ts";
 
 export type VariableOverrideInput = {
-  readonly variables: readonly Variable[];
+  readonly variables: readonly VariableWithOrigin[];
   /**
    * `written` is the text of the option file that the running server started with. `wanted` is the
    * text of the option file that the member's next Pod will get.
    */
   readonly written: string;
   readonly wanted: string;
-  readonly user: UserSettings;
+  readonly user: UserMysqldSettings;
   readonly agentUser: string;
 };
 
 type ExpectedValue = {
   readonly value: string;
   /**
-   * The variable's value in the option file that the server started with, or undefined if that file
-   * did not set it. In that case the running value is not checked, because the Pod is due to
-   * restart with the new option file.
+   * The variable's value in the option file that the server started with. Undefined if that file
+   * did not set the variable. The running value is then not checked, because the expected value
+   * takes effect only after the Pod restarts.
    */
   readonly started: string | undefined;
   readonly by: "the spec says" | "the operator requires";
@@ -40,9 +44,9 @@ const STATE_VARIABLES = new Set([
   "clone_valid_donor_list",
 ]);
 /**
- * Variables that the agent itself changes at run time. The agent's changes to them are not reported
- * as overrides. An explicit list is needed, because variables_info.SET_USER alone is unreliable: it
- * also names an account that has only set the variable's session value.
+ * Variables that the agent itself changes at run time. Those changes are not reported as overrides.
+ * The column variables_info.SET_USER cannot replace this list, because it also changes when an
+ * account sets only the session value.
  */
 const AGENT_TUNED_VARIABLES = new Set([
   "event_scheduler",
@@ -65,7 +69,7 @@ const SENSITIVE_VARIABLE_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|cre
 const PRINTABLE_VALUE = /^[\w ,.=+:*/-]{0,300}$/;
 
 /** Returns a message for each overridden variable, sorted by variable name. */
-export function describeOverrides(input: VariableOverrideInput): string[] {
+export function describeOverriddenVariables(input: VariableOverrideInput): string[] {
   const { agentUser, variables } = input;
   const expected = expectedValues(input);
   const sentences = new Map<string, string>();
@@ -75,7 +79,7 @@ export function describeOverrides(input: VariableOverrideInput): string[] {
     if (wanted === undefined) continue;
     const type: VariableTypeInfo = { ...variable, step: roundingStepOf(variable, variables) };
     const differs = (value: string, from: string) =>
-      !isSameValue(type, withoutFenceMarker(from), withoutFenceMarker(value));
+      !isEquivalentVariableValue(type, withoutFenceMarker(from), withoutFenceMarker(value));
     const { persisted, setBy, source, value } = variable;
     const isSetByAgent = source === "DYNAMIC" && setBy === agentUser &&
       AGENT_TUNED_VARIABLES.has(key);
@@ -103,7 +107,7 @@ function expectedValues(
   const next = valuesInFile(wanted);
   const expected = new Map<string, ExpectedValue>();
   for (
-    const [name, value] of variableValuesFromOptions(readUserSettings(user, series).used, known)
+    const [name, value] of variableValuesFromOptions(parseUserSettings(user, series).used, known)
   ) {
     expected.set(name, { value, started: started.get(name), by: "the spec says" });
   }
@@ -146,10 +150,15 @@ function modernVariableName(name: string): string {
   return name.replaceAll("slave", "replica").replaceAll("master", "source");
 }
 
-function roundingStepOf({ name }: Variable, variables: readonly Variable[]): bigint | undefined {
+function roundingStepOf(
+  { name }: VariableWithOrigin,
+  variables: readonly VariableWithOrigin[],
+): bigint | undefined {
   if (name !== "innodb_buffer_pool_size") return undefined;
   const sizeOf = (part: string) =>
-    parseSize(variables.find((one) => one.name === `innodb_buffer_pool_${part}`)?.value ?? "") ??
+    parseSizeWithSuffix(
+      variables.find((one) => one.name === `innodb_buffer_pool_${part}`)?.value ?? "",
+    ) ??
       0n;
   return sizeOf("chunk_size") * sizeOf("instances");
 }
@@ -159,7 +168,7 @@ function roundingStepOf({ name }: Variable, variables: readonly Variable[]): big
  * expected value, and false if only the persisted value does.
  */
 function describeOverride(
-  variable: Variable,
+  variable: VariableWithOrigin,
   expected: ExpectedValue,
   now: boolean,
 ): string {
@@ -183,13 +192,13 @@ function describeOverride(
   if (!now) return remedy;
   if (wanted === undefined) return `${remedy}. Then delete its Pod to restart it`;
   return source === "PERSISTED"
-    ? `${remedy}. If the variable is read-only, then delete the Pod`
+    ? `${remedy}. If the variable is read-only, SET GLOBAL fails: delete the member's Pod instead`
     : remedy;
 }
 
 /** Converts an option file value to an SQL literal. Expands sizes such as 2M, which SET rejects. */
 function toSqlLiteral(value: string): string {
-  const size = parseSize(value);
+  const size = parseSizeWithSuffix(value);
   if (size !== undefined) return String(size);
   return /^(\d*\.\d+|on|off|true|false)$/i.test(value) ? value.toUpperCase() : `'${value}'`;
 }

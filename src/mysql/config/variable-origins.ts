@@ -2,7 +2,7 @@
 
 import type { Session } from "../session.ts";
 
-export type Variable = {
+export type VariableWithOrigin = {
   readonly name: string;
   readonly value: string;
   /**
@@ -31,11 +31,11 @@ const PERSISTED_SQL = `
   SELECT v.VARIABLE_NAME name, v.VARIABLE_VALUE value FROM performance_schema.persisted_variables v`;
 
 /** All global variables. @throws SqlError */
-export async function readVariables(session: Session): Promise<Variable[]> {
+export async function readVariablesWithOrigins(session: Session): Promise<VariableWithOrigin[]> {
   const byName = async (sql: string) =>
     new Map((await session.query(sql)).map((row) => [String(row.name), row]));
-  // Read the values before their origins. In the opposite order, a SET between the two queries
-  // would pair its new value with the account of the previous SET.
+  // Read the values first, and then who set them. In the opposite order, a SET between the two
+  // queries would be attributed to the account that set the previous value.
   const values = await byName(VALUES_SQL);
   const origins = await byName(ORIGINS_SQL);
   const persisted = await byName(PERSISTED_SQL);

@@ -2,21 +2,24 @@
 // mysqld-auto.cnf and performance_schema each spell values differently. If this module cannot
 // interpret a value, it reports the two values as equal.
 
-import type { Variable } from "./variable-origins.ts";
+import type { VariableWithOrigin } from "./variable-origins.ts";
 
 /** The properties of a variable that the comparison needs. */
-export type VariableTypeInfo = Pick<Variable, "name" | "min" | "max"> & {
+export type VariableTypeInfo = Pick<VariableWithOrigin, "name" | "min" | "max"> & {
   /** The server rounds the value up to a multiple of this. */
   readonly step?: bigint | undefined;
 };
 
 const SIZE_SUFFIXES = "KMGTPE";
 const BOOLEANS: Readonly<Record<string, string>> = { TRUE: "1", ON: "1", FALSE: "0", OFF: "0" };
-/** The server rounds these variables down to a block size that it does not expose. */
+/**
+ * Matches the names of size variables. The server rounds their values down to a multiple of a block
+ * size, which it does not expose.
+ */
 const SIZE_VARIABLE = /size|packet|length|limit|capacity|buffer|stack|mem/;
 const ROUNDING_BLOCK_SIZES = [8n, 128n, 256n, 512n, 1024n, 4096n, 8192n];
 const VARIABLES_ROUNDED_TO_MIB = new Set(["innodb_redo_log_capacity", "innodb_log_file_size"]);
-/** Variables in whose values case and punctuation matter. */
+/** Matches the variables whose values must be compared exactly, including case and punctuation. */
 const FREE_TEXT_VARIABLE = /^init_|_file$|_path$|dir$|password|_pwd$|^ssl_(ca|cert|key)$/;
 /**
  * The sql_mode values that stand for several modes. The server shows such a value together with the
@@ -28,14 +31,18 @@ const COMBINATION_SQL_MODES: Readonly<Record<string, string>> = {
     "ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION",
 };
 
-/** Whether a server that is given `wanted` would have the value `actual`. */
-export function isSameValue(type: VariableTypeInfo, wanted: string, actual: string): boolean {
+/** Whether setting the variable to `wanted` makes the server report the value `actual`. */
+export function isEquivalentVariableValue(
+  type: VariableTypeInfo,
+  wanted: string,
+  actual: string,
+): boolean {
   if (wanted === actual) return true;
   if (FREE_TEXT_VARIABLE.test(type.name)) return false;
   const a = normalizeValue(wanted);
   const b = normalizeValue(actual);
-  const x = parseSize(a);
-  const y = parseSize(b);
+  const x = parseSizeWithSuffix(a);
+  const y = parseSizeWithSuffix(b);
   if (x !== undefined && y !== undefined) return isSameInteger(type, x, y);
   if (isDecimal(a) && isDecimal(b)) return Math.abs(Number(a) - Number(b)) < 1e-6;
   // An option file may give an enum value as its index, and a set as a bit mask. The server does
@@ -47,7 +54,7 @@ export function isSameValue(type: VariableTypeInfo, wanted: string, actual: stri
 }
 
 /** The integer that a value such as 512M stands for. */
-export function parseSize(value: string): bigint | undefined {
+export function parseSizeWithSuffix(value: string): bigint | undefined {
   const [, digits, unit = ""] = /^\+?(-?\d+)([KMGTPE]?)$/i.exec(value) ?? [];
   if (digits === undefined) return undefined;
   const power = unit === "" ? 0 : SIZE_SUFFIXES.indexOf(unit.toUpperCase()) + 1;
@@ -71,8 +78,8 @@ function isSameInteger(type: VariableTypeInfo, wanted: bigint, actual: bigint): 
 }
 
 function clamp({ max, min }: VariableTypeInfo, value: bigint): bigint {
-  const lowest = parseSize(min) ?? 0n;
-  const highest = parseSize(max) ?? 0n;
+  const lowest = parseSizeWithSuffix(min) ?? 0n;
+  const highest = parseSizeWithSuffix(max) ?? 0n;
   // Do not clamp if the range is invalid. The server shows a negative minimum as a large unsigned
   // number.
   if (highest <= lowest) return value;

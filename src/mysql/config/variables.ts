@@ -1,8 +1,8 @@
-// Global variables for which the agent chooses a value unless the user has chosen one.
+// Reads and sets the global variables that the agent tunes. A value set by the user takes priority.
 
 import type { Session } from "../session.ts";
 
-export type Variable = {
+export type GlobalVariable = {
   readonly value: string;
   /** True if the user set the variable in an option file, with SET PERSIST or with SET GLOBAL. */
   readonly isUsers: boolean;
@@ -12,10 +12,10 @@ export type Variable = {
 export const IS_SET_BY_CURRENT_USER_SQL = "SET_USER <=> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)";
 
 /** Reads the named variables. Those that the server does not have are left out. @throws SqlError */
-export async function readVariables(
+export async function readGlobalVariables(
   session: Session,
   names: readonly string[],
-): Promise<ReadonlyMap<string, Variable>> {
+): Promise<ReadonlyMap<string, GlobalVariable>> {
   const rows = await session.query(
     `SELECT VARIABLE_NAME name, g.VARIABLE_VALUE value, p.VARIABLE_VALUE persisted,
         VARIABLE_SOURCE source, ${IS_SET_BY_CURRENT_USER_SQL} isOwn
@@ -36,7 +36,7 @@ export async function readVariables(
  * value would override a later change to the user's option file.
  * @throws SqlError
  */
-export async function setUntilRestart(
+export async function setGlobalUntilRestart(
   session: Session,
   name: string,
   value: number,

@@ -10,15 +10,15 @@ const IS_GROUP_CHANNEL_SQL =
 const CONFLICT_ERRORS = [
   [1032, 1062, 1451, 1452, 3819], // missing or duplicate row; foreign key or check violation
   [1007, 1008, 1049], // database exists, or does not exist
-  [1050, 1051, 1054, 1060, 1061, 1091, 1146, 1347, 1826], // tables, views, columns, keys
+  [1050, 1051, 1054, 1060, 1061, 1091, 1146, 1347, 1826], // a table, view, column or key is missing or already exists
   [1677, 13146], // column type mismatch: 1677 in MySQL 8.0, 13146 in later versions
-  [1304, 1305, 1359, 1360, 1537, 1539], // routines, triggers, events
-  [1147, 1396, 1410], // accounts and privileges
+  [1304, 1305, 1359, 1360, 1537, 1539], // a routine, trigger or event is missing or already exists
+  [1147, 1396, 1410], // an account or privilege is missing or already exists
 ].flat();
 
 /**
- * Selects the oldest applier error that proves that this server's data differs from the group's.
- * The server keeps the error until the applier runs again.
+ * Selects the oldest data conflict error of the applier. Such an error proves that this server's
+ * data differs from the group's. The server keeps the error until the applier runs again.
  */
 export const DATA_CONFLICT_ERROR_SQL = `
   SELECT CONCAT('error ', LAST_ERROR_NUMBER, ': ', LAST_ERROR_MESSAGE)
@@ -30,10 +30,10 @@ export const DATA_CONFLICT_ERROR_SQL = `
  * `gtids` are the transactions that the server has received from the group but not yet applied.
  * `isApplying` is true while the applier runs.
  */
-export type Backlog = { readonly gtids: string; readonly isApplying: boolean };
+export type ApplierBacklog = { readonly gtids: string; readonly isApplying: boolean };
 
 /** @throws SqlError */
-export async function readApplierBacklog(session: Session): Promise<Backlog> {
+export async function readApplierBacklog(session: Session): Promise<ApplierBacklog> {
   const [row] = await session.query(
     `SELECT GTID_SUBTRACT(c.RECEIVED_TRANSACTION_SET, @@global.gtid_executed) backlog, a.SERVICE_STATE state
        FROM performance_schema.replication_connection_status c
@@ -52,8 +52,8 @@ export async function waitForExecutedGtids(
   await session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)", [gtids, seconds]);
 }
 
-/** The applier's lag behind the original commits, in seconds. Undefined if it is idle. */
-export async function readLagSeconds(session: Session): Promise<number | undefined> {
+/** Seconds since the transaction now being applied was first committed. Undefined if idle. */
+export async function readApplierLagSeconds(session: Session): Promise<number | undefined> {
   return await readChannelLag(session, "group_replication_applier");
 }
 
@@ -85,7 +85,7 @@ export async function readJoinProgress(session: Session): Promise<string | undef
   const seconds = await readChannelLag(session, "group_replication_recovery");
   if (seconds !== undefined) return `recovery: ${formatRoughDuration(seconds)} behind`;
   // Also check that the applier runs, because a failed worker still shows its last transaction.
-  const isApplying = await readLagSeconds(session) !== undefined &&
+  const isApplying = await readApplierLagSeconds(session) !== undefined &&
     (await readApplierBacklog(session)).isApplying;
   return isApplying ? "relay log: applying received transactions" : undefined;
 }
@@ -110,7 +110,7 @@ export async function readApplierError(session: Session): Promise<string | undef
  * committed it, is committing it, or has received it from the group.
  * @throws SqlError
  */
-export async function readUnknownGtids(session: Session, gtids: string): Promise<string> {
+export async function readGtidsUnknownToServer(session: Session, gtids: string): Promise<string> {
   const [row] = await session.query(
     `SELECT GTID_SUBTRACT(?, CONCAT_WS(',', REGEXP_REPLACE(@@global.gtid_owned, '#[0-9]+', ''),
               @@global.gtid_executed, MAX(RECEIVED_TRANSACTION_SET))) unknown_gtids

@@ -60,7 +60,7 @@ export function normaliseGtidSet(text: string): string {
  * argument is not a valid GTID set, returns the arguments joined with commas instead.
  */
 export function unionGtidSets(...sets: readonly string[]): string {
-  const distinct = new Set(sets.map(normaliseGtidSet)); // members usually have equal sets
+  const distinct = new Set(sets.map(normaliseGtidSet)); // skip duplicate sets, which are common
   const text = [...distinct].filter((set) => set !== "").join(",");
   const intervals = parseNormalised(text);
   if (intervals === undefined) return text;
@@ -81,7 +81,7 @@ export function unionGtidSets(...sets: readonly string[]): string {
   }).join("");
 }
 
-// The server's order: by source, then by tag with untagged intervals first, then by number.
+// Sorts intervals as MySQL does: by source UUID, then by tag (untagged first), then by number.
 function compareIntervals(a: GtidInterval, b: GtidInterval): number {
   if (a.source !== b.source) return a.source < b.source ? -1 : 1;
   if (a.tag !== b.tag) return a.tag < b.tag ? -1 : 1;

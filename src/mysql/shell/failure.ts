@@ -47,8 +47,8 @@ const KIND_BY_ERROR_TEXT: readonly [RegExp, ShellFailureKind][] = [
   [/unknown option --|is the last member of the cluster|is in Multi-Primary mode/, "usage"],
 ];
 /**
- * Matches TLS error 2026 when the server died during the handshake. In that case the error does not
- * mean that the certificates are wrong.
+ * Matches the text of TLS error 2026 if the server died during the handshake. Such an error does
+ * not mean that the certificates are wrong.
  */
 const HANDSHAKE_INTERRUPTED = /error:00000000:|unexpected eof while reading/;
 const LABEL_IN_USE = /^Instance '(.+)' is already using label /;
@@ -68,8 +68,8 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
   const output = parseShellOutput(result.stdout);
   const { code, message } = lastError(output, result);
   const known = code === undefined ? {} : { code };
-  // MySQL Shell reports that the instance label is in use if the instance is already a member. If a
-  // different instance has that label, the conflict is real and a retry cannot help.
+  // The error "already using label" names the instance that has the label. If that instance is the
+  // target, the target is already a member. If it is another instance, a retry cannot help.
   const owner = LABEL_IN_USE.exec(message)?.[1];
   const kind = owner === undefined
     ? classifyFailure(result, code, message)

@@ -27,9 +27,9 @@ const statusSchema = z.object({
   groupInformationSourceMember: z.string(),
 });
 
-export type GroupViewMember = z.infer<typeof memberSchema>;
+export type ShellMemberStatus = z.infer<typeof memberSchema>;
 
-export type GroupView = {
+export type ShellClusterStatus = {
   readonly clusterName: string;
   /** The cluster's status, such as OK, OK_PARTIAL, OK_NO_TOLERANCE, NO_QUORUM or ERROR. */
   readonly status: string;
@@ -41,13 +41,13 @@ export type GroupView = {
    */
   readonly primary?: string;
   /** The cluster's instances, sorted by address. */
-  readonly members: readonly GroupViewMember[];
+  readonly members: readonly ShellMemberStatus[];
   /** The address of the member from which MySQL Shell read this status. */
   readonly source: string;
 };
 
 /** Returns undefined if the output holds no valid result of `cluster status`. */
-export function parseGroupView(output: ShellOutput): GroupView | undefined {
+export function parseShellClusterStatus(output: ShellOutput): ShellClusterStatus | undefined {
   const parsed = statusSchema.safeParse(output.result);
   if (!parsed.success) return undefined;
   const { clusterName, defaultReplicaSet, groupInformationSourceMember: source } = parsed.data;

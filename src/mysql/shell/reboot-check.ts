@@ -2,7 +2,7 @@
 // without a primary key, and unmanaged replication channels. The read-only checks run while the
 // group is healthy.
 
-import { quoteName } from "../quote.ts";
+import { quoteIdentifier } from "../quote.ts";
 import type { Session } from "../session.ts";
 
 /** The maximum number of names in one message. */
@@ -33,7 +33,7 @@ export async function readGroupRebootBlockers(session: Session): Promise<string[
   return [
     ...tables.length === 0 ? [] : [
       `tables without a primary key: ${
-        formatNames(tables)
+        formatTruncatedNameList(tables)
       }. Add one to each table, for example: ALTER TABLE ${quoteTable(table)} ` +
       "ADD COLUMN my_row_id BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE PRIMARY KEY FIRST",
     ],
@@ -45,7 +45,7 @@ export async function readGroupRebootBlockers(session: Session): Promise<string[
 }
 
 /** Joins up to MAX_LISTED_NAMES names with commas, and appends "and more" if there are others. */
-export function formatNames(names: readonly string[]): string {
+export function formatTruncatedNameList(names: readonly string[]): string {
   return names.slice(0, MAX_LISTED_NAMES).join(", ") +
     (names.length > MAX_LISTED_NAMES ? " and more" : "");
 }
@@ -56,5 +56,5 @@ async function readNames(session: Session, sql: string): Promise<string[]> {
 
 function quoteTable(table: string): string {
   const [schema = "", ...name] = table.split(".");
-  return quoteName(schema, name.join("."));
+  return quoteIdentifier(schema, name.join("."));
 }

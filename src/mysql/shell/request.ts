@@ -12,7 +12,7 @@ import type { ExecRequest } from "../exec.ts";
 export type Endpoint = { readonly host: string; readonly port: number };
 export type RecoveryMethod = "clone" | "incremental";
 
-export type CreateOptions = {
+export type CreateClusterOptions = {
   readonly multiPrimary: boolean;
   readonly expelTimeoutSeconds: number;
   readonly autoRejoinTries: number;
@@ -24,7 +24,11 @@ export type CreateOptions = {
  * server that MySQL Shell connects to.
  */
 export type ShellCall =
-  | { readonly type: "create-cluster"; readonly name: string; readonly options: CreateOptions }
+  | {
+    readonly type: "create-cluster";
+    readonly name: string;
+    readonly options: CreateClusterOptions;
+  }
   | {
     readonly type: "add-instance";
     readonly target: Endpoint;
@@ -58,7 +62,7 @@ export type ShellCall =
   | { readonly type: "set-label"; readonly target: Endpoint; readonly label: string }
   /**
    * Reboots the group after a complete outage, starting with the member `seed`. Unless `force` is
-   * set, MySQL Shell rejects a seed that lacks any of the other members' transactions.
+   * set, MySQL Shell refuses if another member has a transaction that `seed` lacks.
    */
   | {
     readonly type: "reboot-cluster";
@@ -99,8 +103,11 @@ const TIMEOUT_MS_BY_CALL: Record<ShellCallType, number> = {
   status: 90_000,
 };
 
-/** Builds the command line for a call that connects to `session`. @throws on an invalid name */
-export function shellRequest(
+/**
+ * Builds the command line for a call. `session` is the address that MySQL Shell connects to.
+ * @throws if a host name, cluster name or label is invalid
+ */
+export function buildShellCommand(
   call: ShellCall,
   session: Endpoint,
   paths: ShellPaths,
@@ -130,7 +137,10 @@ export function shellRequest(
   };
 }
 
-/** Makes a member that drops out of the group disconnect its clients, even if its agent is down. */
+/**
+ * With this option, a member that drops out of the group disconnects its clients by itself, even if
+ * its agent is down.
+ */
 const EXIT_STATE_ACTION = "--exitStateAction=OFFLINE_MODE";
 
 function callArguments(call: ShellCall): string[] {
@@ -146,7 +156,7 @@ function callArguments(call: ShellCall): string[] {
       return [
         "cluster",
         "add-instance",
-        address(call.target),
+        formatEndpoint(call.target),
         `--recoveryMethod=${call.method}`,
         "--recoveryProgress=0",
         `--label:str=${escapeOptionValue(call.label)}`,
@@ -159,24 +169,24 @@ function callArguments(call: ShellCall): string[] {
       return [
         "cluster",
         "rejoin-instance",
-        address(call.target),
+        formatEndpoint(call.target),
         ...(call.method === undefined ? [] : [`--recoveryMethod=${call.method}`]),
         "--recoveryProgress=0",
       ];
     case "remove-instance":
-      return ["cluster", "remove-instance", address(call.target), `--force=${call.force}`];
+      return ["cluster", "remove-instance", formatEndpoint(call.target), `--force=${call.force}`];
     case "set-primary-instance":
       return [
         "cluster",
         "set-primary-instance",
-        address(call.target),
+        formatEndpoint(call.target),
         `--runningTransactionsTimeout=${call.runningTransactionsTimeoutSeconds}`,
       ];
     case "set-label":
       return [
         "cluster",
         "set-instance-option",
-        address(call.target),
+        formatEndpoint(call.target),
         "label",
         validateLabel(call.label),
       ];
@@ -185,7 +195,7 @@ function callArguments(call: ShellCall): string[] {
         "dba",
         "reboot-cluster-from-complete-outage",
         validateClusterName(call.name),
-        `--primary=${address(call.seed)}`,
+        `--primary=${formatEndpoint(call.seed)}`,
         `--force=${call.force}`,
       ];
     case "status":
@@ -193,7 +203,7 @@ function callArguments(call: ShellCall): string[] {
   }
 }
 
-function createClusterArguments(options: CreateOptions): string[] {
+function createClusterArguments(options: CreateClusterOptions): string[] {
   return [
     "--communicationStack=MYSQL",
     // Declares that the binary logs hold every transaction, so an empty member can join without a
@@ -226,18 +236,20 @@ function shellEnvironment(paths: ShellPaths): Record<string, string> {
 }
 
 /** Formats an instance as `host:port`. @throws if the host is not a valid DNS name */
-export function address(endpoint: Endpoint): string {
+export function formatEndpoint(endpoint: Endpoint): string {
   return `${validateHost(endpoint.host)}:${endpoint.port}`;
 }
 
 function validateHost(host: string): string {
   if (/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/i.test(host) && host.length <= 253) return host;
-  throw new Error(`Cannot pass host ${JSON.stringify(host)} to MySQL Shell: not a DNS name`);
+  throw new Error(`Cannot pass host ${JSON.stringify(host)} to MySQL Shell: it is not a DNS name`);
 }
 
 function validateClusterName(name: string): string {
   if (/^[a-z_][-a-z0-9_.]{0,62}$/i.test(name)) return name;
-  throw new Error(`Cannot create cluster ${JSON.stringify(name)}: not a name MySQL Shell accepts`);
+  throw new Error(
+    `Cannot create cluster ${JSON.stringify(name)}: it is not a name MySQL Shell accepts`,
+  );
 }
 
 // Accepts only the name of a StatefulSet's Pod. The label is a positional argument, which cannot

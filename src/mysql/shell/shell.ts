@@ -10,11 +10,11 @@ import type { Exec, ExecResult } from "../exec.ts";
 import { parseShellFailure, type ShellFailure } from "./failure.ts";
 import { parseShellOutput, type ShellOutput } from "./output.ts";
 import {
-  address,
+  buildShellCommand,
   type Endpoint,
+  formatEndpoint,
   type ShellCall,
   type ShellPaths,
-  shellRequest,
 } from "./request.ts";
 
 export type ShellOutcome =
@@ -52,8 +52,8 @@ export class Shell {
     const { clock, exec, places } = this.#options;
     signal.throwIfAborted();
     const startedAt = clock.monotonic();
-    const result = await exec(shellRequest(call, session, places), signal);
-    const target = "target" in call ? address(call.target) : undefined;
+    const result = await exec(buildShellCommand(call, session, places), signal);
+    const target = "target" in call ? formatEndpoint(call.target) : undefined;
     const failure = parseShellFailure(result, target);
     const output = parseShellOutput(result.stdout);
     const durationMs = Math.round(clock.monotonic() - startedAt);

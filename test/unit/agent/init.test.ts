@@ -12,7 +12,7 @@ import {
   podNameOfMember,
 } from "../../../src/agent/settings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import { matchesHash, SHA2_PLUGIN } from "../../../src/mysql/accounts/password-hash.ts";
+import { passwordMatchesHash, SHA2_PLUGIN } from "../../../src/mysql/accounts/password-hash.ts";
 
 const POD = {
   clusterName: "main",
@@ -68,7 +68,7 @@ t.test("writeMysqldStartupFiles() writes the instance's files, twice the same", 
   t.match(read("client.cnf"), /^password="agent-pw"$/m);
   const [, hash = ""] = /'root'@'%' IDENTIFIED .* AS '(.*?)'/.exec(read("init.sql")) ?? [];
   t.ok(
-    matchesHash(SHA2_PLUGIN, hash, "root-pw"),
+    passwordMatchesHash(SHA2_PLUGIN, hash, "root-pw"),
     "without the line break at the end",
   );
   const secret = names.filter((name) => /root-pw|agent-pw/.test(read(name)));

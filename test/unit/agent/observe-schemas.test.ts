@@ -5,7 +5,7 @@ import {
   type MemberSchemaReader,
   type SchemaDifference,
 } from "../../../src/agent/tasks/drift/schema-difference.ts";
-import { type Checksums, keyOf } from "../../../src/mysql/schemas.ts";
+import { type SchemaObjectChecksums, schemaObjectKey } from "../../../src/mysql/schemas.ts";
 import { Chance } from "../../model/chance.ts";
 
 const database = (schema: string) => ({ kind: "database", schema, name: "" });
@@ -17,12 +17,12 @@ type Unlogged = readonly (readonly [object: ReturnType<typeof table>, checksum: 
 /** Two members that apply one history of DDL at their own pace; each has some unlogged objects on top. */
 function busyPair(seed: number, tables: number, unlogged: { own?: Unlogged; peer?: Unlogged }) {
   const chance = new Chance(seed);
-  const history: Checksums[] = [new Map()];
+  const history: SchemaObjectChecksums[] = [new Map()];
   const position = { own: 0, peer: 0 };
   const passTime = () => {
     const next = new Map(history.at(-1));
     for (let n = chance.below(tables + 1); n > 0; n--) {
-      const key = keyOf(table("app", `t${chance.below(tables)}`));
+      const key = schemaObjectKey(table("app", `t${chance.below(tables)}`));
       if (chance.is(0.5)) next.delete(key);
       else next.set(key, String(chance.below(2)));
     }
@@ -33,7 +33,9 @@ function busyPair(seed: number, tables: number, unlogged: { own?: Unlogged; peer
   const side = (name: "own" | "peer", other: "own" | "peer"): MemberSchemaReader => ({
     read: () => {
       passTime();
-      const extra = (unlogged[name] ?? []).map(([object, sum]) => [keyOf(object), sum] as const);
+      const extra = (unlogged[name] ?? []).map(([object, sum]) =>
+        [schemaObjectKey(object), sum] as const
+      );
       return Promise.resolve(new Map([...history[position[name]] ?? [], ...extra]));
     },
     catchUp: () => {

@@ -7,7 +7,7 @@ import { perform } from "../../../src/agent/act/perform.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { extractClusterFacts } from "../../../src/agent/observe/cluster.ts";
 import type { ShellCall } from "../../../src/mysql/shell/request.ts";
-import { ADD_FENCE_MARKER } from "../../../src/mysql/client-fencing.ts";
+import { ADD_FENCE_MARKER_SQL } from "../../../src/mysql/client-fencing.ts";
 import { type Session, SqlError } from "../../../src/mysql/session.ts";
 import * as a from "./builders.ts";
 import { out } from "./situations.ts";
@@ -33,7 +33,10 @@ async function leave(
 }
 
 t.test("leave-group sends the clients away before another member can be elected", async (t) => {
-  const expected = [`SET ${ADD_FENCE_MARKER}, GLOBAL offline_mode = ON`, "STOP GROUP_REPLICATION"];
+  const expected = [
+    `SET ${ADD_FENCE_MARKER_SQL}, GLOBAL offline_mode = ON`,
+    "STOP GROUP_REPLICATION",
+  ];
   t.same(await leave(() => Promise.resolve()), expected);
   const unanswered = () => Promise.reject(new SqlError("no answer within 10000 ms", {}));
   t.same(await leave(unanswered), expected, "it goes on without us");

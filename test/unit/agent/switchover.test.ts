@@ -11,7 +11,7 @@ import { shouldRaiseMaxConnections } from "../../../src/agent/decide/reserve.ts"
 import type { Finding } from "../../../src/api/agent/findings.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { Client } from "../../../src/mysql/clients.ts";
-import { withConnectionReserve } from "../../../src/mysql/config/connection-limits.ts";
+import { raisedConnectionLimits } from "../../../src/mysql/config/connection-limits.ts";
 import { FakeClock, settle } from "../base/fake-clock.ts";
 import * as a from "./builders.ts";
 import { pollTask } from "./poll-task.ts";
@@ -62,11 +62,11 @@ for (const [name, isOpen, connected, sinceFullMs, expected] of RESERVE) {
 }
 
 t.test("the reserve stays within MySQL's range and the user's limit per account", async (t) => {
-  t.strictSame(withConnectionReserve({ total: 151, perAccount: 0 }), {
+  t.strictSame(raisedConnectionLimits({ total: 151, perAccount: 0 }), {
     total: 351,
     perAccount: 25,
   });
-  t.strictSame(withConnectionReserve({ total: 99_999, perAccount: 10 }), {
+  t.strictSame(raisedConnectionLimits({ total: 99_999, perAccount: 10 }), {
     total: 100_000,
     perAccount: 10,
   });

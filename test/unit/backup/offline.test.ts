@@ -3,17 +3,17 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
-import { catalogKey } from "../../../src/api/backup/log-archive.ts";
+import { backupCatalogKey } from "../../../src/api/backup/log-archive.ts";
 import { encodeManifest, manifestObjectKey } from "../../../src/backup/manifest.ts";
 import { parseCredentials } from "../../../src/backup/offline/access.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
-import { type OfflineCommand, parseCommandLine } from "../../../src/cli/config.ts";
+import { type OfflineBackupCommand, parseCommandLine } from "../../../src/cli/config.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { toUploadBody } from "../../../src/objectstore/object-store.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../../src/objectstore/seal.ts";
-import { runOffline } from "../../../src/run-offline.ts";
+import { runOfflineBackupCommand } from "../../../src/run-offline.ts";
 import { UUID } from "./binlog-builder.ts";
 
 const signal = new AbortController().signal;
@@ -30,7 +30,7 @@ function run(...args: string[]): Promise<string> {
     env: {},
     readFile: () => undefined,
   });
-  return runOffline(command as OfflineCommand, { clock, log }, signal);
+  return runOfflineBackupCommand(command as OfflineBackupCommand, { clock, log }, signal);
 }
 
 /** Two backups, a failed one, a dump, and an archive whose only chunk is not a binary log. */
@@ -61,7 +61,7 @@ async function stage(t: Test) {
       ...await uploadDataDirectory(`${home}/source`, { store, folder, key }, signal),
     };
     await put(manifestObjectKey(folder), await encodeManifest(manifest, key));
-    await put(catalogKey(folder), { epoch: "e-0", until: copiedAt, gtids });
+    await put(backupCatalogKey(folder), { epoch: "e-0", until: copiedAt, gtids });
   };
   await backUp(PLAIN, "2026-01-01T03:00:09Z");
   await backUp(SEALED, "2026-01-02T03:00:09Z", deriveEncryptionKey(KEY));

@@ -4,8 +4,8 @@ import { readdirSync } from "node:fs";
 import process from "node:process";
 import t from "tap";
 import { systemClock } from "../../../src/base/clock.ts";
-import { buildPingCommand, parsePing } from "../../../src/mysql/admin.ts";
-import { createExec, type ExecRequest, withLogSizeLimit } from "../../../src/mysql/exec.ts";
+import { buildPingCommand, parsePingResult } from "../../../src/mysql/admin.ts";
+import { createExec, type ExecRequest, withLogFileSizeLimit } from "../../../src/mysql/exec.ts";
 
 const exec = createExec(systemClock);
 const NEVER = new AbortController().signal;
@@ -68,9 +68,9 @@ const PINGS: readonly [name: string, code: number, stderr: string, state: string
 ];
 
 for (const [name, code, stderr, state] of PINGS) {
-  t.test(`parsePing() when ${name}`, (t) => {
+  t.test(`parsePingResult() when ${name}`, (t) => {
     const result = { code, signal: null, stdout: "", stderr, timedOut: false };
-    t.equal(parsePing(result).state, state);
+    t.equal(parsePingResult(result).state, state);
     t.end();
   });
 }
@@ -83,11 +83,11 @@ t.test("buildPingCommand() has no password", (t) => {
   t.end();
 });
 
-t.test("withLogSizeLimit() keeps a log from filling the memory volume", async (t) => {
+t.test("withLogFileSizeLimit() keeps a log from filling the memory volume", async (t) => {
   const folder = t.testdir({ short: "x".repeat(1000), long: "x".repeat(2 << 20) });
   const ended = { code: 0, signal: null, stdout: "", stderr: "", timedOut: false };
   for (const name of ["short", "long", "missing"]) {
-    const exec = withLogSizeLimit(() => Promise.resolve(ended), `${folder}/${name}`);
+    const exec = withLogFileSizeLimit(() => Promise.resolve(ended), `${folder}/${name}`);
     t.equal(await exec({} as ExecRequest, new AbortController().signal), ended, name);
   }
   t.strictSame(readdirSync(folder), ["short"]);

@@ -1,9 +1,9 @@
 import t from "tap";
-import { parseGroupView } from "../../../src/mysql/shell/group-view.ts";
+import { parseShellClusterStatus } from "../../../src/mysql/shell/group-view.ts";
 import { parseShellOutput } from "../../../src/mysql/shell/output.ts";
 import { transcript, transcriptsOf } from "./transcript.ts";
 
-const viewOf = (name: string) => parseGroupView(parseShellOutput(transcript(name).stdout));
+const viewOf = (name: string) => parseShellClusterStatus(parseShellOutput(transcript(name).stdout));
 
 const TABLE: readonly [name: string, status: string, members: readonly string[]][] = [
   ["B05", "OK_NO_TOLERANCE", ["ONLINE"]],
@@ -15,7 +15,7 @@ const TABLE: readonly [name: string, status: string, members: readonly string[]]
 ];
 
 for (const [name, status, members] of TABLE) {
-  t.test(`parseGroupView() reads ${name}`, (t) => {
+  t.test(`parseShellClusterStatus() reads ${name}`, (t) => {
     const view = viewOf(name);
     t.equal(view?.status, status);
     t.same(view?.members.map((member) => member.status), members);
@@ -25,20 +25,20 @@ for (const [name, status, members] of TABLE) {
   });
 }
 
-t.test("parseGroupView() reads every recorded status that succeeded", (t) => {
+t.test("parseShellClusterStatus() reads every recorded status that succeeded", (t) => {
   const runs = transcriptsOf("ABCDEFGIPQRV").filter(({ code, command }) =>
     code === 0 && / cluster status/.test(command)
   );
   t.ok(runs.length > 20);
   for (const { name, stdout } of runs) {
-    t.ok(parseGroupView(parseShellOutput(stdout)), name);
+    t.ok(parseShellClusterStatus(parseShellOutput(stdout)), name);
   }
   t.end();
 });
 
-t.test("parseGroupView() finds no view in anything else", (t) => {
+t.test("parseShellClusterStatus() finds no view in anything else", (t) => {
   t.equal(viewOf("A10"), undefined);
   t.equal(viewOf("B01"), undefined, "another result");
-  t.equal(parseGroupView(parseShellOutput('{"clusterName":"c1"}\n')), undefined);
+  t.equal(parseShellClusterStatus(parseShellOutput('{"clusterName":"c1"}\n')), undefined);
   t.end();
 });

@@ -1,19 +1,19 @@
 // Which binary logs are purged, and the sizes that follow from memory and volume.
 
 import t from "tap";
-import { decideCacheSizes, type Memory } from "../../../src/mysql/config/cache-sizes.ts";
+import { type ContainerMemory, decideCacheSizes } from "../../../src/mysql/config/cache-sizes.ts";
 import {
-  computeLogSpaceLimits,
-  decideRetention,
-  type LogRetentionInput,
-  type Retention,
+  type BinlogPurgeDecision,
+  type BinlogRetentionInput,
+  computeBinlogSpaceLimits,
+  decideBinlogPurge,
 } from "../../../src/mysql/binlog/retention.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 
 /** A volume of 2 GiB with this many logs of 32 MiB, numbered from 1. Its share is 16 logs, and so is its reserve. */
-function volume(logs: number, more: Partial<LogRetentionInput> & { data?: number } = {}) {
+function volume(logs: number, more: Partial<BinlogRetentionInput> & { data?: number } = {}) {
   const { data = 256, ...changes } = more;
   return {
     logs: Array.from({ length: logs }, (_, index) => ({ number: index + 1, bytes: 32 * MIB })),
@@ -30,7 +30,11 @@ const archive = (needsFrom: number) => ({ name: "the archive", needsFrom });
 const sized = (...sizes: number[]) =>
   sizes.map((size, index) => ({ number: index + 7, bytes: size * MIB }));
 
-const ROWS: readonly [name: string, facts: LogRetentionInput, expected: Partial<Retention>][] = [
+const ROWS: readonly [
+  name: string,
+  facts: BinlogRetentionInput,
+  expected: Partial<BinlogPurgeDecision>,
+][] = [
   ["no logs", volume(0), {}],
   ["exactly the share", volume(16), {}],
   ["above the share, the oldest go", volume(19), { keepFrom: 4 }],
@@ -92,23 +96,23 @@ const ROWS: readonly [name: string, facts: LogRetentionInput, expected: Partial<
 for (const [name, facts, expected] of ROWS) {
   t.test(name, (t) => {
     const nothing = { keepFrom: undefined, givenUp: [], retainedFor: [] };
-    t.strictSame(decideRetention(facts), { ...nothing, ...expected });
+    t.strictSame(decideBinlogPurge(facts), { ...nothing, ...expected });
     t.end();
   });
 }
 
 t.test("share, file size and reserve of a volume", (t) => {
-  t.strictSame(computeLogSpaceLimits(2 * GIB), {
+  t.strictSame(computeBinlogSpaceLimits(2 * GIB), {
     share: 512 * MIB,
     file: 32 * MIB,
     reserve: 512 * MIB,
   });
-  t.strictSame(computeLogSpaceLimits(10 * GIB), {
+  t.strictSame(computeBinlogSpaceLimits(10 * GIB), {
     share: 2560 * MIB,
     file: 160 * MIB,
     reserve: GIB,
   });
-  t.strictSame(computeLogSpaceLimits(1000 * GIB), {
+  t.strictSame(computeBinlogSpaceLimits(1000 * GIB), {
     share: 250 * GIB,
     file: GIB,
     reserve: 50 * GIB,
@@ -117,7 +121,7 @@ t.test("share, file size and reserve of a volume", (t) => {
 });
 
 t.test("message cache, applier queue and temporary tables, in MiB", (t) => {
-  const sizes = (memory: Memory, bufferPool = 128 * MIB): number[] =>
+  const sizes = (memory: ContainerMemory, bufferPool = 128 * MIB): number[] =>
     Object.values(decideCacheSizes(memory, bufferPool)).map((bytes) => bytes / MIB);
   t.strictSame(sizes({ limit: 0 }), [128, 16, 16], "the least");
   t.strictSame(sizes({ limit: GIB, request: 640 * MIB }), [128, 48, 48]);

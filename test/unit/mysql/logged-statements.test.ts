@@ -1,19 +1,21 @@
 import t from "tap";
 import {
-  applyEventChanges,
-  classifyStatement,
-  type EventChange,
+  applyScheduledEventChanges,
+  classifyStatementForReplay,
+  type ScheduledEventChange,
 } from "../../../src/mysql/binlog/logged-statements.ts";
 import { Chance } from "../../model/chance.ts";
 
-const classify = (text: string) => classifyStatement({ schema: "shop", text });
+const classify = (text: string) => classifyStatementForReplay({ schema: "shop", text });
 const DAILY = "ON SCHEDULE EVERY 1 DAY";
 
 /** Starts with one enabled and one disabled event. */
 function after(...statements: string[]): Record<string, boolean> {
-  const changes = statements.map(classify).filter(Boolean) as EventChange[];
+  const changes = statements.map(classify).filter(Boolean) as ScheduledEventChange[];
   const before = new Map([["shop/on", true], ["shop/off", false]]);
-  return Object.fromEntries(applyEventChanges(before, changes, (e) => `${e.schema}/${e.name}`));
+  return Object.fromEntries(
+    applyScheduledEventChanges(before, changes, (e) => `${e.schema}/${e.name}`),
+  );
 }
 
 t.test("the status of events follows the statements", async (t) => {

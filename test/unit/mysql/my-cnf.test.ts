@@ -2,12 +2,12 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import { clusterSpecSchema } from "../../../src/api/cluster/spec.ts";
 import {
-  defaultSettings,
+  defaultMysqldSettings,
   enforcedSettings,
   type InstanceConfig,
-  isRefusedVariable,
-  refusalReason,
+  isForbiddenVariable,
   renderMyCnf,
+  whySettingIsForbidden,
 } from "../../../src/mysql/config/my-cnf.ts";
 
 const PLACE: InstanceConfig = {
@@ -162,17 +162,17 @@ t.test("a value cannot smuggle in another line", (t) => {
   t.end();
 });
 
-t.test("refusalReason()", (t) => {
+t.test("whySettingIsForbidden()", (t) => {
   for (
     const name of ["server_id", "server-id", "LOOSE-server_id", "skip-log-bin", "replicate-do-db"]
   ) {
-    t.ok(isRefusedVariable(name), name);
+    t.ok(isForbiddenVariable(name), name);
   }
   for (const name of ["group_replication_group_name", "loose-group-replication-start-on-boot"]) {
-    t.ok(isRefusedVariable(name), name);
+    t.ok(isForbiddenVariable(name), name);
   }
   for (const name of ["max_connections", "innodb_buffer_pool_size", "plugin_load_add"]) {
-    t.equal(refusalReason(name), undefined, name);
+    t.equal(whySettingIsForbidden(name), undefined, name);
   }
   t.end();
 });
@@ -183,7 +183,7 @@ t.test("enforcedSettings are sorted, explained and no default of ours", (t) => {
   t.same(sortable, sortable.toSorted(), "sorted");
   t.equal(new Set(names).size, names.length, "once each");
   for (const { name, reason } of enforcedSettings) t.ok(reason.length > 10, name);
-  for (const name of Object.keys(defaultSettings)) t.notOk(isRefusedVariable(name), name);
+  for (const name of Object.keys(defaultMysqldSettings)) t.notOk(isForbiddenVariable(name), name);
   t.end();
 });
 
@@ -191,7 +191,10 @@ t.test("deploy/docs/configure.md lists every default with its value", (t) => {
   const page = readFileSync(new URL("../../../deploy/docs/configure.md", import.meta.url), "utf8");
   const section = page.slice(page.indexOf("## Defaults that differ"));
   const rows = [...section.matchAll(/^\| `(\w+)` \| `([^`]*)` \|/gm)];
-  t.strictSame(Object.fromEntries(rows.map(([, name, value]) => [name, value])), defaultSettings);
+  t.strictSame(
+    Object.fromEntries(rows.map(([, name, value]) => [name, value])),
+    defaultMysqldSettings,
+  );
   t.end();
 });
 
@@ -202,10 +205,10 @@ t.test("a refused variable of Group Replication points only to a field that exis
     "group_replication_member_expel_timeout",
     "loose-group-replication-message-cache-size",
     "group_replication_transaction_size_limit",
-  ].map((name) => /spec\.groupReplication\.(\w+)/.exec(refusalReason(name) ?? "")?.[1]);
+  ].map((name) => /spec\.groupReplication\.(\w+)/.exec(whySettingIsForbidden(name) ?? "")?.[1]);
   const known = Object.keys(clusterSpecSchema.shape.groupReplication.unwrap().shape);
   t.strictSame([...fields, "unreachableMajorityTimeoutSeconds"].sort(), known.sort());
-  t.notMatch(refusalReason("group_replication_flow_control_mode"), "spec.groupReplication");
+  t.notMatch(whySettingIsForbidden("group_replication_flow_control_mode"), "spec.groupReplication");
   const refused = clusterSpecSchema.safeParse({ mysqld: { group_replication_member_weight: 1 } });
   for (const field of known) t.match(refused.error?.message, field, `spec.mysqld names ${field}`);
   t.end();

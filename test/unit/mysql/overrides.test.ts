@@ -1,7 +1,10 @@
 import t from "tap";
-import { describeOverrides } from "../../../src/mysql/config/overrides.ts";
-import { isSameValue, parseSize } from "../../../src/mysql/config/variable-value.ts";
-import type { Variable } from "../../../src/mysql/config/variable-origins.ts";
+import { describeOverriddenVariables } from "../../../src/mysql/config/overrides.ts";
+import {
+  isEquivalentVariableValue,
+  parseSizeWithSuffix,
+} from "../../../src/mysql/config/variable-value.ts";
+import type { VariableWithOrigin } from "../../../src/mysql/config/variable-origins.ts";
 import { Chance } from "../../model/chance.ts";
 
 const VALUES: readonly [name: string, wanted: string, actual: string, isSame: boolean][] = [
@@ -40,18 +43,22 @@ const VALUES: readonly [name: string, wanted: string, actual: string, isSame: bo
 t.test("spellings of a value", async (t) => {
   for (const [name, wanted, actual, isSame] of VALUES) {
     t.equal(
-      isSameValue({ name, min: "0", max: "0" }, wanted, actual),
+      isEquivalentVariableValue({ name, min: "0", max: "0" }, wanted, actual),
       isSame,
       `${name}: ${wanted}, ${actual}`,
     );
   }
   t.ok(
-    isSameValue({ name: "thread_cache_size", min: "0", max: "16384" }, "99999", "16384"),
+    isEquivalentVariableValue(
+      { name: "thread_cache_size", min: "0", max: "16384" },
+      "99999",
+      "16384",
+    ),
     "range",
   );
   const pool = { name: "innodb_buffer_pool_size", min: "0", max: "0", step: 2n ** 27n };
-  t.ok(isSameValue(pool, "200M", String(2 ** 28)), "rounded up to whole chunks");
-  t.notOk(isSameValue(pool, "200M", String(2 ** 27)));
+  t.ok(isEquivalentVariableValue(pool, "200M", String(2 ** 28)), "rounded up to whole chunks");
+  t.notOk(isEquivalentVariableValue(pool, "200M", String(2 ** 27)));
 });
 
 t.test("any size equals its bytes and not their double", async (t) => {
@@ -64,14 +71,15 @@ t.test("any size equals its bytes and not their double", async (t) => {
     .filter(([count, power]) => {
       const text = `${count}${["", "k", "M", "g", "T", "p", "E"][power]}`;
       const bytes = BigInt(count) << BigInt(10 * power);
-      return parseSize(text) !== bytes || !isSameValue(type, text, String(bytes)) ||
-        isSameValue(type, text, String(2n * bytes));
+      return parseSizeWithSuffix(text) !== bytes ||
+        !isEquivalentVariableValue(type, text, String(bytes)) ||
+        isEquivalentVariableValue(type, text, String(2n * bytes));
     });
   t.strictSame(wrong, []);
 });
 
 type Case = {
-  readonly variable: Partial<Variable>;
+  readonly variable: Partial<VariableWithOrigin>;
   readonly spec?: Record<string, string | number>;
   /** The lines of the option file that the server started with, if not those of `spec`. */
   readonly written?: string;
@@ -138,7 +146,7 @@ t.test("what counts as an override", async (t) => {
       .entries(CASES)
   ) {
     const lines = Object.entries(spec).map(([name, value]) => `${name} = ${value}`).join("\n");
-    const found = describeOverrides({
+    const found = describeOverriddenVariables({
       variables: [{
         name: "max_connections",
         value: "40",

@@ -1,5 +1,5 @@
 import t from "tap";
-import { readMember } from "../../../src/mysql/queries.ts";
+import { readMemberFacts } from "../../../src/mysql/queries.ts";
 import type { Row, Session } from "../../../src/mysql/session.ts";
 
 const row = (memberId: string | null): Row => ({ uuid: "a", memberId, state: "ONLINE" });
@@ -26,7 +26,7 @@ for (const { name, answers, members } of LOOKS) {
   t.test(name, async (t) => {
     const left = [...answers];
     const session = { query: () => Promise.resolve(left.shift()) } as unknown as Session;
-    const found = await readMember(session);
+    const found = await readMemberFacts(session);
     t.strictSame(found.members.map(({ uuid }) => uuid), members);
     t.strictSame(left, [], "as many looks as it takes");
   });

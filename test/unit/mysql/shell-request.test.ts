@@ -1,6 +1,6 @@
 import t from "tap";
 import { START_UP_OPTIONS } from "../../../fixtures/mysqlsh/shell/start-up-options.ts";
-import { type ShellCall, shellRequest } from "../../../src/mysql/shell/request.ts";
+import { buildShellCommand, type ShellCall } from "../../../src/mysql/shell/request.ts";
 
 const PLACES = {
   file: "mysqlsh",
@@ -114,8 +114,8 @@ const TABLE: readonly [ShellCall, readonly string[]][] = [
 ];
 
 for (const [call, expected] of TABLE) {
-  t.test(`shellRequest() of ${JSON.stringify(call)}`, (t) => {
-    const request = shellRequest(call, SESSION, PLACES);
+  t.test(`buildShellCommand() of ${JSON.stringify(call)}`, (t) => {
+    const request = buildShellCommand(call, SESSION, PLACES);
     const at = request.args.indexOf("--");
     t.same(request.args.slice(at + 1), expected);
     t.equal(request.args[0], "--defaults-file=/run/mysql-operator/client.cnf", "must be first");
@@ -138,26 +138,29 @@ function unknownOptions(args: readonly string[]): string[] {
   });
 }
 
-t.test("shellRequest() passes nothing that could be taken for something else", (t) => {
+t.test("buildShellCommand() passes nothing that could be taken for something else", (t) => {
   const call: ShellCall = { type: "status" };
   for (const host of ["-host", "a b", "h;x", "user@host", "", "h:1", "{"]) {
-    t.throws(() => shellRequest(call, { host, port: 3306 }, PLACES), /Cannot pass host/, host);
+    t.throws(() => buildShellCommand(call, { host, port: 3306 }, PLACES), /Cannot pass host/, host);
   }
   const options = { multiPrimary: false, expelTimeoutSeconds: 0, autoRejoinTries: 3 };
   for (const name of ["-c", "9c", "a,b", ""]) {
     const create: ShellCall = { type: "create-cluster", name, options };
-    t.throws(() => shellRequest(create, SESSION, PLACES), /Cannot create cluster/, name);
+    t.throws(() => buildShellCommand(create, SESSION, PLACES), /Cannot create cluster/, name);
   }
   for (const label of ["123", "true", "null", "-1", "main", "a=b-1", "{}"]) {
     const rename: ShellCall = { type: "set-label", target: TARGET, label };
     t.throws(
-      () => shellRequest(rename, SESSION, PLACES),
+      () => buildShellCommand(rename, SESSION, PLACES),
       /Cannot give a member the AdminAPI label/,
       label,
     );
   }
   const label = `a"b,c=d\\e'f`;
   const add: ShellCall = { type: "add-instance", target: TARGET, label, method: "incremental" };
-  t.equal(shellRequest(add, SESSION, PLACES).args.at(-2), `--label:str=a\\"b\\,c\\=d\\\\e\\'f`);
+  t.equal(
+    buildShellCommand(add, SESSION, PLACES).args.at(-2),
+    `--label:str=a\\"b\\,c\\=d\\\\e\\'f`,
+  );
   t.end();
 });

@@ -3,7 +3,7 @@
 // read-only until the user allows its data to be replaced.
 
 import { describeGtidSet } from "../../../mysql/replication/gtid.ts";
-import type { DataFacts, MetadataFacts } from "../../../mysql/queries.ts";
+import type { AdminApiMetadata, DataFacts } from "../../../mysql/queries.ts";
 import { type AgentAction, wait } from "../actions.ts";
 import { addressOf, type Facts, isInMetadata, type RunningServer } from "../facts.ts";
 import type { RunningGroup } from "../group.ts";
@@ -68,7 +68,7 @@ function describeDivergence(errant: string, { conflict, isMisnumbered }: DataFac
  * Whether the InnoDB Cluster metadata has an entry with this address. The entry may have another
  * server_uuid than the current server, if the Pod's volume has been replaced.
  */
-export function listsAddress(metadata: MetadataFacts | undefined, ownAddress: string): boolean {
+export function listsAddress(metadata: AdminApiMetadata | undefined, ownAddress: string): boolean {
   return metadata?.instances.some(({ address }) => address === ownAddress) === true;
 }
 

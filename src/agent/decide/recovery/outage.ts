@@ -9,7 +9,7 @@
 import { podName } from "../../../api/names.ts";
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import { countTransactions } from "../../../mysql/replication/gtid.ts";
-import type { DataFacts, MemberFacts, MetadataFacts } from "../../../mysql/queries.ts";
+import type { AdminApiMetadata, DataFacts, MemberFacts } from "../../../mysql/queries.ts";
 import {
   type ClusterFacts,
   type Facts,
@@ -158,7 +158,7 @@ function countLost({ beyond }: OutageFacts, seed: number): number {
 function absentMembers(
   facts: Facts,
   cluster: ClusterFacts,
-  copies: readonly (MetadataFacts | undefined)[],
+  copies: readonly (AdminApiMetadata | undefined)[],
 ): OutageAssessment["absent"] {
   const servers = serversOf(facts);
   const absent = new Map<string, "silent" | "replaced">();

@@ -10,7 +10,7 @@ import { AGENT_USER } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
 import { agentAccount, quoteAccount, ROOT_ACCOUNT } from "../../../mysql/accounts/accounts.ts";
 import { hashPassword } from "../../../mysql/accounts/password-hash.ts";
-import { type MemberFacts, readMember } from "../../../mysql/queries.ts";
+import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import { type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { Endpoint } from "../../../mysql/shell/request.ts";
 import {
@@ -155,7 +155,7 @@ export class AccountRepairTask implements Task {
     const { cluster, isSteady } = round.view;
     const isStaying = isSteady && identity.ordinal < (cluster?.members ?? 0);
     const read = async (session: Session): Promise<Observation> => {
-      const member = await readMember(session);
+      const member = await readMemberFacts(session);
       const checks = await this.#observer.checksOf(session, member, isStaying);
       return { session, member, problems: await this.#observer.problemsOf(session, checks) };
     };

@@ -12,8 +12,8 @@ import {
   ROOT_ACCOUNT,
 } from "../../../mysql/accounts/accounts.ts";
 import { exporterAccount } from "../../../mysql/accounts/exporter-account.ts";
-import { matchesHash } from "../../../mysql/accounts/password-hash.ts";
-import { type MemberFacts, readRecoveryLogin } from "../../../mysql/queries.ts";
+import { passwordMatchesHash } from "../../../mysql/accounts/password-hash.ts";
+import { type MemberFacts, readRecoveryChannelCredentials } from "../../../mysql/queries.ts";
 import type { Login, Session } from "../../../mysql/session.ts";
 import type { readAccounts, StoredAccount } from "../../../mysql/accounts/stored-accounts.ts";
 import { isCoordinatingPrimary } from "../../decide/facts.ts";
@@ -89,7 +89,7 @@ export class AccountProblemFinder {
     // accounts and their passwords while a member joins.
     if (!isStaying || member.members.some(({ state }) => state !== "ONLINE")) return checks;
     const account = recoveryAccount(member.serverId);
-    const used = await readRecoveryLogin(session);
+    const used = await readRecoveryChannelCredentials(session);
     if (used?.user !== account.user) return checks;
     return [...checks, { role: "recovery", account, passwords: [used.password] }];
   }
@@ -125,7 +125,8 @@ export class AccountProblemFinder {
     return passwords.some((password) =>
       hashes.some((hash) => {
         const key = JSON.stringify([plugin, hash, password.reveal()]);
-        const matches = this.#matches.get(key) ?? matchesHash(plugin, hash, password.reveal());
+        const matches = this.#matches.get(key) ??
+          passwordMatchesHash(plugin, hash, password.reveal());
         // If the hash has an unknown format, assume that the password is correct.
         this.#matches.set(key, matches ?? true);
         return matches ?? true;

@@ -12,7 +12,7 @@ import { Secret } from "../../../base/secret.ts";
 import {
   changePassword,
   discardOldPassword,
-  isNewPasswordRejected,
+  isPasswordRejectedError,
 } from "../../../mysql/accounts/password-change.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
 
@@ -177,7 +177,7 @@ export class PasswordRotatingConnector {
       log.info("password rotated; the previous password stays valid for ten minutes", user);
       return true;
     } catch (error) {
-      if (!isNewPasswordRejected(error)) throw error;
+      if (!isPasswordRejectedError(error)) throw error;
       const err = describeError(error);
       log.error("the server rejected the new password in the Secret", { ...user, err });
       return false;

@@ -10,20 +10,24 @@ import {
   type ArchiveCheckpoint,
   type ArchivedLog,
   archivedLogFolderName,
+  archivedLogId,
   type ArchiveRecord,
+  binlogArchiveFolder,
   binlogChunkName,
-  buildLogBegin,
-  groupKeysIntoLogs,
-  logId,
-  logsFolder,
-  parseCheckpoint,
-  parseLogBegin,
-  parseLogEnd,
-  parseMarker,
+  buildBinlogStartRecord,
+  groupObjectKeysByBinlog,
+  parseArchiveCheckpoint,
+  parseArchivePosition,
+  parseBinlogEndRecord,
+  parseBinlogStartRecord,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
-import { fileOf, readLogPosition, readPreviousGtids } from "../../../mysql/binlog/binary-logs.ts";
-import { MAGIC } from "../../../mysql/binlog/file.ts";
+import {
+  binlogFileName,
+  readBinlogPosition,
+  readPreviousGtids,
+} from "../../../mysql/binlog/binary-logs.ts";
+import { BINLOG_MAGIC_NUMBER } from "../../../mysql/binlog/file.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import type { Session } from "../../../mysql/session.ts";
 import { ignoreNotFound } from "../../../objectstore/folder.ts";
@@ -79,7 +83,7 @@ export class BinlogArchiveWriter {
   constructor(options: WriterOptions) {
     this.#options = options;
     this.epoch = options.epoch;
-    this.#epochFolder = logsFolder(options.location.root, options.epoch);
+    this.#epochFolder = binlogArchiveFolder(options.location.root, options.epoch);
   }
 
   /** The newest stored checkpoint: the time and GTID set up to which the archive is complete. */
@@ -104,12 +108,12 @@ export class BinlogArchiveWriter {
    */
   async start(session: Session): Promise<void> {
     const { clock, log, location: { store }, signal } = this.#options;
-    this.#checkpoint = parseCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
+    this.#checkpoint = parseArchiveCheckpoint(await this.#read(`${this.#epochFolder}/alive`));
     const keys = await listObjectKeys(store, `${this.#epochFolder}/`, signal);
-    const archived = groupKeysIntoLogs(this.#epochFolder, keys);
-    const { number: current, numbers, server } = await readLogPosition(session);
+    const archived = groupObjectKeysByBinlog(this.#epochFolder, keys);
+    const { number: current, numbers, server } = await readBinlogPosition(session);
     const last = archived.at(-1);
-    const begin = last && parseLogBegin(await this.#read(`${last.folder}/begin.json`));
+    const begin = last && parseBinlogStartRecord(await this.#read(`${last.folder}/begin.json`));
     const isOwn = last?.isClosed === false && server.startsWith(last.server) &&
       numbers.includes(last.number);
     // Compare Previous_gtids to confirm that the archived log and the local log are the same file.
@@ -120,7 +124,7 @@ export class BinlogArchiveWriter {
       return;
     }
     const closed = archived.findLast(({ isClosed }) => isClosed);
-    const end = closed && parseLogEnd(await this.#read(`${closed.folder}/end.json`));
+    const end = closed && parseBinlogEndRecord(await this.#read(`${closed.folder}/end.json`));
     const known = [this.#checkpoint?.gtids, begin?.previous, end?.after]
       .filter((set) => set !== undefined);
     const covered = new GtidSet(known.join(","));
@@ -158,7 +162,7 @@ export class BinlogArchiveWriter {
    */
   async finish(sample: BinlogPositionSample | undefined): Promise<void> {
     await this.#sendRest();
-    const newest = parseMarker(await this.#read(`${this.#epochFolder}/alive`));
+    const newest = parseArchivePosition(await this.#read(`${this.#epochFolder}/alive`));
     if (sample === undefined || newest && Date.parse(newest.until) >= sample.at) return;
     this.#checkpoint = undefined;
     await this.store(sample);
@@ -180,7 +184,7 @@ export class BinlogArchiveWriter {
     const checkpoint = {
       until: new Date(at).toISOString(),
       gtids,
-      log: logId(this.#log.folder),
+      log: archivedLogId(this.#log.folder),
       bytes: isCurrent ? position : 0,
     };
     await this.#write(`${this.#epochFolder}/alive`, checkpoint);
@@ -189,11 +193,15 @@ export class BinlogArchiveWriter {
 
   async #openLog(session: Session, number: number): Promise<void> {
     const { clock, log } = this.#options;
-    const { server } = await readLogPosition(session);
+    const { server } = await readBinlogPosition(session);
     const name = archivedLogFolderName({ time: formatTime(clock.now()), server, number });
     const folder = `${this.#epochFolder}/${name}`;
     const previous = await readPreviousGtids(session, number);
-    const begin = buildLogBegin({ previous, log: logId(folder), checkpoint: this.#checkpoint });
+    const begin = buildBinlogStartRecord({
+      previous,
+      log: archivedLogId(folder),
+      checkpoint: this.#checkpoint,
+    });
     await this.#write(`${folder}/begin.json`, begin);
     log.info("archiving a binary log", { folder });
     this.#log = { folder, number, stored: 0 };
@@ -222,7 +230,10 @@ export class BinlogArchiveWriter {
       if (bytesRead !== data.length) {
         throw new Error(`binary log ${log.number} was truncated while it was being archived`);
       }
-      if (log.stored === 0 && !data.subarray(0, MAGIC.length).equals(MAGIC)) {
+      if (
+        log.stored === 0 &&
+        !data.subarray(0, BINLOG_MAGIC_NUMBER.length).equals(BINLOG_MAGIC_NUMBER)
+      ) {
         throw new Error(
           "the server encrypts its binary logs, and a restore could not read them: " +
             "turn off binlog_encryption and use spec.archive.encryptionKeySecret",
@@ -239,7 +250,7 @@ export class BinlogArchiveWriter {
   }
 
   get #path(): string {
-    return `${this.#options.dataDirectory}/${fileOf(this.#log.number)}`;
+    return `${this.#options.dataDirectory}/${binlogFileName(this.#log.number)}`;
   }
 
   #read(key: string): Promise<string | undefined> {

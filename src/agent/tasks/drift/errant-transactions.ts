@@ -3,9 +3,9 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
-import { executedGtids } from "../../../mysql/binlog/binary-logs.ts";
-import { readUnknownGtids } from "../../../mysql/replication/applier.ts";
-import { readMember, subtractGtids } from "../../../mysql/queries.ts";
+import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { readGtidsUnknownToServer } from "../../../mysql/replication/applier.ts";
+import { readMemberFacts, subtractGtids } from "../../../mysql/queries.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
 import { addressOf, isCoordinatingPrimary, isOnline, primariesOf } from "../../decide/facts.ts";
@@ -72,10 +72,10 @@ export class ErrantTransactionObserver implements Task {
     const { log } = this.#options;
     let primary: Session | undefined;
     try {
-      const executed = await executedGtids(session);
+      const executed = await readExecutedGtids(session);
       primary = await openPeerSession(address, this.#options);
-      const unknown = await readUnknownGtids(primary, executed);
-      if (!isCoordinatingPrimary(await readMember(primary))) return RECHECK_DELAY_MS;
+      const unknown = await readGtidsUnknownToServer(primary, executed);
+      if (!isCoordinatingPrimary(await readMemberFacts(primary))) return RECHECK_DELAY_MS;
       const arrived = await subtractGtids(session, this.#suspects, unknown);
       const isConfirmed = arrived !== this.#suspects;
       if (isConfirmed && !this.#isConfirmed) {

@@ -10,9 +10,9 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
-import { executedGtids, readLogPosition } from "../../../mysql/binlog/binary-logs.ts";
-import { findProbe, writeProbe } from "../../../mysql/binlog/probe.ts";
-import { readMember } from "../../../mysql/queries.ts";
+import { readBinlogPosition, readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
+import { commitProbeTransaction, findProbeTransactionGtid } from "../../../mysql/binlog/probe.ts";
+import { readMemberFacts } from "../../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
 import { formatGtid, type Gtid } from "../../../mysql/replication/gtid-set.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
@@ -112,18 +112,18 @@ export class GtidMismatchDetector implements Task {
   // equal, because a member with wrong numbering would have extra GTIDs once it has caught up.
   async #probe(session: Session, primary: Session): Promise<ProbeGtids | undefined> {
     const { clock } = this.#options;
-    if (await executedGtids(session) === await executedGtids(primary)) return undefined;
-    const ownStart = await readLogPosition(session);
-    const primaryStart = await readLogPosition(primary);
-    const member = await readMember(primary);
+    if (await readExecutedGtids(session) === await readExecutedGtids(primary)) return undefined;
+    const ownStart = await readBinlogPosition(session);
+    const primaryStart = await readBinlogPosition(primary);
+    const member = await readMemberFacts(primary);
     if (!isPrimary(member) || member.superReadOnly) return undefined;
     const id = Math.floor(clock.random() * Number.MAX_SAFE_INTEGER);
-    await writeProbe(primary, id);
-    const theirs = await findProbe(primary, id, primaryStart);
+    await commitProbeTransaction(primary, id);
+    const theirs = await findProbeTransactionGtid(primary, id, primaryStart);
     if (theirs === undefined) return undefined;
     await waitForExecutedGtids(session, formatGtid(theirs), APPLY_TIMEOUT_SECONDS);
     for (let search = 0; search < PROBE_SEARCHES; search++) {
-      const own = await findProbe(session, id, ownStart);
+      const own = await findProbeTransactionGtid(session, id, ownStart);
       if (own !== undefined) return { own, primary: theirs };
       await clock.sleep(SEARCH_INTERVAL_MS, new AbortController().signal);
     }

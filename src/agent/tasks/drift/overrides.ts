@@ -4,9 +4,9 @@
 import type { Finding } from "../../../api/agent/findings.ts";
 import { AGENT_USER } from "../../../api/names.ts";
 import { describeError } from "../../../base/errors.ts";
-import { describeOverrides } from "../../../mysql/config/overrides.ts";
+import { describeOverriddenVariables } from "../../../mysql/config/overrides.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
-import { readVariables } from "../../../mysql/config/variable-origins.ts";
+import { readVariablesWithOrigins } from "../../../mysql/config/variable-origins.ts";
 import type { ContextFields } from "../../context.ts";
 import { ConsecutiveFailureCounter } from "../../observe/failures.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
@@ -53,8 +53,8 @@ export class VariableOverrideObserver implements Task {
     try {
       const { user = {}, wanted, written } = await serverFiles();
       if (local.session === undefined) return RECHECK_DELAY_MS;
-      const found = describeOverrides({
-        variables: await readVariables(local.session),
+      const found = describeOverriddenVariables({
+        variables: await readVariablesWithOrigins(local.session),
         written: written.text,
         wanted: wanted.text,
         user,

@@ -6,15 +6,15 @@
 // other member. The difference is real only if the object's checksums never change.
 
 import {
-  type Checksums,
-  keyOf,
-  parseObjectKey,
+  parseSchemaObjectKey,
   type SchemaObject,
+  type SchemaObjectChecksums,
+  schemaObjectKey,
 } from "../../../mysql/schemas.ts";
 
 /** One of the two members that are being compared. */
 export type MemberSchemaReader = {
-  readonly read: (only?: readonly SchemaObject[]) => Promise<Checksums>;
+  readonly read: (only?: readonly SchemaObject[]) => Promise<SchemaObjectChecksums>;
   /** Waits until this member has applied all transactions that the other member has now. */
   readonly catchUp: () => Promise<void>;
 };
@@ -54,7 +54,7 @@ export async function findSchemaDifferences(
   const peerChecksums = await peer.read();
   const differing = [...new Set([...localChecksums.keys(), ...peerChecksums.keys()])]
     .filter((key) => localChecksums.get(key) !== peerChecksums.get(key)).sort();
-  const kept = known.map(keyOf).filter((key) => differing.includes(key));
+  const kept = known.map(schemaObjectKey).filter((key) => differing.includes(key));
   // At most MAX_OBJECTS_TO_CONFIRM objects are reread below. A running schema migration could use
   // up that limit and hide a real difference. So if more objects differ, first drop those whose
   // local checksum is still changing.
@@ -65,7 +65,7 @@ export async function findSchemaDifferences(
   }
   suspects = withoutNestedObjects(suspects, kept).slice(0, MAX_OBJECTS_TO_CONFIRM);
   for (let reread = 0; reread < CONFIRMATION_READS && suspects.length > 0; reread++) {
-    const objects = suspects.map(parseObjectKey);
+    const objects = suspects.map(parseSchemaObjectKey);
     await pause();
     await own.catchUp();
     suspects = unchanged(suspects, localChecksums, await own.read(objects));
@@ -78,12 +78,16 @@ export async function findSchemaDifferences(
   ).map((
     key,
   ) => ({
-    ...parseObjectKey(key),
+    ...parseSchemaObjectKey(key),
     on: !peerChecksums.has(key) ? "own" : !localChecksums.has(key) ? "peer" : "both",
   }));
 }
 
-function unchanged(keys: readonly string[], before: Checksums, now: Checksums): string[] {
+function unchanged(
+  keys: readonly string[],
+  before: SchemaObjectChecksums,
+  now: SchemaObjectChecksums,
+): string[] {
   return keys.filter((key) => before.get(key) === now.get(key));
 }
 
@@ -93,11 +97,11 @@ function unchanged(keys: readonly string[], before: Checksums, now: Checksums): 
  */
 function withoutNestedObjects(keys: readonly string[], others: readonly string[]): string[] {
   const databases = new Set(
-    [...keys, ...others].map(parseObjectKey).filter(({ kind }) => kind === "database")
+    [...keys, ...others].map(parseSchemaObjectKey).filter(({ kind }) => kind === "database")
       .map(({ schema }) => schema),
   );
   return keys.filter((key) => {
-    const { kind, schema } = parseObjectKey(key);
+    const { kind, schema } = parseSchemaObjectKey(key);
     return kind === "database" || !databases.has(schema);
   });
 }

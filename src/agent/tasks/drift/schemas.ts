@@ -5,13 +5,13 @@
 import { describeError } from "../../../base/errors.ts";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { ordinalOf } from "../../../api/names.ts";
-import { type MemberFacts, readMember } from "../../../mysql/queries.ts";
+import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   prepareChecksumSession,
-  readChecksums,
-  readDdlCount,
+  readDdlStatementCount,
   readSchemaDigest,
-  waitForTransactions,
+  readSchemaObjectChecksums,
+  waitUntilCaughtUpWith,
 } from "../../../mysql/schemas.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
@@ -143,7 +143,8 @@ export class SchemaDriftDetector implements Task {
     if (local.session === undefined || peers.length === 0) return DDL_POLL_INTERVAL_MS;
     let readMs = 0;
     try {
-      const state = [await readDdlCount(local.session), member.viewId, peers.length].join();
+      const state = [await readDdlStatementCount(local.session), member.viewId, peers.length]
+        .join();
       if (state === this.#compared.state && clock.monotonic() < this.#compared.until) {
         return DDL_POLL_INTERVAL_MS;
       }
@@ -201,7 +202,7 @@ export class SchemaDriftDetector implements Task {
     const { clock } = this.#options;
     const other = await openPeerSession(peer.address, this.#options);
     try {
-      const member = await readMember(other);
+      const member = await readMemberFacts(other);
       if (member.uuid !== peer.uuid || !isOnline(member)) {
         throw new Error("the peer has left the group");
       }
@@ -210,8 +211,8 @@ export class SchemaDriftDetector implements Task {
       if (!digests.has(depth)) digests.set(depth, await readSchemaDigest(own, depth));
       if (digests.get(depth) === await readSchemaDigest(other, depth)) return [];
       const asComparedMember = (session: Session, leader: Session): MemberSchemaReader => ({
-        read: (only) => readChecksums(session, depth, only),
-        catchUp: () => waitForTransactions(session, leader),
+        read: (only) => readSchemaObjectChecksums(session, depth, only),
+        catchUp: () => waitUntilCaughtUpWith(session, leader),
       });
       return await findSchemaDifferences(
         { own: asComparedMember(own, other), peer: asComparedMember(other, own) },

@@ -8,12 +8,15 @@ import { dataClaimName } from "../../../api/names.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { describeError } from "../../../base/errors.ts";
 import { PeriodicRunner } from "../../../base/rounds.ts";
-import type { Memory } from "../../../mysql/config/cache-sizes.ts";
+import type { ContainerMemory } from "../../../mysql/config/cache-sizes.ts";
 import type { ContextFields } from "../../context.ts";
 
 type GrantedResourcesOptions = ContextFields<"client" | "identity" | "dataClaim" | "clock" | "log">;
 
-export type MemoryAndVolumeLimits = { readonly memory: Memory; readonly volumeBytes: number };
+export type MemoryAndVolumeLimits = {
+  readonly memory: ContainerMemory;
+  readonly volumeBytes: number;
+};
 
 const READ_INTERVAL_MS = 60_000;
 const RETRY_DELAY_MS = 10_000;
@@ -80,7 +83,7 @@ export class MemoryAndVolumeLimitsObserver {
  * Returns the memory limit and request of mysqld's container. During an in-place resize the Pod's
  * spec and status differ, and the smaller value is used.
  */
-export function mysqldMemoryResources({ spec, status }: Pod): Memory {
+export function mysqldMemoryResources({ spec, status }: Pod): ContainerMemory {
   const containers = [...spec.containers, ...status?.containerStatuses ?? []]
     .filter(({ name }) => name === "mysql");
   const least = (kind: "limits" | "requests"): number | undefined => {

@@ -8,20 +8,20 @@
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
 import {
-  acquireTaskLock,
-  findOldestNeededLog,
-  purgeLogsBefore,
+  acquireAgentTaskLock,
+  findOldestNeededBinlog,
+  purgeBinlogsBefore,
   rotateRelayLog,
 } from "../../../mysql/binlog/binary-logs.ts";
 import {
-  decideRetention,
-  type LogConsumer,
-  type LogFile,
-  type LogRetentionInput,
+  type BinlogConsumer,
+  type BinlogFile,
+  type BinlogRetentionInput,
+  decideBinlogPurge,
 } from "../../../mysql/binlog/retention.ts";
 import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
-import { readVariables } from "../../../mysql/config/variables.ts";
+import { readGlobalVariables } from "../../../mysql/config/variables.ts";
 import type { ContextFields } from "../../context.ts";
 import {
   allMembersOnline,
@@ -81,7 +81,7 @@ const MISSING_PRIVILEGE_ERRNO = 1227;
 export class BinaryLogPurger implements Task {
   readonly name = "binary-log-purge";
   readonly #options: PurgerOptions;
-  #newest: LogFile | undefined;
+  #newest: BinlogFile | undefined;
   /**
    * The newest binary log's number and the Group Replication view ID. When either changes, the GTID
    * sets of the peers and the archive are read again.
@@ -142,7 +142,7 @@ export class BinaryLogPurger implements Task {
     const { archive, local, readers } = this.#options;
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
-    const isDue = decideRetention(facts).keepFrom !== undefined;
+    const isDue = decideBinlogPurge(facts).keepFrom !== undefined;
     // Read the GTID sets of the peers and the archive each time the server starts a new binary log,
     // even if no purge is due. By the next purge, a peer may be unreachable.
     const state = `${this.#newest?.number} ${allMembersOnline(view) && view.member.viewId}`;
@@ -151,16 +151,16 @@ export class BinaryLogPurger implements Task {
     const positions = await readers.read(view, archive && (() => archive.readArchived(cluster)));
     if (!isDue) return [];
     return await local.withSession(async (session) => {
-      await acquireTaskLock(session, "purge");
+      await acquireAgentTaskLock(session, "purge");
       const setting = await readUserRetentionSetting(session);
       if (setting === undefined) return await this.#purge(session, view, positions);
       const everything = [{ name: setting, needsFrom: 0 }];
-      const { givenUp } = decideRetention({ ...facts, readers: everything });
+      const { givenUp } = decideBinlogPurge({ ...facts, readers: everything });
       return givenUp.map(binlogsKeptByUserSettingWarning);
     });
   }
 
-  async #observe({ member }: RunningServer): Promise<LogRetentionInput> {
+  async #observe({ member }: RunningServer): Promise<BinlogRetentionInput> {
     const { resources, volume } = this.#options;
     const [logs, { free, total }] = await Promise.all([volume.binaryLogs(), volume.space()]);
     return {
@@ -180,7 +180,7 @@ export class BinaryLogPurger implements Task {
     const { clock, log, volume } = this.#options;
     const facts = await this.#observe(view);
     const readers = await findOldestNeededLogs(session, facts, positions);
-    const { givenUp, keepFrom, ...retention } = decideRetention({ ...facts, readers });
+    const { givenUp, keepFrom, ...retention } = decideBinlogPurge({ ...facts, readers });
     if (keepFrom !== undefined) {
       // If the disk is full, free some space by deleting the oldest log file directly. PURGE BINARY
       // LOGS would block, because it first writes a list of the files to delete.
@@ -209,7 +209,7 @@ export class BinaryLogPurger implements Task {
   async #purgeBefore(session: Session, number: number): Promise<void> {
     const { clock, local, rootLogin } = this.#options;
     try {
-      return await purgeLogsBefore(session, number);
+      return await purgeBinlogsBefore(session, number);
     } catch (error) {
       const mayTryRoot = clock.monotonic() - this.#rootRefusedAt >= ROOT_LOGIN_RETRY_DELAY_MS;
       if (sqlErrno(error) !== MISSING_PRIVILEGE_ERRNO || !mayTryRoot) throw error;
@@ -218,7 +218,7 @@ export class BinaryLogPurger implements Task {
       if (sqlErrno(error) === ACCESS_DENIED) this.#rootRefusedAt = clock.monotonic();
       throw error;
     });
-    await purgeLogsBefore(root, number).finally(() => root.close());
+    await purgeBinlogsBefore(root, number).finally(() => root.close());
   }
 
   /**
@@ -230,8 +230,8 @@ export class BinaryLogPurger implements Task {
     const { local, volume } = this.#options;
     if (!isOnline(member) || await volume.relayLogBytes() <= MAX_RELAY_LOG_BYTES) return;
     await local.withSession(async (session) => {
-      await acquireTaskLock(session, "relay-log");
-      const variables = await readVariables(session, ["max_relay_log_size"]);
+      await acquireAgentTaskLock(session, "relay-log");
+      const variables = await readGlobalVariables(session, ["max_relay_log_size"]);
       if (variables.get("max_relay_log_size")?.isUsers === false) await rotateRelayLog(session);
     });
   }
@@ -244,13 +244,13 @@ export class BinaryLogPurger implements Task {
  */
 async function findOldestNeededLogs(
   session: Session,
-  { isInGroup, logs }: LogRetentionInput,
+  { isInGroup, logs }: BinlogRetentionInput,
   positions: PeerAndArchiveGtidSets,
-): Promise<LogConsumer[]> {
+): Promise<BinlogConsumer[]> {
   const numbers = logs.filter(({ bytes }) => bytes > 0).map(({ number }) => number);
-  const readers: LogConsumer[] = [];
+  const readers: BinlogConsumer[] = [];
   for (const [name, has] of positions) {
-    const first = has === undefined ? 0 : await findOldestNeededLog(session, numbers, has);
+    const first = has === undefined ? 0 : await findOldestNeededBinlog(session, numbers, has);
     // `first` is undefined if the reader lacks transactions that this member has already purged.
     // Such a reader is normally left out. But if this member is outside the group, the purged
     // transactions may be errant. The reader could then still use the remaining logs, so keep all
@@ -266,7 +266,7 @@ const AUTO_PURGE_VARIABLE = "binlog_expire_logs_auto_purge";
 /** Returns the name of a binary log expiry variable that the user has set, if there is one. */
 async function readUserRetentionSetting(session: Session): Promise<string | undefined> {
   const names = ["binlog_expire_logs_seconds", "expire_logs_days", AUTO_PURGE_VARIABLE];
-  const variables = await readVariables(session, names);
+  const variables = await readGlobalVariables(session, names);
   return names.find((name) => {
     const variable = variables.get(name);
     return name === AUTO_PURGE_VARIABLE ? variable?.value === "OFF" : variable?.isUsers;

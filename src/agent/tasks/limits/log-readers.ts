@@ -8,7 +8,7 @@
 import { startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
-import { readData } from "../../../mysql/queries.ts";
+import { readGtidsAndMetadata } from "../../../mysql/queries.ts";
 import type { ContextFields } from "../../context.ts";
 import type { RunningServer } from "../../decide/facts.ts";
 import { podNameOfMember } from "../../settings.ts";
@@ -78,7 +78,9 @@ export class PeerAndArchiveGtidTracker {
 
   async #readPeer(address: string): Promise<string> {
     const session = await openPeerSession(address, this.#options);
-    const { executed, received } = await readData(session).finally(() => session.close());
+    const { executed, received } = await readGtidsAndMetadata(session).finally(() =>
+      session.close()
+    );
     return [executed, received].filter((set) => set !== "").join(",");
   }
 

@@ -5,11 +5,15 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
-import { acquireTaskLock, waitForBinaryLogMutex } from "../../../mysql/binlog/binary-logs.ts";
+import { acquireAgentTaskLock, waitForBinaryLogMutex } from "../../../mysql/binlog/binary-logs.ts";
 import { decideCacheSizes } from "../../../mysql/config/cache-sizes.ts";
-import { computeLogSpaceLimits } from "../../../mysql/binlog/retention.ts";
+import { computeBinlogSpaceLimits } from "../../../mysql/binlog/retention.ts";
 import type { Session } from "../../../mysql/session.ts";
-import { readVariables, setUntilRestart, type Variable } from "../../../mysql/config/variables.ts";
+import {
+  type GlobalVariable,
+  readGlobalVariables,
+  setGlobalUntilRestart,
+} from "../../../mysql/config/variables.ts";
 import type { ContextFields } from "../../context.ts";
 import { isOnline } from "../../decide/facts.ts";
 import type { MemoryAndVolumeLimits, MemoryAndVolumeLimitsObserver } from "./granted-resources.ts";
@@ -107,19 +111,22 @@ export class CacheAndBinlogSizer implements Task {
     const { local, log, volume } = this.#options;
     const { free, total } = await volume.space();
     const volumeBytes = Math.min(facts.volumeBytes, total);
-    const changes = planCacheAndBinlogSizeChanges(await readVariables(shared, SIZE_VARIABLES), {
-      ...facts,
-      volumeBytes,
-    });
+    const changes = planCacheAndBinlogSizeChanges(
+      await readGlobalVariables(shared, SIZE_VARIABLES),
+      {
+        ...facts,
+        volumeBytes,
+      },
+    );
     if (changes.size === 0) return true;
     await local.withSession(async (session) => {
-      await acquireTaskLock(session, "sizes");
+      await acquireAgentTaskLock(session, "sizes");
       for (const [name, value] of changes) {
         if (name === BINLOG_SIZE_VARIABLE) {
           if (free < MIN_FREE_BYTES) continue;
           await waitForBinaryLogMutex(session);
         }
-        await setUntilRestart(session, name, value);
+        await setGlobalUntilRestart(session, name, value);
         log.info("server variable set", { name, value });
       }
     });
@@ -129,12 +136,12 @@ export class CacheAndBinlogSizer implements Task {
 
 /** Returns the new value of each system variable that must be changed. Does no I/O. */
 export function planCacheAndBinlogSizeChanges(
-  variables: ReadonlyMap<string, Variable>,
+  variables: ReadonlyMap<string, GlobalVariable>,
   { memory, messageCacheSize, volumeBytes }: CacheAndBinlogSizingInputs,
 ): Map<string, number> {
   const sizes = {
     ...decideCacheSizes(memory, Number(variables.get(BUFFER_POOL_VARIABLE)?.value ?? 0)),
-    [BINLOG_SIZE_VARIABLE]: computeLogSpaceLimits(volumeBytes).file,
+    [BINLOG_SIZE_VARIABLE]: computeBinlogSpaceLimits(volumeBytes).file,
   };
   const changes = new Map<string, number>();
   for (const [name, size] of Object.entries(sizes)) {

@@ -1,9 +1,9 @@
 // Checks the user's mysqld settings without running mysqld. Finds the settings that are ignored,
 // and decides how a changed setting can take effect.
 
-import { PENDING_ROOT_PASSWORD } from "../../../api/agent/instance-report.ts";
+import { ROOT_PASSWORD_SETTING_NAME } from "../../../api/agent/instance-report.ts";
 import { parseVersion, seriesOf } from "../../../api/cluster/version.ts";
-import { readUserSettings } from "../../../mysql/config/my-cnf.ts";
+import { parseUserSettings } from "../../../mysql/config/my-cnf.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
 /**
@@ -17,7 +17,7 @@ export function describeIgnoredMysqldSettings(
   if (!parsed.ok) return [];
   const { config, mysqld, version } = parsed.spec;
   const known = parseVersion(version);
-  const { ignored } = readUserSettings({ userText, mysqld }, known ? seriesOf(known) : "");
+  const { ignored } = parseUserSettings({ userText, mysqld }, known ? seriesOf(known) : "");
   const file = `my.cnf of ConfigMap ${cluster.metadata.namespace}/${config?.name}`;
   return ignored.filter((one) => one.fatal || !fatal).map(({ line, message }) =>
     `${line === undefined ? "spec.mysqld" : `${file}, line ${line}`}: ${message}`
@@ -60,7 +60,7 @@ export type SettingChangeKind =
 export function classifySettingChange(change: string): SettingChangeKind {
   if (FIXED_AT_INITIALIZATION.has(change)) return "fixedAtInitialization";
   if (VARIABLES_EQUAL_ON_ALL_MEMBERS.has(change)) return "fixedForGroup";
-  return change === PENDING_ROOT_PASSWORD ? "rootPassword" : "needsRestart";
+  return change === ROOT_PASSWORD_SETTING_NAME ? "rootPassword" : "needsRestart";
 }
 
 export function isAppliedByRestart(change: string): boolean {

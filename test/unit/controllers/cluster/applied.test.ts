@@ -164,7 +164,8 @@ const rows: {
     name: "a stored setting that is harmful",
     spec: { ...DATA_VOLUME, mysqld: { slave_skip_errors: "1062" } },
     reason: "SettingIgnored",
-    message: /^spec\.mysqld: slave_skip_errors is ignored: it would let a member's data diverge/,
+    message:
+      /^spec\.mysqld: slave_skip_errors is ignored: this variable can let a member's data diverge/,
   },
 ];
 
