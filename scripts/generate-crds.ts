@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { stringify } from "yaml";
 import { fillTables, renderTables } from "./api-tables.ts";
 import { type Schema, structuralSchema, withNullableObjects } from "./structural-schema.ts";
-import { CATEGORY, type CrdDefinition, definitions } from "../src/api/definition.ts";
+import { CRD_CATEGORY, type CrdDefinition, crdDefinitions } from "../src/api/definition.ts";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 const HEADER =
@@ -28,7 +28,7 @@ export function renderDefinition(definition: CrdDefinition): Schema {
         plural: type.plural,
         singular,
         shortNames,
-        categories: [CATEGORY],
+        categories: [CRD_CATEGORY],
       },
       versions: [renderVersion(definition)],
     },
@@ -77,7 +77,7 @@ function renderRoot({ description, spec, status, rules }: CrdDefinition): Schema
 /** The text of each CRD file, by its path from the root of the repository. */
 export function renderFiles(): Map<string, string> {
   const files = new Map<string, string>();
-  for (const definition of definitions) {
+  for (const definition of crdDefinitions) {
     const text = stringify(renderDefinition(definition), { lineWidth: 0 });
     files.set(`deploy/crds/${definition.type.plural}.yaml`, HEADER + text);
   }

@@ -11,9 +11,9 @@ import { WAIT_REASONS } from "./agent/wait-reasons.ts";
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 
 /** The condition types of a Cluster, each with the meaning of status True. */
-export const CONDITION_TYPES = {
-  Ready: "all members are ONLINE, no spec change is rejected, and no damage to data or accounts " +
-    "is known",
+export const CLUSTER_CONDITION_TYPES = {
+  Ready: "all members are ONLINE, the spec is accepted, and no damage to data or MySQL accounts " +
+    "has been found",
   Available: "the group has quorum and a writable primary",
   Progressing: "the Cluster is being created, updated or recovered, or a member is joining",
   Degraded: "a member is missing or impaired; the message also lists all warnings",
@@ -21,35 +21,33 @@ export const CONDITION_TYPES = {
   Applied: "the entire spec is in effect on the members",
   Archiving: "the binary log archive is up to date, and a backup exists on which the logs can be " +
     "replayed",
-  Reconciling: "the operator is still applying the spec (read by deployment tools)",
-  Stalled: "the spec is rejected, or an administrator must make a decision (read by deployment " +
-    "tools)",
+  Reconciling: "the operator is still applying the spec (for GitOps tools)",
+  Stalled: "the spec is rejected, or an administrator must make a decision (for GitOps tools)",
 } as const;
 
-export type ConditionType = keyof typeof CONDITION_TYPES;
+export type ConditionType = keyof typeof CLUSTER_CONDITION_TYPES;
 
 /** The condition types of a Backup. */
 export const BACKUP_CONDITION_TYPES = {
   Running: "the backup is in progress",
   Complete: "the backup is stored and, if physical, verified",
   Failed: "the backup failed and is not retried",
-  Reconciling: "the operation has neither completed nor failed yet (read by deployment tools)",
-  Stalled: "the operation has failed (read by deployment tools)",
+  Reconciling: "the backup or restore has neither completed nor failed yet (for GitOps tools)",
+  Stalled: "the backup or restore has failed (for GitOps tools)",
 } as const;
 
 export type BackupConditionType = keyof typeof BACKUP_CONDITION_TYPES;
 
 /** The condition types of a BackupSchedule. */
 export const SCHEDULE_CONDITION_TYPES = {
-  Healthy: "the last due backup is complete, and expired backups can be deleted; becomes False " +
-    "if point-in-time recovery has no backup because the schedule and the binary log archive " +
-    "use different storages",
+  Healthy: "the last due backup is complete, and expired backups can be deleted; False if the " +
+    "binary log archive is in a different storage and has no backup there",
   Verified: "the last restore test (drill) passed, including any binary log replay",
-  Pruned: "no deletion of an expired backup is failing or deferred",
+  Pruned: "expired backups are being deleted without failures or delays",
   MatchesArchive:
     "the backups are in the same storage as the binary log archive; if the backups are " +
     "encrypted, so is the archive",
-  Stalled: "the spec is rejected (read by deployment tools)",
+  Stalled: "the spec is rejected (for GitOps tools)",
 } as const;
 
 export type ScheduleConditionType = keyof typeof SCHEDULE_CONDITION_TYPES;
@@ -66,10 +64,10 @@ export const RESTORE_CONDITION_TYPES = {
 type AnyConditionType = ConditionType | BackupConditionType | ScheduleConditionType;
 
 /** Kubernetes' own limit for the message of a condition. */
-export const MAX_MESSAGE_LENGTH = 32768;
+export const MAX_CONDITION_MESSAGE_LENGTH = 32768;
 
 /** The schema of an RFC 3339 timestamp field. */
-export const timestamp = (description: string) =>
+export const timestampSchema = (description: string) =>
   z.string().meta({ format: "date-time", description });
 
 const conditionSchema = (types: object) =>
@@ -77,22 +75,22 @@ const conditionSchema = (types: object) =>
     type: z.string().max(64).describe(`One of ${Object.keys(types).join(", ")}.`),
     status: z.enum(["True", "False", "Unknown"]).describe("Whether the condition holds."),
     reason: z.string().max(64).describe("Machine-readable cause of the status."),
-    message: z.string().max(MAX_MESSAGE_LENGTH).describe(
+    message: z.string().max(MAX_CONDITION_MESSAGE_LENGTH).describe(
       "Human-readable details, with any remedy.",
     ),
-    lastTransitionTime: timestamp("When the status last changed."),
+    lastTransitionTime: timestampSchema("When the status last changed."),
     observedGeneration: z.int().describe("The metadata.generation that the condition refers to.")
       .optional(),
   }).describe("One status condition.");
 
 export type Condition = z.infer<ReturnType<typeof conditionSchema>>;
 
-/** The field `status.observedGeneration` of every kind. */
+/** The schema of `status.observedGeneration`, shared by all four custom resources. */
 export const observedGenerationSchema = z.int()
   .describe("The last reconciled metadata.generation; -1 before the first reconcile.")
   .optional();
 
-/** The field `status.conditions` of a kind. */
+/** The schema of `status.conditions` for a custom resource with the given condition types. */
 export const conditionsSchema = (types: object) =>
   z.array(conditionSchema(types)).max(16).meta({
     description: "Status conditions; see deploy/docs/reference/status.md.",
@@ -101,7 +99,7 @@ export const conditionsSchema = (types: object) =>
   }).optional();
 
 /**
- * The reasons of a Cluster's conditions that the operator determines itself. All other reasons are
+ * Condition reasons that the operator determines itself. A Cluster's other condition reasons are
  * copied from the agents' reports.
  */
 const OPERATOR_REASONS = {
@@ -112,7 +110,7 @@ const OPERATOR_REASONS = {
   Creating: "objects and Pods are being created; there is no group yet",
   Joining: "new members are joining the group",
   Rejoining: "a member is rejoining the group",
-  Updating: "a spec change is in its preflight check or being rolled out",
+  Updating: "a spec change is being tested in a temporary Pod, or is being rolled out",
   Leaving: "scale-down: surplus members are removed one at a time",
   MembersNotOnline: "fewer members are ONLINE than spec.members",
   MemberDown: "a member that belongs to the group is not ONLINE",
@@ -120,8 +118,7 @@ const OPERATOR_REASONS = {
   NoPrimary: "the group has no writable ONLINE primary",
   NoReport: "no agent has reported yet, or the reports are stale",
   PodPending: "a Pod cannot be scheduled or started",
-  PodOutdated:
-    "a Pod fails to start and was created from an outdated spec; the message says whether " +
+  PodOutdated: "a Pod with an outdated spec fails to start; the message says whether " +
     "the Pod will be recreated",
   InvalidSpec: "the spec is invalid, so nothing was changed",
   ChangeRefused:
@@ -136,37 +133,40 @@ const OPERATOR_REASONS = {
   ResizePending: "an in-place CPU or memory resize is waiting for the node",
   VolumeExpansionPending: "a volume has not reached its requested size",
   SidecarNotReady: "a container other than mysqld and the agent keeps a member's Pod unready",
-  BackupsDisabled: "the operator is installed without its Backup CRD, and the spec needs a Backup",
+  BackupsDisabled: "the spec needs a Backup, but the operator was installed without the Backup CRD",
   ReconcileFailed: "an API server request failed and is retried",
   Paused: "spec.paused is set: the operator only updates the status",
   Stopped: "spec.stopped is set: the members are stopping or stopped",
   Deleting: "the Cluster is being deleted",
-  Restoring: "a backup is being restored to the first member's volume; all members stop for it",
+  Restoring: "all members are stopped while a backup is restored to the first member's volume",
   RestoreFailed: "the restore failed and is not retried until the spec is corrected",
-  Archived: "point-in-time recovery is possible; status.recoveryWindow has the times",
+  Archived: "point-in-time recovery is possible; status.recoveryWindow shows the time range",
   NoArchive: "spec.archive is not set",
   ArchiveUnconfirmed:
-    "the primary's agent has not reported a recovery window, because the agent has just " +
+    "the primary's agent has not reported the restorable time range; that agent has just " +
     "started or is an older version",
   NoBackup: "binary logs are archived, but there is no backup to replay them on; create a Backup " +
     "in the same storage",
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
   RestartObstacle: "after a complete outage, MySQL Shell would be unable to reboot the group",
   UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
-  EvenMembers:
-    "the number of members is even; for example, four members tolerate only one failure, like three",
+  EvenMembers: "the number of members is even, which adds no fault tolerance over one member fewer",
   SingleMember: "a single member tolerates no failure",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
   MixedVersions: "the members run different versions",
 } as const;
 
 /** Every reason that a condition of a Cluster can have, with its meaning. */
-export const REASONS = { ...OPERATOR_REASONS, ...WAIT_REASONS, ...FINDING_REASONS } as const;
+export const CLUSTER_CONDITION_REASONS = {
+  ...OPERATOR_REASONS,
+  ...WAIT_REASONS,
+  ...FINDING_REASONS,
+} as const;
 
-export type Reason = keyof typeof REASONS;
+export type ConditionReason = keyof typeof CLUSTER_CONDITION_REASONS;
 
 /** Every reason that a condition of a Backup can have, with its meaning. */
-export const BACKUP_REASONS = {
+export const BACKUP_CONDITION_REASONS = {
   ClusterNotReady: "the Cluster does not exist, or no member can be backed up yet",
   ReferenceMissing: "a referenced Secret, volume claim or key does not exist",
   Running: "a Job is taking the backup",
@@ -177,13 +177,13 @@ export const BACKUP_REASONS = {
   ReconcileFailed: "an API server request failed and is retried",
 } as const;
 
-export type BackupReason = keyof typeof BACKUP_REASONS;
+export type BackupConditionReason = keyof typeof BACKUP_CONDITION_REASONS;
 
 /** Every reason that a condition of a Restore can have, with its meaning. */
-export const RESTORE_REASONS = {
+export const RESTORE_CONDITION_REASONS = {
   ClusterNotReady:
-    "the Cluster is missing or paused, has no ONLINE member to load a dump into, or does " +
-    "not start on the restored data",
+    "the Cluster is missing or paused, no member is ONLINE to load a dump, or the members " +
+    "fail to start on the restored data",
   BackupsDisabled: "the operator is installed without its Backup CRD",
   BackupNotReady: "the Backup does not exist, or is not complete yet",
   ReferenceMissing: "a Secret, volume claim or key that the Backup references does not exist",
@@ -196,10 +196,10 @@ export const RESTORE_REASONS = {
   ReconcileFailed: "an API server request failed and is retried",
 } as const;
 
-export type RestoreReason = keyof typeof RESTORE_REASONS;
+export type RestoreConditionReason = keyof typeof RESTORE_CONDITION_REASONS;
 
 /** Every reason that a condition of a BackupSchedule can have, with its meaning. */
-export const SCHEDULE_REASONS = {
+export const SCHEDULE_CONDITION_REASONS = {
   Stored: "the last backup is complete",
   Running: "the first backup or a restore test is in progress",
   BackupFailed: "the last backup failed",
@@ -214,8 +214,8 @@ export const SCHEDULE_REASONS = {
   NoDrill: "spec.drill is not set, or no restore test has been due yet",
   AsExpected: "nothing to report",
   HistoryKept:
-    "backups from before a Restore, a recovery plan or the Cluster's re-creation are kept " +
-    "for 30 days, even if they have expired",
+    "expired backups are kept for 30 days, because they were taken before the Cluster was " +
+    "restored, recovered by a plan or recreated",
   RemovalDeferred: "the deletion of expired backups is postponed",
   RemovalFailed: "deleting an expired backup failed and is retried",
   NoArchive: "the Cluster has no spec.archive, or the backups are dumps",
@@ -225,9 +225,9 @@ export const SCHEDULE_REASONS = {
   ArchiveNotEncrypted: "the backups are encrypted, and the archived binary logs are not",
 } as const;
 
-export type ScheduleReason = keyof typeof SCHEDULE_REASONS;
+export type ScheduleConditionReason = keyof typeof SCHEDULE_CONDITION_REASONS;
 
-export type NewCondition<T = ConditionType, R = Reason> = {
+export type NewCondition<T = ConditionType, R = ConditionReason> = {
   type: T;
   status: Condition["status"];
   reason: R;
@@ -261,7 +261,7 @@ export function findCondition(
   return conditions?.find((condition) => condition.type === type);
 }
 
-export function isTrue(
+export function isConditionTrue(
   conditions: readonly Condition[] | undefined,
   type: AnyConditionType,
 ): boolean {
@@ -269,14 +269,18 @@ export function isTrue(
 }
 
 function truncate(message: string): string {
-  return message.length <= MAX_MESSAGE_LENGTH
+  return message.length <= MAX_CONDITION_MESSAGE_LENGTH
     ? message
-    : `${message.slice(0, MAX_MESSAGE_LENGTH - 1)}…`;
+    : `${message.slice(0, MAX_CONDITION_MESSAGE_LENGTH - 1)}…`;
 }
 
 const DEPLOYMENT_TOOL_TYPES = ["Reconciling", "Stalled"];
 const TYPE_ORDER = [
-  ...Object.keys({ ...CONDITION_TYPES, ...BACKUP_CONDITION_TYPES, ...SCHEDULE_CONDITION_TYPES })
+  ...Object.keys({
+    ...CLUSTER_CONDITION_TYPES,
+    ...BACKUP_CONDITION_TYPES,
+    ...SCHEDULE_CONDITION_TYPES,
+  })
     .filter((type) => !DEPLOYMENT_TOOL_TYPES.includes(type)),
   ...DEPLOYMENT_TOOL_TYPES,
 ];

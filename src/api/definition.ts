@@ -16,8 +16,8 @@ import { scheduleSpecSchema, scheduleStatusSchema } from "./backup/backup-schedu
 import { backups, backupSchedules, clusters, restores } from "./group.ts";
 import { restoreSpecSchema, restoreStatusSchema } from "./backup/restore.ts";
 
-/** A column of `kubectl get`; those with priority 1 appear with `-o wide` only. */
-export type Column = {
+/** A column in the output of `kubectl get`. Columns with priority 1 appear only with `-o wide`. */
+export type PrinterColumn = {
   name: string;
   type: "string" | "integer" | "date";
   jsonPath: string;
@@ -25,7 +25,7 @@ export type Column = {
   priority?: 1;
 };
 
-export type ScalePaths = {
+export type ScaleSubresourcePaths = {
   specReplicasPath: string;
   statusReplicasPath: string;
   labelSelectorPath: string;
@@ -36,8 +36,8 @@ export type CrdDefinition = {
   singular: string;
   shortNames: readonly string[];
   description: string;
-  columns: readonly Column[];
-  scale?: ScalePaths;
+  columns: readonly PrinterColumn[];
+  scale?: ScaleSubresourcePaths;
   /** CEL rules on the root object. They can read spec, status and metadata.name. */
   rules: readonly { cel: string; message: string; remedy: string }[];
   spec: z.ZodType;
@@ -45,13 +45,13 @@ export type CrdDefinition = {
 };
 
 /** The category of all four kinds, so that `kubectl get mysql` lists them. */
-export const CATEGORY = "mysql";
+export const CRD_CATEGORY = "mysql";
 
-const column = (name: string, jsonPath: string, description: string): Column => (
+const column = (name: string, jsonPath: string, description: string): PrinterColumn => (
   { name, type: "string", jsonPath, description }
 );
 
-const clusterColumns: readonly Column[] = [
+const clusterColumns: readonly PrinterColumn[] = [
   column("Members", ".status.membersSummary", "ONLINE members / desired members."),
   column(
     "Status",
@@ -62,7 +62,10 @@ const clusterColumns: readonly Column[] = [
   column("Version", ".status.version", "The running MySQL version."),
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
   { ...column("Image", ".status.image", "The server image."), priority: 1 },
-  { ...column("Group", ".status.bootstrap.groupName", "The name of the group."), priority: 1 },
+  {
+    ...column("Group", ".status.bootstrap.groupName", "The name of the replication group."),
+    priority: 1,
+  },
   {
     ...column(
       "Archive",
@@ -83,7 +86,7 @@ const clusterColumns: readonly Column[] = [
   },
 ];
 
-export const clusterDefinition: CrdDefinition = {
+export const clusterCrdDefinition: CrdDefinition = {
   type: clusters,
   singular: "mysqlcluster",
   shortNames: ["myc"],
@@ -99,17 +102,20 @@ export const clusterDefinition: CrdDefinition = {
   status: clusterStatusSchema,
 };
 
-const backupColumns: readonly Column[] = [
+const backupColumns: readonly PrinterColumn[] = [
   column("Cluster", ".spec.cluster.name", "The Cluster that is backed up."),
   column(
     "Status",
     '.status.conditions[?(@.type=="Complete")].reason',
     "Reason of the condition Complete.",
   ),
-  column("Size", ".status.size", "Size of the data."),
+  column("Size", ".status.size", "Size of the backed-up data."),
   { ...column("Completed", ".status.timeCompleted", "Time since completion."), type: "date" },
   { ...column("Age", ".metadata.creationTimestamp", "Time since creation."), type: "date" },
-  { ...column("Location", ".status.outcome.location", "Path in the storage."), priority: 1 },
+  {
+    ...column("Location", ".status.outcome.location", "Path of the backup in its storage."),
+    priority: 1,
+  },
 ];
 
 const backupDefinition: CrdDefinition = {
@@ -123,7 +129,7 @@ const backupDefinition: CrdDefinition = {
   status: backupStatusSchema,
 };
 
-const scheduleColumns: readonly Column[] = [
+const scheduleColumns: readonly PrinterColumn[] = [
   column("Schedule", ".spec.schedule", "When backups are due."),
   column(
     "Status",
@@ -172,8 +178,8 @@ const restoreDefinition: CrdDefinition = {
 /**
  * The definitions of all four custom resources, in the order in which the CRD files are generated.
  */
-export const definitions: readonly CrdDefinition[] = [
-  clusterDefinition,
+export const crdDefinitions: readonly CrdDefinition[] = [
+  clusterCrdDefinition,
   backupDefinition,
   scheduleDefinition,
   restoreDefinition,

@@ -14,8 +14,8 @@ const POD_MAP_PATH_PATTERN = new RegExp(
 );
 
 /**
- * Replaces null with {} in maps such as `nodeSelector`. The API server stores an emptied map in
- * either form, and the difference must not cause a rolling restart.
+ * Replaces null with {} in maps such as `nodeSelector`. The API server stores an empty map as
+ * either null or {}, and a change between the two must not cause a rolling restart.
  */
 export function replaceNullMapsWithEmpty(value: unknown, path: readonly string[] = []): unknown {
   if (value === null && POD_MAP_PATH_PATTERN.test(path.join("."))) return {};

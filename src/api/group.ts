@@ -9,13 +9,13 @@ import type { BackupSchedule } from "./backup/backup-schedule.ts";
 import type { Cluster } from "./cluster/cluster.ts";
 import type { Restore } from "./backup/restore.ts";
 
-export const GROUP = "mysql.oracle.com";
-export const VERSION = "v1alpha1";
+export const API_GROUP = "mysql.oracle.com";
+export const API_VERSION = "v1alpha1";
 
 /** The Cluster kind; `kubectl get mysqlclusters`. */
 export const clusters: ResourceType<Cluster> = {
-  group: GROUP,
-  version: VERSION,
+  group: API_GROUP,
+  version: API_VERSION,
   kind: "Cluster",
   plural: "mysqlclusters",
   namespaced: true,
@@ -23,8 +23,8 @@ export const clusters: ResourceType<Cluster> = {
 
 /** The Backup kind; `kubectl get mysqlbackups`. */
 export const backups: ResourceType<Backup> = {
-  group: GROUP,
-  version: VERSION,
+  group: API_GROUP,
+  version: API_VERSION,
   kind: "Backup",
   plural: "mysqlbackups",
   namespaced: true,
@@ -32,8 +32,8 @@ export const backups: ResourceType<Backup> = {
 
 /** The BackupSchedule kind; `kubectl get mysqlbackupschedules`. */
 export const backupSchedules: ResourceType<BackupSchedule> = {
-  group: GROUP,
-  version: VERSION,
+  group: API_GROUP,
+  version: API_VERSION,
   kind: "BackupSchedule",
   plural: "mysqlbackupschedules",
   namespaced: true,
@@ -41,8 +41,8 @@ export const backupSchedules: ResourceType<BackupSchedule> = {
 
 /** The Restore kind; `kubectl get mysqlrestores`. */
 export const restores: ResourceType<Restore> = {
-  group: GROUP,
-  version: VERSION,
+  group: API_GROUP,
+  version: API_VERSION,
   kind: "Restore",
   plural: "mysqlrestores",
   namespaced: true,

@@ -8,17 +8,19 @@
 /** Name of the Cluster that an object belongs to. */
 export const CLUSTER_LABEL = "v1alpha1.mysql.oracle.com/cluster";
 /** Version of the operator that last wrote the object. */
-export const VERSION_LABEL = "v1alpha1.mysql.oracle.com/version";
+export const OPERATOR_VERSION_LABEL = "v1alpha1.mysql.oracle.com/version";
 /** `primary` or `secondary`; absent unless the member is ONLINE in the majority partition. */
 export const ROLE_LABEL = "v1alpha1.mysql.oracle.com/role";
 
-/** On a client Pod: the name of the Cluster that it may connect to despite spec.ipAllowlist. */
-export const CLIENT_LABEL = "mysql.oracle.com/client-of";
+/**
+ * On a client Pod: the name of a Cluster. The Pod may connect even if spec.ipAllowlist omits it.
+ */
+export const ALLOWED_CLIENT_LABEL = "mysql.oracle.com/client-of";
 /** On a Backup: the BackupSchedule that created it. oracle/mysql-operator uses the same label. */
 export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
-export const INSTANCE_ANNOTATION = "mysql.oracle.com/instance";
+export const INSTANCE_REPORT_ANNOTATION = "mysql.oracle.com/instance";
 /** On a Pod with an unready sidecar: a timestamp that the agent renews to show that it is alive. */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: hash of the Cluster spec fields that the Pod was created from. */
@@ -28,13 +30,10 @@ export const POD_SPEC_HASH_ANNOTATION = "mysql.oracle.com/asked";
  * a spec change can be applied by an in-place resize.
  */
 export const HASH_WITHOUT_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
-/** On a Pod: the id of the agent container that the last in-place agent upgrade replaced. */
-export const UPGRADED_AGENT_ANNOTATION = "mysql.oracle.com/exchanged-agent";
-/**
- * On a Pod: the agent container's ID and its image in the Pod spec, as they were before the last
- * in-place agent upgrade.
- */
-export const UPGRADED_FROM_ANNOTATION = "mysql.oracle.com/exchanged-from";
+/** On a Pod: the ID of the old agent container, recorded when the agent is upgraded in place. */
+export const REPLACED_AGENT_ID_ANNOTATION = "mysql.oracle.com/exchanged-agent";
+/** On a Pod: the container ID and the image that the agent had before its last in-place upgrade. */
+export const AGENT_BEFORE_UPGRADE_ANNOTATION = "mysql.oracle.com/exchanged-from";
 /**
  * On a Pod and its template: the agent image that the operator requested. It is recorded here
  * because an admission webhook may rewrite the image in the container spec.
@@ -45,8 +44,7 @@ export const SERVER_IMAGE_ANNOTATION = "mysql.oracle.com/server-image";
 /** On a Cluster, set by the user: the hash of the approved recovery plan. */
 export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
 /**
- * On the preflight Pod, which tests a spec change before a rolling restart: the hash of that
- * change.
+ * On the temporary Pod that tests a spec change before a rolling restart: the hash of the change.
  */
 export const PREFLIGHT_HASH_ANNOTATION = "mysql.oracle.com/tried";
 /** On a Cluster, set by the user: requests a switchover to this Pod. Removed on completion. */
@@ -62,29 +60,28 @@ export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
  */
 export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
 /**
- * On a Cluster, set by the operator during a rolling restart: the name of the primary's Pod, when
- * that Pod is next to be evicted. The Pod's agent then checks whether a switchover is possible, and
- * puts the answer in its report.
+ * On a Cluster, set by the operator during a rolling restart: names the primary's Pod when it is
+ * next to restart. That Pod's agent then reports whether a switchover is possible.
  */
-export const RESTART_NEXT_ANNOTATION = "mysql.oracle.com/restart-next";
-/** On a Cluster, written by the operator: the Restore for which its members are stopped. */
+export const NEXT_POD_TO_RESTART_ANNOTATION = "mysql.oracle.com/restart-next";
+/** On a Cluster, set by the operator: the Restore that requires all members to be stopped. */
 export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
 /** On the first member's volume claim: hash of the `spec.initFrom` that was restored to it. */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
 /** On the primary Service: the Group Replication view ID at the last change of its selector. */
 export const PRIMARY_VIEW_ID_ANNOTATION = "mysql.oracle.com/primary-view";
 /** On the agents' Lease: the action that the holder is performing. */
-export const ACTION_ANNOTATION = "mysql.oracle.com/action";
+export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 
 export const APP_NAME_LABEL = "app.kubernetes.io/name";
 export const APP_INSTANCE_LABEL = "app.kubernetes.io/instance";
 export const APP_COMPONENT_LABEL = "app.kubernetes.io/component";
 export const APP_MANAGED_BY_LABEL = "app.kubernetes.io/managed-by";
 
-/** Value of the managed-by label, and the field manager of everything that the operator applies. */
-export const MANAGED_BY = "mysql-operator";
+/** Value of the managed-by label. Also the operator's field manager name for server-side apply. */
+export const MANAGED_BY_VALUE = "mysql-operator";
 
-export type Role = "primary" | "secondary";
+export type MemberRole = "primary" | "secondary";
 
 /** Key prefixes that belong to us or to Kubernetes; a user's Pod labels may not use them. */
 export const RESERVED_LABEL_PREFIXES = [
@@ -106,11 +103,11 @@ export function selectorLabels(clusterName: string): Record<string, string> {
 export function clusterLabels(clusterName: string, version: string): Record<string, string> {
   return {
     ...selectorLabels(clusterName),
-    [VERSION_LABEL]: version,
+    [OPERATOR_VERSION_LABEL]: version,
     [APP_NAME_LABEL]: "mysql",
     [APP_INSTANCE_LABEL]: clusterName,
     [APP_COMPONENT_LABEL]: "database",
-    [APP_MANAGED_BY_LABEL]: MANAGED_BY,
+    [APP_MANAGED_BY_LABEL]: MANAGED_BY_VALUE,
   };
 }
 

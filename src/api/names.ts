@@ -55,10 +55,10 @@ export const configMapName = (clusterName: string): string => `${clusterName}-co
 export const agentServiceAccountName = (clusterName: string): string => `${clusterName}-agent`;
 export const agentRoleName = (clusterName: string): string => `${clusterName}-agent`;
 export const agentRoleBindingName = (clusterName: string): string => `${clusterName}-agent`;
-export const leaseName = (clusterName: string): string => `${clusterName}-agent`;
+export const agentLeaseName = (clusterName: string): string => `${clusterName}-agent`;
 export const disruptionBudgetName = (clusterName: string): string => clusterName;
 export const networkPolicyName = (clusterName: string): string => `${clusterName}-members`;
-/** The short-lived Pod that runs the preflight check before a rolling restart. */
+/** The name of the temporary Pod that tests a spec change before a rolling restart. */
 export const preflightPodName = (clusterName: string): string => `${clusterName}-trial`;
 /** The Job that restores spec.initFrom to the first member's volume before any member starts. */
 export const initFromJobName = (clusterName: string): string => `${clusterName}-restore`;
@@ -73,7 +73,7 @@ export function rootPasswordSecretName(
   return spec.rootPasswordSecret?.name ?? `${clusterName}-root-password`;
 }
 
-export type InstanceAddress = {
+export type InstanceHostParts = {
   clusterName: string;
   ordinal: number;
   namespace: string;
@@ -82,7 +82,7 @@ export type InstanceAddress = {
 };
 
 /** Fully qualified DNS name of an instance: its report_host, valid from every namespace. */
-export function instanceHost(address: InstanceAddress): string {
+export function instanceHost(address: InstanceHostParts): string {
   const { clusterName, ordinal, namespace, domain } = address;
   const pod = podName(clusterName, ordinal);
   return `${pod}.${headlessServiceName(clusterName)}.${namespace}.svc.${domain}`;
@@ -112,15 +112,15 @@ function jobName({ name, uid = "" }: Named, end: string): string {
 }
 
 /**
- * The name of the Job that takes a Backup. `number` counts the Backup's Jobs from 0. A further Job
- * is needed only if the previous Job's Pod was deleted before the operator read its result.
+ * The name of the Job that takes a Backup. `number` is 0 for the first Job. The operator starts
+ * another Job only if the previous Job's Pod was deleted before its result was read.
  */
 export const backupJobName = (backup: Named, number: number): string =>
   jobName(backup, number === 0 ? "-backup" : `-backup-${number}`);
 /** The name of the Job that carries out a Restore. */
-export const restoreResourceJobName = (restore: Named): string => jobName(restore, "-load");
+export const jobNameForRestore = (restore: Named): string => jobName(restore, "-load");
 /** The Job that deletes a Backup's data from the storage. */
-export const removalJobName = (backup: Named): string => jobName(backup, "-removal");
+export const backupDeletionJobName = (backup: Named): string => jobName(backup, "-removal");
 
 const digitsOf = (time: string): string => time.replace(/\D/g, "");
 

@@ -1,5 +1,5 @@
-// Creates and checks controller owner references. The operator changes only objects that such a
-// reference marks as its own. Pure.
+// Creates and checks controller owner references. The operator uses them to recognise the objects
+// that it may change. Pure.
 
 import type { KubeObject, OwnerReference } from "../kube/object.ts";
 

@@ -6,17 +6,17 @@ import type { z } from "zod";
 /** One validation error: the field path (`spec.members`), the problem and the remedy. */
 export type SpecIssue = { path: string; message: string; remedy: string };
 
-export type Parsed<T> = { ok: true; spec: T } | { ok: false; issues: SpecIssue[] };
+export type SpecParseResult<T> = { ok: true; spec: T } | { ok: false; issues: SpecIssue[] };
 
 /**
- * Validates a stored spec and applies defaults. An absent spec is treated as empty. `resource` is
- * the name to suggest for `kubectl explain`. Never throws.
+ * Validates a stored spec and applies defaults. An absent spec is treated as empty. Error messages
+ * suggest running `kubectl explain` on `resource`. Never throws.
  */
 export function parseSpec<S extends z.ZodType>(
   schema: S,
   spec: unknown,
   resource: string,
-): Parsed<z.output<S>> {
+): SpecParseResult<z.output<S>> {
   const result = schema.safeParse(dropNulls(spec) ?? {});
   if (result.success) return { ok: true, spec: result.data };
   return { ok: false, issues: result.error.issues.map((issue) => toIssue(issue, resource)) };

@@ -3,7 +3,7 @@
 
 import { z } from "zod";
 
-/** A non-negative quantity. Kubernetes also accepts a sign, which none of our fields needs. */
+/** Matches a Kubernetes quantity without a sign. No field of ours needs a negative quantity. */
 export const QUANTITY_PATTERN =
   "^([0-9]+(\\.[0-9]*)?|\\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]{1,2})?$";
 

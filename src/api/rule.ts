@@ -6,7 +6,7 @@
 
 import { z } from "zod";
 
-export type Rule<T> = {
+export type ValidationRule<T> = {
   /** The rule as a CEL expression. `self` is the value, with defaults already applied. */
   cel: string;
   /** The same rule in TypeScript. Returns true if the value is valid. */
@@ -21,17 +21,17 @@ export type Rule<T> = {
  * A CEL transition rule, which compares the new value (`self`) with the old one (`oldSelf`). Only
  * the API server can enforce it.
  */
-export type TransitionRule = Omit<Rule<never>, "check">;
+export type TransitionRule = Omit<ValidationRule<never>, "check">;
 
 type CelRule = { rule: string; message: string; fieldPath?: string; reason?: string };
 
 /**
  * Attaches validation rules to a schema, both as CEL for the CRD and as zod checks. Call describe()
- * and default() after this function, on the schema that it returns.
+ * and default() on the returned schema, not on the one passed in.
  */
-export function withRules<S extends z.ZodType>(
+export function withValidationRules<S extends z.ZodType>(
   schema: S,
-  rules: readonly Rule<z.output<S>>[],
+  rules: readonly ValidationRule<z.output<S>>[],
   transitions: readonly TransitionRule[] = [],
 ): S {
   const checked = schema.superRefine((value, context) => {
@@ -51,7 +51,7 @@ function renderRule(rule: TransitionRule): CelRule {
 }
 
 /** Returns a rule that forbids changing a field after the object is created. */
-export function immutable(message: string, remedy: string): TransitionRule {
+export function immutabilityRule(message: string, remedy: string): TransitionRule {
   return { cel: "self == oldSelf", message, remedy };
 }
 
@@ -61,15 +61,15 @@ export type StringMapLimits = { maxEntries: number; maxLength: number; pattern?:
  * A map of strings with limited size, so that CEL rules on it stay within the API server's cost
  * limit.
  */
-export function stringMap(options: StringMapLimits) {
+export function stringMapSchema(options: StringMapLimits) {
   const { maxEntries, maxLength, pattern } = options;
   const text = z.string().max(maxLength);
   const value = pattern === undefined ? text : text.regex(new RegExp(pattern));
-  return boundedMap(value, maxEntries);
+  return boundedMapSchema(value, maxEntries);
 }
 
 /** A map with at most `maxEntries` entries. */
-export function boundedMap<V extends z.ZodType>(value: V, maxEntries: number) {
+export function boundedMapSchema<V extends z.ZodType>(value: V, maxEntries: number) {
   const isSmall = (map: Record<string, unknown>): boolean => Object.keys(map).length <= maxEntries;
   return z.record(z.string(), value)
     .refine(isSmall, { error: `must have at most ${maxEntries} entries` })

@@ -5,12 +5,12 @@
 
 import {
   type ArchivePosition,
-  archiveRootOfBackup,
-  type CatalogEntry,
-  catalogFolder,
-  catalogKey,
-  logsFolder,
+  type BackupCatalogEntry,
+  backupCatalogFolder,
+  backupCatalogKey,
+  binlogArchiveFolder,
   parseCatalogEntry,
+  storageRootOfBackup,
 } from "../api/backup/log-archive.ts";
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
 import { getObjectText, putJsonObject } from "../objectstore/records.ts";
@@ -24,7 +24,7 @@ export type BackupCatalogLocation = {
 };
 
 export type BackupCatalog = {
-  readonly entries: readonly CatalogEntry[];
+  readonly entries: readonly BackupCatalogEntry[];
   /** The folders of backups that have neither a catalog entry nor a readable manifest. */
   readonly unknown: readonly string[];
 };
@@ -40,10 +40,14 @@ export async function addBackupToCatalog(
   signal: AbortSignal,
 ): Promise<void> {
   if (manifest.epoch === undefined) return;
-  const root = archiveRootOfBackup(folder);
+  const root = storageRootOfBackup(folder);
   await syncBackupCatalog({ store, root, key }, signal);
   const record: ArchivePosition = { until: manifest.copiedAt, gtids: manifest.gtidExecuted };
-  await putJsonObject(store, { key: `${logsFolder(root, manifest.epoch)}/backup`, record }, signal);
+  await putJsonObject(
+    store,
+    { key: `${binlogArchiveFolder(root, manifest.epoch)}/backup`, record },
+    signal,
+  );
 }
 
 /**
@@ -57,14 +61,14 @@ export async function syncBackupCatalog(
 ): Promise<BackupCatalog> {
   // List the catalog entries first and the backups second. In the opposite order, the entry of a
   // backup that finishes between the two listings would be deleted as stale.
-  const stale = new Set(await listObjectKeys(store, `${catalogFolder(root)}/`, signal));
-  const entries: CatalogEntry[] = [];
+  const stale = new Set(await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal));
+  const entries: BackupCatalogEntry[] = [];
   const unknown: string[] = [];
   for await (const found of store.list(`${root}/backups/`, signal)) {
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
     if (found.key !== manifestObjectKey(folder)) continue;
-    stale.delete(catalogKey(folder));
-    const listed = parseCatalogEntry(await getObjectText(store, catalogKey(folder), signal));
+    stale.delete(backupCatalogKey(folder));
+    const listed = parseCatalogEntry(await getObjectText(store, backupCatalogKey(folder), signal));
     if (listed !== undefined) {
       entries.push(listed);
       continue;
@@ -78,7 +82,7 @@ export async function syncBackupCatalog(
       until: manifest.copiedAt,
       gtids: manifest.gtidExecuted,
     };
-    await putJsonObject(store, { key: catalogKey(folder), record }, signal);
+    await putJsonObject(store, { key: backupCatalogKey(folder), record }, signal);
     entries.push(record);
   }
   for (const entry of stale) await store.delete(entry, signal);

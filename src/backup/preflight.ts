@@ -7,7 +7,7 @@ import {
   compareVersions,
   parseVersion,
   seriesOf,
-  SUPPORTED_SERIES,
+  SUPPORTED_MYSQL_SERIES,
 } from "../api/cluster/version.ts";
 import { TerminalError } from "../base/errors.ts";
 import { sha256 } from "../base/hash.ts";
@@ -26,7 +26,7 @@ export type RestoreTargetServer = {
 
 type SourceServer = Pick<Manifest, "serverVersion" | "lowerCaseTableNames" | "innodbPageSize">;
 
-const SERIES: readonly string[] = SUPPORTED_SERIES;
+const SERIES: readonly string[] = SUPPORTED_MYSQL_SERIES;
 const DEFAULT_INNODB_PAGE_SIZE = 16_384;
 
 /**

@@ -1,7 +1,7 @@
 // Removes archived binary logs that no stored backup needs. Every backup in the storage is
 // considered, regardless of which schedule made it.
 
-import { type ArchivedLog, logsFolder } from "../api/backup/log-archive.ts";
+import { type ArchivedLog, binlogArchiveFolder } from "../api/backup/log-archive.ts";
 import { type Clock, formatTime } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { GtidSet } from "../mysql/replication/gtid-set.ts";
@@ -74,7 +74,11 @@ export async function pruneArchivedLogs(
       // need them. The agent reads this record, and does not offer point-in-time recovery from such
       // a backup.
       const record = { until: formatTime(clock.now()), gtids };
-      await putJsonObject(store, { key: `${logsFolder(root, epoch)}/pruned`, record }, signal);
+      await putJsonObject(
+        store,
+        { key: `${binlogArchiveFolder(root, epoch)}/pruned`, record },
+        signal,
+      );
     }
     for (const { chunks, folder } of unneeded) {
       // Delete the log's `end.json` last, because it records which GTIDs the log had. If this Job

@@ -2,7 +2,7 @@
 // also deletes the archived logs that no remaining backup needs. The manifests are deleted first,
 // so that a partly removed backup is never mistaken for a complete one.
 
-import { archiveRootOfBackup } from "../api/backup/log-archive.ts";
+import { storageRootOfBackup } from "../api/backup/log-archive.ts";
 import type { Logger } from "../base/log.ts";
 import { deleteObjects, listObjectKeys } from "../objectstore/object-store.ts";
 import { pruneArchivedLogs } from "./prune.ts";
@@ -28,7 +28,7 @@ export async function removeBackup(
     await deleteObjects(store, { keys, first: "/manifest.json" }, signal);
     await store.discardParts(path, signal);
     await store.delete(path, signal);
-    const root = archiveRootOfBackup(path);
+    const root = storageRootOfBackup(path);
     const isDump = path.endsWith(".sql.gz") || root === path;
     const key = await readBackupEncryptionKey(options).catch(() => undefined); // the Secret may be gone
     const location = { root, store, key, clock, log };

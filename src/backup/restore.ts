@@ -7,14 +7,14 @@
 
 import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import {
+  backupDownloadDirectory,
+  binlogReplayDirectory,
   dataDirectoryOn,
-  replayingDirectory,
   RESTORE_REQUEST_FILE,
   RESTORED_BACKUP_INFO_FILE,
-  restoredDirectory,
-  unpackingDirectory,
+  restoredDataDirectory,
 } from "../api/agent/pod-paths.ts";
-import type { PreviousData } from "../api/backup/restore.ts";
+import type { PreviousDataPolicy } from "../api/backup/restore.ts";
 import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
@@ -58,7 +58,7 @@ export type RestoreOptions = StorageOptions & {
    * next to that data. "" in all other cases.
    */
   readonly beside?: string;
-  readonly previousData?: PreviousData;
+  readonly previousData?: PreviousDataPolicy;
   /**
    * The MySQL version and options of the server that will use the restored data. If set, the
    * download is always followed by `backup replay`, even when `until` is "".
@@ -99,7 +99,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
         "To keep both, give the Cluster another name",
     );
   }
-  if (isRepeated && await exists(restoredDirectory(volume))) {
+  if (isRepeated && await exists(restoredDataDirectory(volume))) {
     return log.info("the backup is already restored");
   }
 
@@ -110,8 +110,8 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   if (mismatch !== undefined) throw new TerminalError(mismatch);
 
   // Remove the leftovers of earlier attempts, so that they do not count as used space.
-  const unpacking = unpackingDirectory(volume);
-  for (const path of [restoredDirectory(volume), replayingDirectory(volume), unpacking]) {
+  const unpacking = backupDownloadDirectory(volume);
+  for (const path of [restoredDataDirectory(volume), binlogReplayDirectory(volume), unpacking]) {
     await remove(path);
   }
   await mkdir(unpacking, { recursive: true });
@@ -137,7 +137,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   });
   await writeJsonFile(`${volume}/${RESTORE_REQUEST_FILE}`, request);
   const isFinal = until === "" && target === undefined;
-  await rename(unpacking, isFinal ? restoredDirectory(volume) : replayingDirectory(volume));
+  await rename(unpacking, isFinal ? restoredDataDirectory(volume) : binlogReplayDirectory(volume));
   await syncFolder(volume);
 }
 
@@ -203,7 +203,7 @@ async function deletePreviousDataIfNeeded(
   //
   // This is safe even if the member's Pod has started in the meantime. That Pod removes the
   // download directory when it starts. The move then fails, and the member keeps its data.
-  await rename(data, `${unpackingDirectory(volume)}/previous`).catch((error: unknown) => {
+  await rename(data, `${backupDownloadDirectory(volume)}/previous`).catch((error: unknown) => {
     throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
   });
   await syncFolder(volume);

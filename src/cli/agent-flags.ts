@@ -5,7 +5,14 @@
 
 import { AGENT_PORT, MYSQL_PORT, POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { PREVIOUS_DATA_POLICIES } from "../api/backup/restore.ts";
-import { anyStringSchema, durationMs, integerFlagSchema, oneOf, path, text } from "./flags.ts";
+import {
+  anyStringSchema,
+  definePathFlag,
+  durationMsSchema,
+  enumFlagSchema,
+  integerFlagSchema,
+  nonEmptyStringSchema,
+} from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
 export const agentFlagDefinitions = {
@@ -14,21 +21,24 @@ export const agentFlagDefinitions = {
     type: "name",
     env: "MYSQL_CLUSTER_NAME",
     description: "Name of the Cluster that this instance belongs to.",
-    schema: text,
+    schema: nonEmptyStringSchema,
   },
   podNamespace: {
     name: "namespace",
     type: "name",
     env: "POD_NAMESPACE",
     description: "Namespace of the Cluster and of this Pod.",
-    schema: text,
+    schema: nonEmptyStringSchema,
   },
   podName: {
     name: "hostname",
     type: "name",
     env: "POD_NAME",
     description: "Name of this Pod, which ends in the instance's ordinal.",
-    schema: text.regex(/-\d+$/, "a Pod name that ends in an ordinal, such as main-0"),
+    schema: nonEmptyStringSchema.regex(
+      /-\d+$/,
+      "a Pod name that ends in an ordinal, such as main-0",
+    ),
   },
   podUid: {
     name: "pod-uid",
@@ -43,7 +53,7 @@ export const agentFlagDefinitions = {
     type: "uid",
     env: "MYSQL_RESTORE_UID",
     default: "",
-    description: "For `init`: UID of the Restore that supplied the group's data.",
+    description: "For `init`: UID of the Restore object that the group's data came from.",
     schema: anyStringSchema,
   },
   endedGroup: {
@@ -61,8 +71,8 @@ export const agentFlagDefinitions = {
     type: "Keep|Delete",
     env: "MYSQL_PREVIOUS_DATA",
     default: "Keep",
-    description: "Whether an in-place Restore keeps or deletes the data that it replaces.",
-    schema: oneOf(PREVIOUS_DATA_POLICIES),
+    description: "Whether to keep or delete a member's old data when a Restore replaces it.",
+    schema: enumFlagSchema(PREVIOUS_DATA_POLICIES),
   },
   healthAddress: {
     name: "address",
@@ -70,7 +80,7 @@ export const agentFlagDefinitions = {
     default: "::",
     description:
       "Listen address for the probes and /metrics; :: means all IPv4 and IPv6 addresses.",
-    schema: text,
+    schema: nonEmptyStringSchema,
   },
   healthPort: {
     name: "healthcheck-port",
@@ -86,53 +96,65 @@ export const agentFlagDefinitions = {
     description: "Port on which mysqld listens.",
     schema: integerFlagSchema(1, 65_535),
   },
-  runDirectory: path(
+  runDirectory: definePathFlag(
     "run-directory",
     at.run,
     "Mount point of the memory-backed volume that the Pod's containers share.",
   ),
-  agentDirectory: path(
+  agentDirectory: definePathFlag(
     "agent-directory",
     at.agent,
     "Mount point of the agent's private memory-backed volume. If the Pod has none, " +
       "--run-directory is used.",
   ),
-  volumeDirectory: path(
+  volumeDirectory: definePathFlag(
     "volume-directory",
     at.volume,
     "Mount point of the data volume, which contains mysqld's data directory.",
   ),
-  configDirectory: path("config-directory", at.config, "Mount point of the operator's ConfigMap."),
-  userConfigFile: path(
+  configDirectory: definePathFlag(
+    "config-directory",
+    at.config,
+    "Mount point of the ConfigMap that the operator generates for the Cluster.",
+  ),
+  userConfigFile: definePathFlag(
     "user-config-file",
     `${at.userConfig}/my.cnf`,
-    "The user's my.cnf, if any.",
+    "Path of the my.cnf from the Cluster's spec.config, if any.",
   ),
-  rootPasswordFile: path(
+  rootPasswordFile: definePathFlag(
     "root-password-file",
     `${at.rootPassword}/password`,
     "File with the MySQL root password.",
   ),
-  agentPasswordFile: path(
+  agentPasswordFile: definePathFlag(
     "agent-password-file",
     `${at.agentPassword}/password`,
     "File with the password of the agent's MySQL account.",
   ),
-  exporterPasswordFile: path(
+  exporterPasswordFile: definePathFlag(
     "exporter-password-file",
     `${at.exporter}/password`,
     "File with the password of the metrics exporter's MySQL account, if any.",
   ),
-  tlsDirectory: path("tls-directory", at.tls, "Mount point of spec.sslSecret, if any."),
-  shellFile: path("mysqlsh", "mysqlsh", "MySQL Shell, looked up on the PATH."),
-  adminFile: path("mysqladmin", "mysqladmin", "The mysqladmin program, looked up on the PATH."),
+  tlsDirectory: definePathFlag("tls-directory", at.tls, "Mount point of spec.sslSecret, if any."),
+  shellFile: definePathFlag(
+    "mysqlsh",
+    "mysqlsh",
+    "The MySQL Shell program, looked up on the PATH.",
+  ),
+  adminFile: definePathFlag(
+    "mysqladmin",
+    "mysqladmin",
+    "The mysqladmin program, looked up on the PATH.",
+  ),
   minResyncPeriodMs: {
     name: "min-resync-period",
     type: "duration",
     default: "10m",
     unit: "ms",
     description: "Ignored. Accepted so that manifests for oracle/mysql-operator keep working.",
-    schema: durationMs,
+    schema: durationMsSchema,
   },
   ...commonFlagDefinitions,
 } as const;

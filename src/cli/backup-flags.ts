@@ -5,12 +5,12 @@ import { z } from "zod";
 import { agentFlagDefinitions } from "./agent-flags.ts";
 import { POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { storageProviderSchema } from "../api/backup/storage-provider.ts";
-import { anyStringSchema, oneOf, path, text } from "./flags.ts";
+import { anyStringSchema, definePathFlag, enumFlagSchema, nonEmptyStringSchema } from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
 /** The schema of a flag whose value is JSON that matches `schema`. */
 const json = <S extends z.ZodType>(schema: S, message: string) =>
-  text.transform((given, context): z.output<S> => {
+  nonEmptyStringSchema.transform((given, context): z.output<S> => {
     try {
       const parsed = schema.safeParse(JSON.parse(given));
       if (parsed.success) return parsed.data;
@@ -25,23 +25,23 @@ export const backupFlagDefinitions = {
   storage: {
     name: "storage",
     type: "JSON",
-    description: "The backup storage: spec.storageProvider of a Backup.",
-    schema: json(storageProviderSchema, "a storageProvider of a Backup as JSON"),
+    description: "Where backups are stored: a Backup's spec.storageProvider as JSON.",
+    schema: json(storageProviderSchema, "a Backup's spec.storageProvider in JSON format"),
   },
   path: {
     name: "path",
     type: "path",
     description:
-      "A path in the storage. For `create` and `remove`: the folder that holds every attempt " +
-      "to take the backup. For `restore`: the backup's folder. For `dump` and `load`: the dump.",
-    schema: text,
+      "A path in the backup storage. For `create` and `remove`: the common path of all upload " +
+      "attempts. For `restore`: the backup's folder. For `dump` and `load`: the dump file.",
+    schema: nonEmptyStringSchema,
   },
   databases: {
     name: "databases",
     type: "JSON",
     default: "[]",
     description: "For `dump`: names of the databases to dump.",
-    schema: json(z.array(z.string()), "a list of names as JSON"),
+    schema: json(z.array(z.string()), "a JSON array of database names"),
   },
   backupName: {
     name: "backup-name",
@@ -55,8 +55,8 @@ export const backupFlagDefinitions = {
     type: "text",
     default: "",
     description:
-      "For `create`: ID of the transaction history (epoch) whose archived binary logs can be " +
-      "replayed on this backup.",
+      "For `create`: ID of the Cluster's current transaction history. Only binary logs that " +
+      "were archived under the same ID can be replayed on this backup.",
     schema: anyStringSchema,
   },
   sha256: {
@@ -80,8 +80,8 @@ export const backupFlagDefinitions = {
     type: "uid",
     default: "",
     description:
-      "For `restore` and `replay`: UID of an in-place Restore. If set, the volume may already " +
-      "hold a member's data.",
+      "For `restore` and `replay`: UID of the Restore that replaces an existing Cluster's data. " +
+      "With this flag, the data volume need not be empty.",
     schema: anyStringSchema,
   },
   previousData: agentFlagDefinitions.previousData,
@@ -90,9 +90,9 @@ export const backupFlagDefinitions = {
     type: "Member|Replay",
     default: "Member",
     description:
-      "For `restore`: whether a member starts on the restored data (Member), or `backup " +
-      "replay` runs on it first (Replay). --until implies Replay.",
-    schema: oneOf(["Member", "Replay"]),
+      "For `restore`: the step after the download. Member: mysqld starts on the restored data. " +
+      "Replay: `backup replay` first applies archived binary logs. --until implies Replay.",
+    schema: enumFlagSchema(["Member", "Replay"]),
   },
   verify: {
     name: "verify",
@@ -101,28 +101,32 @@ export const backupFlagDefinitions = {
     description:
       "For `create`: verify the backup by starting mysqld on it (Start), or by also checking " +
       "its tables (Check).",
-    schema: oneOf(["Start", "Check"]),
+    schema: enumFlagSchema(["Start", "Check"]),
   },
-  keysDirectory: path("keys-directory", at.storageKeys, "Mount point of the storage credentials."),
-  backupsDirectory: path(
+  keysDirectory: definePathFlag(
+    "keys-directory",
+    at.storageKeys,
+    "Mount point of the storage credentials.",
+  ),
+  backupsDirectory: definePathFlag(
     "backups-directory",
     at.storageVolume,
     "Mount point of the backup volume.",
   ),
-  encryptionDirectory: path(
+  encryptionDirectory: definePathFlag(
     "encryption-directory",
     at.encryptionKey,
     "Mount point of the encryption key, if any.",
   ),
-  archiveKeyDirectory: path(
+  archiveKeyDirectory: definePathFlag(
     "archive-key-directory",
     at.archiveKey,
     "Mount point of additional encryption keys for the binary log archive, if any.",
   ),
-  resultFile: path(
+  resultFile: definePathFlag(
     "result-file",
     "/dev/termination-log",
-    "File for the result or error, which Kubernetes shows in the Pod's status.",
+    "File to write the result or error to. Kubernetes shows it as the termination message.",
   ),
   clusterName: agentFlagDefinitions.clusterName,
   podNamespace: agentFlagDefinitions.podNamespace,

@@ -9,20 +9,20 @@ import { parse as parseYaml } from "yaml";
 import packageJson from "../../package.json" with { type: "json" };
 import { agentFlagDefinitions } from "./agent-flags.ts";
 import { backupFlagDefinitions } from "./backup-flags.ts";
-import { describeFlags, type Flag, type FlagValues, readFlags, UsageError } from "./flags.ts";
+import { type Flag, type FlagValues, readFlags, renderFlagHelp, UsageError } from "./flags.ts";
 import {
-  type ExtractConfig,
-  extractFlagDefinitions,
-  type ListConfig,
-  listFlagDefinitions,
+  type BackupExtractConfig,
+  backupExtractFlagDefinitions,
+  type BackupListConfig,
+  backupListFlagDefinitions,
   validateStorageFlags,
 } from "./offline-flags.ts";
 import { operatorFlagDefinitions } from "./operator-flags.ts";
 
 export { UsageError } from "./flags.ts";
 
-export const VERSION: string = packageJson.version;
-export const CONFIG_FILE = "/etc/mysql-operator/mysql-operator-config.yaml";
+export const OPERATOR_VERSION: string = packageJson.version;
+export const OPERATOR_CONFIG_FILE = "/etc/mysql-operator/mysql-operator-config.yaml";
 export const RESOLV_CONF_PATH = "/etc/resolv.conf";
 
 export const operatorFlags: readonly Flag[] = Object.values(operatorFlagDefinitions);
@@ -31,37 +31,39 @@ export const backupFlags: readonly Flag[] = Object.values(backupFlagDefinitions)
 
 export type OperatorConfig = FlagValues<typeof operatorFlagDefinitions> & {
   readonly clusterDomain: string;
-  /** The operator's Pod, whose image the agents use if --mysql-agent-image is not set. */
+  /** The operator's own Pod. Agents use its image if --mysql-agent-image is not set. */
   readonly ownPod?: { readonly name: string; readonly namespace: string };
 };
 export type AgentConfig = FlagValues<typeof agentFlagDefinitions>;
-export type BackupConfig = FlagValues<typeof backupFlagDefinitions>;
+export type BackupCommandConfig = FlagValues<typeof backupFlagDefinitions>;
 
 /** The commands that a user runs outside Kubernetes. */
-export type OfflineCommand =
-  | { readonly type: "backupList"; readonly config: ListConfig }
-  | { readonly type: "backupExtract"; readonly config: ExtractConfig };
+export type OfflineBackupCommand =
+  | { readonly type: "backupList"; readonly config: BackupListConfig }
+  | { readonly type: "backupExtract"; readonly config: BackupExtractConfig };
 
 /** A parsed command line. */
-export type Command =
+export type ParsedCommand =
   | { readonly type: "operator"; readonly config: OperatorConfig }
   | { readonly type: "agentInit" | "agentRun"; readonly config: AgentConfig }
   | {
     readonly type: "backup";
     readonly verb: "check" | "create" | "restore" | "replay" | "remove" | "dump" | "load";
-    readonly config: BackupConfig;
+    readonly config: BackupCommandConfig;
   }
-  | OfflineCommand
+  | OfflineBackupCommand
   | { readonly type: "print"; readonly text: string };
 
 export type CommandLine = {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Returns a file's content, or undefined if it is missing. Only `operator` calls this. */
+  /**
+   * Returns a file's content, or undefined if it is missing. Used only by the command `operator`.
+   */
   readonly readFile: (path: string) => string | undefined;
 };
 
-export const USAGE = `Usage:
+export const USAGE_TEXT = `Usage:
   operator [flags]     reconcile Clusters (alias: run)
   agent init [flags]   prepare one instance's files, then exit
   agent run [flags]    manage one instance
@@ -73,10 +75,10 @@ export const USAGE = `Usage:
   backup replay        replay binary logs on a restored backup (point-in-time recovery)
   backup remove        delete a Backup's data from the storage
   version              print the version
-Each takes --help.`;
+Run a command with --help to list its flags.`;
 
 /** Parses a command line. @throws UsageError, for which the program exits with code 2 */
-export function parseCommandLine(line: CommandLine): Command {
+export function parseCommandLine(line: CommandLine): ParsedCommand {
   const [role, ...rest] = line.args;
   switch (role) {
     case "operator":
@@ -88,28 +90,30 @@ export function parseCommandLine(line: CommandLine): Command {
       return backupCommand(line, rest);
     case "version":
     case "--version":
-      return { type: "print", text: VERSION };
+      return { type: "print", text: OPERATOR_VERSION };
     case "help":
     case "--help":
     case "-h":
-      return { type: "print", text: USAGE };
+      return { type: "print", text: USAGE_TEXT };
     default:
       throw new UsageError(
-        role === undefined ? `No command given\n${USAGE}` : `Unknown command "${role}"\n${USAGE}`,
+        role === undefined
+          ? `No command given\n${USAGE_TEXT}`
+          : `Unknown command "${role}"\n${USAGE_TEXT}`,
       );
   }
 }
 
-function operatorCommand(line: CommandLine, args: readonly string[]): Command {
+function operatorCommand(line: CommandLine, args: readonly string[]): ParsedCommand {
   if (wantsHelp(args)) {
-    return { type: "print", text: `operator [flags]\n${describeFlags(operatorFlags)}` };
+    return { type: "print", text: `operator [flags]\n${renderFlagHelp(operatorFlags)}` };
   }
-  if (args[0] === "version") return { type: "print", text: VERSION };
-  const content = parseConfigFile(line.readFile(CONFIG_FILE));
+  if (args[0] === "version") return { type: "print", text: OPERATOR_VERSION };
+  const content = parseConfigFile(line.readFile(OPERATOR_CONFIG_FILE));
   const config = withVerbosity(readFlags(operatorFlagDefinitions, {
     args,
     env: line.env,
-    file: { name: CONFIG_FILE, content },
+    file: { name: OPERATOR_CONFIG_FILE, content },
   }));
   const watchNamespaces = [...new Set([...config.namespace, ...config.watchNamespaces])].sort();
   const clusterDomain = config.clusterDomain ??
@@ -127,7 +131,7 @@ function agentImage(
   if (name && namespace) return { mysqlAgentImage: undefined, ownPod: { name, namespace } };
   const { type, env } = operatorFlagDefinitions.mysqlAgentImage;
   throw new UsageError(
-    `Flag --mysql-agent-image is invalid: outside a Pod it is required: ${type}, also read from ${env}`,
+    `Flag --mysql-agent-image is required when the operator runs outside a Pod: pass the ${type} in this flag or in ${env}`,
   );
 }
 
@@ -136,7 +140,7 @@ export function clusterDomainFromResolvConf(resolver: string | undefined): strin
   return /^search\s(?:.*\s)?svc\.(\S+?)\.?(?:\s|$)/m.exec(resolver ?? "")?.[1];
 }
 
-function agentCommand({ env }: CommandLine, given: readonly string[]): Command {
+function agentCommand({ env }: CommandLine, given: readonly string[]): ParsedCommand {
   const verbs = { init: "agentInit", run: "agentRun" } as const;
   const parsed = parseSubcommand("agent", { verbs, flags: agentFlags, given });
   if ("text" in parsed) return parsed;
@@ -144,7 +148,7 @@ function agentCommand({ env }: CommandLine, given: readonly string[]): Command {
   return { type: parsed.verb, config };
 }
 
-function backupCommand({ env }: CommandLine, given: readonly string[]): Command {
+function backupCommand({ env }: CommandLine, given: readonly string[]): ParsedCommand {
   const [verb, ...args] = given;
   if (verb === "list" || verb === "extract") return offlineCommand(verb, { args, env });
   const verbs = {
@@ -170,18 +174,20 @@ function backupCommand({ env }: CommandLine, given: readonly string[]): Command 
 function offlineCommand(
   verb: "list" | "extract",
   sources: Pick<CommandLine, "args" | "env">,
-): Command {
+): ParsedCommand {
   if (wantsHelp(sources.args)) {
-    const flags = Object.values(verb === "list" ? listFlagDefinitions : extractFlagDefinitions);
-    return { type: "print", text: `backup ${verb} [flags]\n${describeFlags(flags)}` };
+    const flags = Object.values(
+      verb === "list" ? backupListFlagDefinitions : backupExtractFlagDefinitions,
+    );
+    return { type: "print", text: `backup ${verb} [flags]\n${renderFlagHelp(flags)}` };
   }
   // Reject a repeated --key-file, because the second value would silently replace the first.
   if (sources.args.filter((argument) => /^--?key[-_]file(=|$)/.test(argument)).length > 1) {
     throw new UsageError("Flag --key-file is given twice: separate several files with commas");
   }
-  const command: OfflineCommand = verb === "list"
-    ? { type: "backupList", config: readFlags(listFlagDefinitions, sources) }
-    : { type: "backupExtract", config: readFlags(extractFlagDefinitions, sources) };
+  const command: OfflineBackupCommand = verb === "list"
+    ? { type: "backupList", config: readFlags(backupListFlagDefinitions, sources) }
+    : { type: "backupExtract", config: readFlags(backupExtractFlagDefinitions, sources) };
   validateStorageFlags(command.config);
   return command;
 }
@@ -191,7 +197,7 @@ type SubcommandOptions<T> = {
   readonly flags: readonly Flag[];
   /** The arguments after `agent` or `backup`: the subcommand and its flags. */
   readonly given: readonly string[];
-  /** Subcommands that are parsed elsewhere, because they have their own flags. */
+  /** Further valid subcommands. Another function parses them, because they have their own flags. */
   readonly others?: readonly string[];
 };
 
@@ -205,7 +211,7 @@ function parseSubcommand<T>(
     const more = others.map((other) => `${role} ${other} --help\n`).join("");
     return {
       type: "print",
-      text: `${more}${role} ${names.join("|")} [flags]\n${describeFlags(flags)}`,
+      text: `${more}${role} ${names.join("|")} [flags]\n${renderFlagHelp(flags)}`,
     };
   }
   const known = verbs[verb];
@@ -226,7 +232,7 @@ function parseConfigFile(content: string | undefined): unknown {
     return parseYaml(content);
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new UsageError(`Cannot read ${CONFIG_FILE} as YAML: ${why}`, { cause });
+    throw new UsageError(`Cannot read ${OPERATOR_CONFIG_FILE} as YAML: ${why}`, { cause });
   }
 }
 

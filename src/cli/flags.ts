@@ -40,7 +40,7 @@ export class UsageError extends Error {
   readonly code = "USAGE";
 }
 
-export const durationMs = z.string().transform((text, context) => {
+export const durationMsSchema = z.string().transform((text, context) => {
   const value = parseDurationMs(text);
   if (value === undefined) {
     context.addIssue({ code: "custom", message: "a duration such as 30s, 10m or 1h30m" });
@@ -49,11 +49,11 @@ export const durationMs = z.string().transform((text, context) => {
   return value;
 });
 
-export const text = z.string().min(1, "a non-empty string");
+export const nonEmptyStringSchema = z.string().min(1, "a non-empty string");
 
 export const anyStringSchema = z.string();
 
-export const flagBoolean = z.enum(["true", "false"], "true or false").transform((v) =>
+export const booleanFlagSchema = z.enum(["true", "false"], "true or false").transform((v) =>
   v === "true"
 );
 
@@ -65,17 +65,17 @@ export function integerFlagSchema(min: number, max: number) {
 }
 
 /** The schema of a flag whose value must be one of the given words. */
-export function oneOf<const T extends readonly [string, ...string[]]>(words: T) {
+export function enumFlagSchema<const T extends readonly [string, ...string[]]>(words: T) {
   return z.enum(words, `one of ${words.join(", ")}`);
 }
 
 /** A comma-separated list. Items are trimmed, deduplicated and sorted; "" is the empty list. */
-export const list = z.string().transform((value) =>
+export const commaSeparatedListSchema = z.string().transform((value) =>
   [...new Set(value.split(",").map((item) => item.trim()).filter((item) => item !== ""))].sort()
 );
 
 /** A listen address: `host:port`, `[v6]:port` or `:port` (all addresses). Port 0 picks a port. */
-export const listenAddress = z.string().transform((value, context) => {
+export const listenAddressSchema = z.string().transform((value, context) => {
   const match = /^(?:\[([0-9a-fA-F:]+)\]|([^:[\]]*)):(\d{1,5})$/.exec(value);
   const port = Number(match?.[3]);
   if (match === null || port > 65_535) {
@@ -86,8 +86,12 @@ export const listenAddress = z.string().transform((value, context) => {
 });
 
 /** Defines a flag whose value is a file system path. */
-export function path<const N extends string>(name: N, value: string, description: string) {
-  return { name, type: "path", default: value, description, schema: text } as const;
+export function definePathFlag<const N extends string>(
+  name: N,
+  value: string,
+  description: string,
+) {
+  return { name, type: "path", default: value, description, schema: nonEmptyStringSchema } as const;
 }
 
 function flagName(argument: string): string {
@@ -110,7 +114,7 @@ function readArguments(table: FlagDefinitions, args: readonly string[]): Map<str
       );
     }
     if (equals >= 0) given.set(name, argument.slice(equals + 1));
-    else if (flag.schema === flagBoolean) given.set(name, "true");
+    else if (flag.schema === booleanFlagSchema) given.set(name, "true");
     else given.set(name, requireValue(flag, args[++index]));
   }
   return given;
@@ -163,7 +167,7 @@ export function readFlags<T extends FlagDefinitions>(
 }
 
 /** Renders the `--help` text for these flags, one line per flag, in the given order. */
-export function describeFlags(flags: readonly Flag[]): string {
+export function renderFlagHelp(flags: readonly Flag[]): string {
   const left = flags.map((flag) => `  --${flag.name} <${flag.type}>`);
   const width = Math.max(...left.map((line) => line.length));
   return flags.map((flag, index) => {

@@ -1,15 +1,22 @@
 // The settings of `backup list` and `backup extract`, which a user runs outside Kubernetes.
 // Credentials and keys come from files, so only their paths are settings.
 
-import { storagePath, storageProviderSchema } from "../api/backup/storage-provider.ts";
-import { anyStringSchema, flagBoolean, type FlagValues, list, text, UsageError } from "./flags.ts";
+import { storagePathSchema, storageProviderSchema } from "../api/backup/storage-provider.ts";
+import {
+  anyStringSchema,
+  booleanFlagSchema,
+  commaSeparatedListSchema,
+  type FlagValues,
+  nonEmptyStringSchema,
+  UsageError,
+} from "./flags.ts";
 import { commonFlagDefinitions } from "./process-flags.ts";
 
 /** A path in the storage. Tolerates leading and trailing slashes and a final /manifest.json. */
 const objectPath = anyStringSchema
   .transform((given) => given.replace(/^\/+|\/+$|\/manifest\.json$/g, ""))
   .refine(
-    (given) => given === "" || storagePath("").safeParse(given).success,
+    (given) => given === "" || storagePathSchema("").safeParse(given).success,
     "a storage path of letters, digits and ._- separated by /",
   );
 
@@ -18,15 +25,14 @@ const storageFlagDefinitions = {
     name: "bucket",
     type: "name",
     description: "The S3 bucket that holds the backups.",
-    schema: text.optional(),
+    schema: nonEmptyStringSchema.optional(),
   },
   folder: {
     name: "folder",
     type: "path",
-    description:
-      "A local folder to read instead of a bucket. It must be the root of a backup volume, or " +
-      "of a copy of a bucket.",
-    schema: text.optional(),
+    description: "A local folder to read instead of a bucket: the root of a backup volume, or a " +
+      "downloaded copy of a bucket.",
+    schema: nonEmptyStringSchema.optional(),
   },
   prefix: {
     name: "prefix",
@@ -39,7 +45,7 @@ const storageFlagDefinitions = {
     name: "endpoint",
     type: "URL",
     description: "Address of the S3 service; HTTPS unless it starts with http://. Default: AWS.",
-    schema: text.optional(),
+    schema: nonEmptyStringSchema.optional(),
   },
   region: {
     name: "region",
@@ -47,20 +53,20 @@ const storageFlagDefinitions = {
     default: "us-east-1",
     env: "AWS_REGION",
     description: "Region of the bucket.",
-    schema: text,
+    schema: nonEmptyStringSchema,
   },
   forcePathStyle: {
     name: "force-path-style",
     type: "true|false",
     default: "false",
     description: "Use path-style URLs, which MinIO and most S3-compatible services need.",
-    schema: flagBoolean,
+    schema: booleanFlagSchema,
   },
   caFile: {
     name: "ca-file",
     type: "path",
     description: "PEM file of the CA that signed the endpoint's certificate.",
-    schema: text.optional(),
+    schema: nonEmptyStringSchema.optional(),
   },
   credentials: {
     name: "credentials",
@@ -69,48 +75,51 @@ const storageFlagDefinitions = {
     env: "AWS_SHARED_CREDENTIALS_FILE",
     description:
       "An AWS shared credentials file, or a folder with the files accessKey and secretKey.",
-    schema: text,
+    schema: nonEmptyStringSchema,
   },
   profile: {
     name: "profile",
     type: "name",
     default: "default",
     env: "AWS_PROFILE",
-    description: "The profile in the credentials file.",
-    schema: text,
+    description: "Name of the profile to use from the AWS credentials file.",
+    schema: nonEmptyStringSchema,
   },
   keyFiles: {
     name: "key-file",
     type: "path,...",
     default: "",
     description: "File with the encryption key. Separate several files with commas.",
-    schema: list,
+    schema: commaSeparatedListSchema,
   },
   json: {
     name: "json",
     type: "true|false",
     default: "false",
     description: "Print the result as JSON.",
-    schema: flagBoolean,
+    schema: booleanFlagSchema,
   },
   logLevel: commonFlagDefinitions.logLevel,
   logFormat: { ...commonFlagDefinitions.logFormat, default: "text" },
 } as const;
 
-export const listFlagDefinitions = storageFlagDefinitions;
+export const backupListFlagDefinitions = storageFlagDefinitions;
 
-export const extractFlagDefinitions = {
+export const backupExtractFlagDefinitions = {
   location: {
     name: "location",
     type: "path",
     description: "Location of the backup or dump to extract, as `backup list` shows it.",
-    schema: objectPath.refine((given) => given !== "", "a location from `backup list`"),
+    schema: objectPath.refine(
+      (given) => given !== "",
+      "a backup location as printed by `backup list`",
+    ),
   },
   output: {
     name: "output",
     type: "path",
-    description: "A new or empty folder for the result.",
-    schema: text,
+    description: "A new or empty folder for the extracted files.",
+    schema: nonEmptyStringSchema,
   },
   until: {
     name: "until",
@@ -124,11 +133,11 @@ export const extractFlagDefinitions = {
   ...storageFlagDefinitions,
 } as const;
 
-export type ListConfig = FlagValues<typeof listFlagDefinitions>;
-export type ExtractConfig = FlagValues<typeof extractFlagDefinitions>;
+export type BackupListConfig = FlagValues<typeof backupListFlagDefinitions>;
+export type BackupExtractConfig = FlagValues<typeof backupExtractFlagDefinitions>;
 
 const EXPECTED_S3_VALUES: Readonly<Record<string, string>> = {
-  bucket: "only the bucket's name; a path in it goes to --prefix",
+  bucket: "a bucket name without a path; pass the path with --prefix",
   endpoint: "an address such as https://s3.example.com:9000, without credentials",
   region: "a name such as eu-central-1",
 };
@@ -138,7 +147,7 @@ const EXPECTED_S3_VALUES: Readonly<Record<string, string>> = {
  * @throws UsageError
  */
 export function validateStorageFlags(
-  { bucket, caFile, endpoint, folder, region }: ListConfig,
+  { bucket, caFile, endpoint, folder, region }: BackupListConfig,
 ): void {
   if ((bucket === undefined) === (folder === undefined)) {
     throw new UsageError("Give either --bucket or --folder");

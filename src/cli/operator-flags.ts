@@ -3,17 +3,17 @@
 // Each key below becomes a field of OperatorConfig. Keys of durations end in `Ms` (milliseconds).
 // No flag holds a secret.
 
-import { DEFAULT_REPOSITORY } from "../api/cluster/repositories.ts";
+import { DEFAULT_IMAGE_REPOSITORY } from "../api/cluster/repositories.ts";
 import {
-  durationMs,
-  flagBoolean,
+  booleanFlagSchema,
+  commaSeparatedListSchema,
+  durationMsSchema,
+  enumFlagSchema,
   integerFlagSchema,
-  list,
-  listenAddress,
-  oneOf,
-  text,
+  listenAddressSchema,
+  nonEmptyStringSchema,
 } from "./flags.ts";
-import { commonFlagDefinitions, domain } from "./process-flags.ts";
+import { commonFlagDefinitions, dnsDomainSchema } from "./process-flags.ts";
 
 export const operatorFlagDefinitions = {
   namespace: {
@@ -22,7 +22,7 @@ export const operatorFlagDefinitions = {
     default: "",
     file: "namespace",
     description: "Watch only this namespace; empty means all.",
-    schema: list,
+    schema: commaSeparatedListSchema,
   },
   watchNamespaces: {
     name: "watch-namespaces",
@@ -30,7 +30,7 @@ export const operatorFlagDefinitions = {
     default: "",
     file: "watchNamespaces",
     description: "Watch only these namespaces; empty means all.",
-    schema: list,
+    schema: commaSeparatedListSchema,
   },
   mysqlServerImage: {
     name: "mysql-server-image",
@@ -38,8 +38,8 @@ export const operatorFlagDefinitions = {
     file: "images.defaultMysqlServer",
     description:
       "Server image repository for Clusters without spec.repository. If unset, new Clusters " +
-      `use ${DEFAULT_REPOSITORY}.`,
-    schema: text.optional(),
+      `use ${DEFAULT_IMAGE_REPOSITORY}.`,
+    schema: nonEmptyStringSchema.optional(),
   },
   mysqlAgentImage: {
     name: "mysql-agent-image",
@@ -47,14 +47,14 @@ export const operatorFlagDefinitions = {
     env: "OPERATOR_IMAGE",
     file: "images.mysqlAgent",
     description: "Image of the agent. In a Pod it defaults to the operator's image.",
-    schema: text.optional(),
+    schema: nonEmptyStringSchema.optional(),
   },
   imagePullPolicy: {
     name: "image-pull-policy",
     type: "Always|IfNotPresent|Never",
     default: "IfNotPresent",
-    description: "When the kubelet pulls the server and agent images.",
-    schema: oneOf(["Always", "IfNotPresent", "Never"]),
+    description: "The imagePullPolicy of the server and agent containers.",
+    schema: enumFlagSchema(["Always", "IfNotPresent", "Never"]),
   },
   minResyncPeriodMs: {
     name: "min-resync-period",
@@ -63,7 +63,7 @@ export const operatorFlagDefinitions = {
     unit: "ms",
     file: "minResyncPeriod",
     description: "How often an unchanged Cluster is reconciled.",
-    schema: durationMs,
+    schema: durationMsSchema,
   },
   workers: {
     name: "workers",
@@ -77,7 +77,7 @@ export const operatorFlagDefinitions = {
     type: "true|false",
     default: "true",
     description: "Enables leader election, which is required with more than one replica.",
-    schema: flagBoolean,
+    schema: booleanFlagSchema,
   },
   leaderElectionNamespace: {
     name: "leader-election-namespace",
@@ -86,37 +86,37 @@ export const operatorFlagDefinitions = {
     description:
       "Namespace of the leader election Lease. Outside a Pod it defaults to the namespace of " +
       "the kubeconfig's context.",
-    schema: text.optional(),
+    schema: nonEmptyStringSchema.optional(),
   },
   hostname: {
     name: "hostname",
     type: "name",
     env: "POD_NAME",
     file: "hostname",
-    description: "Name of this replica in the Lease, in Events and in metrics.",
-    schema: text.optional(),
+    description: "Name of this operator replica in the leader election Lease, Events and metrics.",
+    schema: nonEmptyStringSchema.optional(),
   },
   metricsAddress: {
     name: "metrics-address",
     type: "host:port",
     default: ":8080",
     description: "Where /metrics is served.",
-    schema: listenAddress,
+    schema: listenAddressSchema,
   },
   healthAddress: {
     name: "health-address",
     type: "host:port",
     default: ":8081",
-    description: "Where /healthz and /readyz are served.",
-    schema: listenAddress,
+    description: "Listen address for /healthz and /readyz.",
+    schema: listenAddressSchema,
   },
   shutdownGraceMs: {
     name: "shutdown-grace-period",
     type: "duration",
     default: "20s",
     unit: "ms",
-    description: "How long running reconciles may take to finish after SIGTERM.",
-    schema: durationMs,
+    description: "How long to wait after SIGTERM for the current reconciles to finish.",
+    schema: durationMsSchema,
   },
   ...commonFlagDefinitions,
   clusterDomain: {
@@ -125,6 +125,6 @@ export const operatorFlagDefinitions = {
     env: "CLUSTER_DOMAIN",
     description: "DNS domain in the host names of new Clusters. Defaults to the Pod's domain, or " +
       "cluster.local.",
-    schema: domain.optional(),
+    schema: dnsDomainSchema.optional(),
   },
 } as const;

@@ -1,8 +1,8 @@
 // Flags that the operator and the agent share: logging and access to the API server.
 
-import { integerFlagSchema, oneOf, text } from "./flags.ts";
+import { enumFlagSchema, integerFlagSchema, nonEmptyStringSchema } from "./flags.ts";
 
-export const domain = text.regex(
+export const dnsDomainSchema = nonEmptyStringSchema.regex(
   /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/,
   "a DNS domain such as cluster.local",
 );
@@ -13,14 +13,14 @@ export const commonFlagDefinitions = {
     type: "debug|info|warn|error",
     default: "info",
     description: "Minimum level of logged messages.",
-    schema: oneOf(["debug", "info", "warn", "error"]),
+    schema: enumFlagSchema(["debug", "info", "warn", "error"]),
   },
   logFormat: {
     name: "log-format",
     type: "json|text",
     default: "json",
-    description: "JSON objects, one per line, or text for reading in a terminal.",
-    schema: oneOf(["json", "text"]),
+    description: "Log format: one JSON object per line, or plain text for a terminal.",
+    schema: enumFlagSchema(["json", "text"]),
   },
   verbosity: {
     name: "v",
@@ -36,14 +36,14 @@ export const commonFlagDefinitions = {
     description:
       "Kubeconfig file to use. If unset, these are tried in order: $KUBECONFIG, the Pod's " +
       "ServiceAccount, ~/.kube/config.",
-    schema: text.optional(),
+    schema: nonEmptyStringSchema.optional(),
   },
   master: {
     name: "master",
     type: "URL",
     file: "master",
     description: "Address of the Kubernetes API server; overrides the one in the kubeconfig.",
-    schema: text.optional(),
+    schema: nonEmptyStringSchema.optional(),
   },
   clusterDomain: {
     name: "cluster-domain",
@@ -51,6 +51,6 @@ export const commonFlagDefinitions = {
     default: "cluster.local",
     env: "CLUSTER_DOMAIN",
     description: "DNS domain of the Kubernetes cluster, used in the members' host names.",
-    schema: domain,
+    schema: dnsDomainSchema,
   },
 } as const;

@@ -11,22 +11,26 @@ import { AGENT_PORT } from "../api/agent/pod-paths.ts";
 import type { KubeObject } from "../kube/object.ts";
 import { passwordFromSecret, renderOptionFile } from "../mysql/accounts/accounts.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
-import { type EventSummary, renderPlan, renderStatus } from "./status-text.ts";
+import { type EventSummary, renderClusterStatus, renderRecoveryPlan } from "./status-text.ts";
 
-export type CommandOptions = {
+export type PluginCommandOptions = {
   readonly replica: boolean;
   readonly follow: boolean;
   readonly schedule: string | undefined;
 };
-export type CommandResult = { readonly text: string; readonly code?: number };
-type Run = (kubectl: Kubectl, names: readonly string[], options: CommandOptions) => CommandResult;
+export type PluginCommandResult = { readonly text: string; readonly code?: number };
+type Run = (
+  kubectl: Kubectl,
+  names: readonly string[],
+  options: PluginCommandOptions,
+) => PluginCommandResult;
 type Command = { readonly names: string; readonly summary: string; readonly run: Run };
 
 /** The subcommands, keyed by their name on the command line. */
-export const COMMANDS: Readonly<Record<string, Command>> = {
+export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
   "status": {
     names: "CLUSTER",
-    summary: "show members with role and lag, problems and recent Events",
+    summary: "show each member's role and lag, the Cluster's problems and recent Events",
     run: status,
   },
   "connect": {
@@ -34,15 +38,15 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     summary: "open a mysql prompt on the primary, or on a secondary with --replica",
     run: connect,
   },
-  "primary": { names: "POD", summary: "switch over to this member", run: setPrimary },
+  "primary": { names: "POD", summary: "make this Pod the primary (a switchover)", run: setPrimary },
   "plan approve": {
     names: "CLUSTER HASH",
-    summary: "approve a recovery plan; the status command shows its hash",
+    summary: "approve the recovery plan with this hash, which the status command shows",
     run: approve,
   },
   "backup now": {
     names: "CLUSTER",
-    summary: "create a Backup from the BackupSchedule; choose one with --schedule NAME",
+    summary: "create a Backup from a BackupSchedule; --schedule NAME selects the schedule",
     run: backUp,
   },
   "logs": {
@@ -54,7 +58,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         "logs",
         pod,
         "--all-containers",
-        "--ignore-errors", // or kubectl stops at the first container that has not started
+        "--ignore-errors", // otherwise kubectl stops at the first unstarted container
         "--prefix",
         `--follow=${follow}`,
       ]),
@@ -67,7 +71,7 @@ const getCluster = (kubectl: Kubectl, name: string): Cluster =>
 
 const MAX_EVENTS = 10;
 
-function status(kubectl: Kubectl, [name = ""]: readonly string[]): CommandResult {
+function status(kubectl: Kubectl, [name = ""]: readonly string[]): PluginCommandResult {
   const cluster = getCluster(kubectl, name);
   const missing: string[] = [];
   const optional = <T>(what: string, otherwise: T, read: () => T): T => {
@@ -97,13 +101,13 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): CommandResult
       }))
       .toSorted((a, b) => a.at < b.at ? -1 : 1).slice(-MAX_EVENTS);
   });
-  return { text: renderStatus(cluster, { lag, events, missing }) };
+  return { text: renderClusterStatus(cluster, { lag, events, missing }) };
 }
 
 /**
- * A shell script that writes the MySQL credentials to a private file in the Pod. A file is used
- * because every process can read command-line arguments. PROMPT_SCRIPT opens the file and deletes
- * it before starting the mysql client.
+ * A shell script that writes the MySQL credentials to a private file in the Pod. They are not
+ * passed as command-line arguments, which every process can read. PROMPT_SCRIPT opens the file and
+ * deletes it before starting the mysql client.
  */
 const STORE_LOGIN_SCRIPT =
   "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
@@ -113,8 +117,8 @@ const PROMPT_SCRIPT =
 function connect(
   kubectl: Kubectl,
   [name = ""]: readonly string[],
-  { replica }: CommandOptions,
-): CommandResult {
+  { replica }: PluginCommandOptions,
+): PluginCommandResult {
   const { spec, status } = getCluster(kubectl, name);
   const pod = status?.instances?.find(({ state }) => state === "Online")?.name;
   if (pod === undefined) {
@@ -146,7 +150,7 @@ function connect(
   return { text: "", code };
 }
 
-function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): CommandResult {
+function setPrimary(kubectl: Kubectl, [pod = ""]: readonly string[]): PluginCommandResult {
   const name = kubectl.get<KubeObject>("pod", pod).metadata.labels?.[CLUSTER_LABEL];
   if (name === undefined) return { text: `Pod ${pod} is not a member of a Cluster\n`, code: 1 };
   annotate(kubectl, name, `${SET_PRIMARY_ANNOTATION}=${pod}`);
@@ -158,25 +162,25 @@ function annotate(kubectl: Kubectl, cluster: string, annotation: string): void {
 }
 
 /**
- * Approves a recovery plan. The hash must be that of a pending plan, because a mistyped hash would
- * silently have no effect.
+ * Approves a recovery plan. Rejects a hash that matches no pending plan, because the agents would
+ * silently ignore a mistyped hash.
  */
-function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): CommandResult {
+function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): PluginCommandResult {
   const plans = getCluster(kubectl, name).status?.plans ?? [];
   if (!plans.some((plan) => plan.hash === hash)) {
-    const waiting = plans.map((plan) => renderPlan(name, plan)).join("\n\n") ||
+    const waiting = plans.map((plan) => renderRecoveryPlan(name, plan)).join("\n\n") ||
       "no plan is awaiting approval";
     return { text: `there is no plan ${hash}: ${waiting}\n`, code: 1 };
   }
   annotate(kubectl, name, `${APPROVE_PLAN_ANNOTATION}=${hash}`);
-  return { text: `approved; follow the recovery with kubectl mysql status ${name}\n` };
+  return { text: `plan approved; follow the recovery with kubectl mysql status ${name}\n` };
 }
 
 function backUp(
   kubectl: Kubectl,
   [name = ""]: readonly string[],
-  options: CommandOptions,
-): CommandResult {
+  options: PluginCommandOptions,
+): PluginCommandResult {
   const kind = "mysqlbackupschedules.mysql.oracle.com";
   const all = kubectl.get<{ items: BackupSchedule[] }>(kind).items;
   const matching = all.filter(({ metadata, spec }) =>
@@ -187,9 +191,9 @@ function backUp(
   if (schedule === undefined || matching.length > 1) {
     const names = matching.map(({ metadata }) => metadata.name).join(", ");
     const why = schedule === undefined
-      ? `${name} has no BackupSchedule: create one, or create a Backup ` +
+      ? `Cluster ${name} has no BackupSchedule: create one, or create a Backup ` +
         "(deploy/docs/backup-restore.md)"
-      : `${name} has several BackupSchedules: use --schedule with one of ${names}`;
+      : `Cluster ${name} has several BackupSchedules: use --schedule with one of ${names}`;
     return { text: `${why}\n`, code: 1 };
   }
   const { apiVersion, metadata: { namespace } } = schedule;

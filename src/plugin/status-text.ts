@@ -11,16 +11,16 @@ export type EventSummary = {
   readonly reason: string;
   readonly message: string;
 };
-export type StatusDetails = {
+export type ClusterLagAndEvents = {
   /** Replication lag in seconds, by Pod. A Pod whose agent was not queried has no entry. */
   readonly lag: ReadonlyMap<string, number>;
   /** The most recent Events, oldest first. */
   readonly events: readonly EventSummary[];
-  /** One line for each section that could not be read, with the error. */
+  /** Error messages for the parts of the output (lag, Events) that could not be read. */
   readonly missing: readonly string[];
 };
 
-/** The status that each condition has in a healthy Cluster. */
+/** The expected status of each condition when the Cluster is healthy. */
 const HEALTHY_STATUS: Readonly<Partial<Record<ConditionType, string>>> = {
   Ready: "True",
   Available: "True",
@@ -30,7 +30,10 @@ const HEALTHY_STATUS: Readonly<Partial<Record<ConditionType, string>>> = {
   Archiving: "True",
 };
 
-export function renderStatus({ metadata, status }: Cluster, extras: StatusDetails): string {
+export function renderClusterStatus(
+  { metadata, status }: Cluster,
+  extras: ClusterLagAndEvents,
+): string {
   const { conditions = [], instances = [], plans = [] } = status ?? {};
   const ready = conditions.find(({ type }) => type === "Ready");
   const rows = instances.map(({ message = "", name, role = "", state, version = "" }) => {
@@ -48,7 +51,7 @@ export function renderStatus({ metadata, status }: Cluster, extras: StatusDetail
       : columns([["MEMBER", "STATE", "ROLE", "VERSION", "LAG", "MESSAGE"], ...rows]),
     renderWindow(status?.recoveryWindow),
     columns(unhealthy.map(({ message, reason, type }) => [type, reason, message])),
-    ...plans.map((plan) => renderPlan(metadata.name, plan)),
+    ...plans.map((plan) => renderRecoveryPlan(metadata.name, plan)),
     columns(extras.events.map(({ at, message, reason }) => [at, reason, message])),
     extras.missing.join("\n"),
   ];
@@ -63,7 +66,10 @@ function renderWindow(window: RecoveryWindow | undefined): string {
     : `Recovery window: ${earliest} to ${latest}`;
 }
 
-export function renderPlan(cluster: string, { action, hash, members, seed }: RecoveryPlan): string {
+export function renderRecoveryPlan(
+  cluster: string,
+  { action, hash, members, seed }: RecoveryPlan,
+): string {
   const rows = members.map(({ beyond = "", fate, name }) => [
     "",
     name,

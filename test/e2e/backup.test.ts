@@ -5,7 +5,7 @@ import t, { type Test } from "tap";
 import { CHECKSUMS, EVERY_KIND, WHAT_IS_THERE } from "../../fixtures/mysqld/every-kind.ts";
 import { ACCESS_KEY, type S3Server } from "../../fixtures/objectstore/s3-server.ts";
 import type { Backup } from "../../src/api/backup/backup.ts";
-import { findCondition, isTrue } from "../../src/api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../src/api/conditions.ts";
 import { safety } from "../safety.ts";
 import { read } from "./api.ts";
 import {
@@ -90,7 +90,7 @@ t.test("a Cluster starts from the backup of another", async (t) => {
   await waitUntilComplete(database, ["mysqlbackups", "nightly"], 300_000);
   const { status } = await getBackup(database, "nightly");
   t.pass(`complete after ${Math.round((Date.now() - began) / 1000)} s: ${status?.size}`);
-  t.equal(isTrue(status?.conditions, "Running"), false);
+  t.equal(isConditionTrue(status?.conditions, "Running"), false);
 
   const before = await writer.report();
   const until = Math.ceil(Date.now() / 1000) * 1000;

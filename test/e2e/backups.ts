@@ -17,7 +17,7 @@ import {
 } from "../../fixtures/objectstore/s3-server.ts";
 import type { Backup } from "../../src/api/backup/backup.ts";
 import type { Cluster, ClusterStatus } from "../../src/api/cluster/cluster.ts";
-import { type Condition, findCondition, isTrue } from "../../src/api/conditions.ts";
+import { type Condition, findCondition, isConditionTrue } from "../../src/api/conditions.ts";
 import type { Restore } from "../../src/api/backup/restore.ts";
 import { read } from "./api.ts";
 import type { Database } from "./database.ts";
@@ -103,7 +103,7 @@ export async function waitUntilEnded(
   await waitFor(`${kind}/${name} to end`, limitMs, async () => {
     const { status } = await read<{ status?: { conditions?: Condition[] } }>(path);
     seen = findCondition(status?.conditions, "Complete");
-    return seen?.status === "True" || isTrue(status?.conditions, "Failed") ||
+    return seen?.status === "True" || isConditionTrue(status?.conditions, "Failed") ||
       `${seen?.reason}: ${seen?.message}`;
   });
   return seen as Condition;

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { quantityValue } from "../../src/api/quantity.ts";
-import { DEFAULT_VERSION } from "../../src/api/cluster/version.ts";
+import { DEFAULT_MYSQL_VERSION } from "../../src/api/cluster/version.ts";
 import { read } from "./api.ts";
 import { condition, type Database, getCluster, getPods, isRight, sql, uids } from "./database.ts";
 import { apply, cluster, kubectl, patchSpec } from "./kubectl.ts";
@@ -142,7 +142,7 @@ export async function resizeVolumes(database: Database, storage: string): Promis
 
 /** The same server under another tag, in every node: a package revision of its version. */
 export async function anotherVersion(database: Database): Promise<string> {
-  const version = String((await getCluster(database)).spec["version"] ?? DEFAULT_VERSION);
+  const version = String((await getCluster(database)).spec["version"] ?? DEFAULT_MYSQL_VERSION);
   if (version.endsWith("-2")) return version.slice(0, -2);
   await tagImage(`${SERVER}:${version}`, `${SERVER}:${version}-2`);
   return `${version}-2`;

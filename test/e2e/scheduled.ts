@@ -5,14 +5,15 @@ import type { Test } from "tap";
 import type { S3Server } from "../../fixtures/objectstore/s3-server.ts";
 import type { Backup } from "../../src/api/backup/backup.ts";
 import type { BackupSchedule } from "../../src/api/backup/backup-schedule.ts";
-import { findCondition, isTrue } from "../../src/api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../src/api/conditions.ts";
 import { read } from "./api.ts";
 import { getClusterStatus, often, storage } from "./backups.ts";
 import type { Database } from "./database.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { waitFor } from "./wait.ts";
 
-export const isComplete = ({ status }: Backup): boolean => isTrue(status?.conditions, "Complete");
+export const isComplete = ({ status }: Backup): boolean =>
+  isConditionTrue(status?.conditions, "Complete");
 
 /** The existing Backups of the schedule, oldest first. */
 async function ofSchedule({ namespace }: Database): Promise<Backup[]> {

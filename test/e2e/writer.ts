@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Test } from "tap";
 import type { Witnessed } from "../../fixtures/writer/witness.ts";
-import { CLIENT_LABEL } from "../../src/api/labels.ts";
+import { ALLOWED_CLIENT_LABEL } from "../../src/api/labels.ts";
 import { safety } from "../safety.ts";
 import { read } from "./api.ts";
 import { type Database, getPods, sql } from "./database.ts";
@@ -52,7 +52,7 @@ export async function startWriter(
 ): Promise<Writer> {
   const { namespace, name } = database;
   const script = readFileSync(join(ROOT, "fixtures/writer/main.ts"), "utf8");
-  const labels = { [CLIENT_LABEL]: name };
+  const labels = { [ALLOWED_CLIENT_LABEL]: name };
   const metadata = { name: `${name}-writer-${options.number ?? 0}`, namespace, labels };
   await apply(
     { apiVersion: "v1", kind: "ConfigMap", metadata, data: { "main.ts": script } },

@@ -8,11 +8,11 @@ import { requestToken } from "../../fixtures/apiserver/tokens.ts";
 import { type Pod, pods, services } from "../../src/api/kinds.ts";
 import {
   HEARTBEAT_ANNOTATION,
-  INSTANCE_ANNOTATION,
+  INSTANCE_REPORT_ANNOTATION,
   PRIMARY_VIEW_ID_ANNOTATION,
   ROLE_LABEL,
 } from "../../src/api/labels.ts";
-import { readinessOverridePatch } from "../../src/api/cluster/sidecars.ts";
+import { publishNotReadyPatch } from "../../src/api/cluster/sidecars.ts";
 import { mutate } from "./admission.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
@@ -83,7 +83,7 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
     {
       name: "another's report",
       pod: other,
-      body: metadata({ annotations: { [INSTANCE_ANNOTATION]: "{}" } }),
+      body: metadata({ annotations: { [INSTANCE_REPORT_ANNOTATION]: "{}" } }),
       says: /only the instance and heartbeat annotations of its own Pod/,
     },
     {
@@ -95,13 +95,13 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
     {
       name: "its own report",
       pod: own,
-      body: metadata({ annotations: { [INSTANCE_ANNOTATION]: "{}" } }),
+      body: metadata({ annotations: { [INSTANCE_REPORT_ANNOTATION]: "{}" } }),
       says: /^done$/,
     },
     {
       name: "its own report again",
       pod: own,
-      body: metadata({ annotations: { [INSTANCE_ANNOTATION]: '{"a":1}' } }),
+      body: metadata({ annotations: { [INSTANCE_REPORT_ANNOTATION]: '{"a":1}' } }),
       says: /^done$/,
     },
     {
@@ -154,9 +154,9 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
   });
   const serviceRows: [name: string, body: object, says: RegExp][] = [
     ["the first primary", pointTo("main-0"), /^done$/],
-    ["the readiness override", { spec: readinessOverridePatch(true, false) }, /^done$/],
+    ["the readiness override", { spec: publishNotReadyPatch(true, false) }, /^done$/],
     ["the next primary", pointTo("main-1"), /^done$/],
-    ["the end of the override", { spec: readinessOverridePatch(false, false) }, /^done$/],
+    ["the end of the override", { spec: publishNotReadyPatch(false, false) }, /^done$/],
     ["a Pod of another Cluster", pointTo("main-1-0"), /one member of its own Cluster/],
     ["no selector", { spec: { selector: null } }, /one member of its own Cluster/],
     ["externalIPs", { spec: { externalIPs: ["192.0.2.1"] } }, /nothing in the spec/],

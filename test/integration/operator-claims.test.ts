@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { jobs, persistentVolumeClaims, pods } from "../../src/api/kinds.ts";
-import { CLIENT_LABEL } from "../../src/api/labels.ts";
+import { ALLOWED_CLIENT_LABEL } from "../../src/api/labels.ts";
 import { controllerRef } from "../../src/api/owner.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
@@ -35,7 +35,12 @@ t.test("a finished Job Pod is evicted when it holds a deleted claim", async (t) 
   ] as const;
   for (const [name, phase, claimName, isOfJob] of rows) {
     const ownerReferences = isOfJob ? [{ ...controllerRef(job), controller: false }] : [];
-    const metadata = { namespace, name, labels: { [CLIENT_LABEL]: "main" }, ownerReferences };
+    const metadata = {
+      namespace,
+      name,
+      labels: { [ALLOWED_CLIENT_LABEL]: "main" },
+      ownerReferences,
+    };
     const volumes = [{ name: "data", persistentVolumeClaim: { claimName } }];
     const pod = { apiVersion: "v1", kind: "Pod", metadata, spec: { ...spec, volumes } };
     await client.of(pods).create(pod, LIMIT);

@@ -3,7 +3,10 @@
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
 import { type StatefulSet, statefulSets } from "../../src/api/kinds.ts";
-import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../src/api/cluster/repositories.ts";
+import {
+  DEFAULT_IMAGE_REPOSITORY,
+  ORACLE_IMAGE_REPOSITORY,
+} from "../../src/api/cluster/repositories.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(300_000);
@@ -27,7 +30,7 @@ t.test("the default repository changes", async (t) => {
     (await statefulSetOf(name))?.spec.template.spec.containers[0]?.image;
   const change = (spec: object) => world.client.of(clusters).patch(old, { body: { spec } }, LIMIT);
 
-  const earlier = world.operator(t, [`--mysql-server-image=${ORACLE_REPOSITORY}`]);
+  const earlier = world.operator(t, [`--mysql-server-image=${ORACLE_IMAGE_REPOSITORY}`]);
   await world.create(namespace, { version: "9.7.3" }, "old");
   const before = await statefulSetOf("old");
   await earlier.stop();
@@ -36,9 +39,13 @@ t.test("the default repository changes", async (t) => {
   world.operator(t);
   t.strictSame((await statefulSetOf("old"))?.spec.template, before?.spec.template, "no restart");
   await change({ version: "9.7.4" });
-  t.equal(await imageOf("old"), `${ORACLE_REPOSITORY}:9.7.4`, "after a version change");
+  t.equal(await imageOf("old"), `${ORACLE_IMAGE_REPOSITORY}:9.7.4`, "after a version change");
   await world.client.of(statefulSets).delete(old, {}, LIMIT);
-  t.equal(await imageOf("old"), `${ORACLE_REPOSITORY}:9.7.4`, "after the StatefulSet was deleted");
+  t.equal(
+    await imageOf("old"),
+    `${ORACLE_IMAGE_REPOSITORY}:9.7.4`,
+    "after the StatefulSet was deleted",
+  );
   await world.create(namespace, { version: "9.7.4" }, "new");
-  t.equal(await imageOf("new"), `${DEFAULT_REPOSITORY}:9.7.4`, "a new Cluster");
+  t.equal(await imageOf("new"), `${DEFAULT_IMAGE_REPOSITORY}:9.7.4`, "a new Cluster");
 });

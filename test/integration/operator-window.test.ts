@@ -8,7 +8,7 @@ import { findCondition } from "../../src/api/conditions.ts";
 import { backups, backupSchedules, clusters } from "../../src/api/group.ts";
 import { jobs, pods } from "../../src/api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../src/api/labels.ts";
-import { archiveRoot } from "../../src/api/backup/log-archive.ts";
+import { clusterStorageRoot } from "../../src/api/backup/log-archive.ts";
 import { formatTime } from "../../src/base/clock.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
@@ -24,7 +24,7 @@ t.test("the window is published, and a schedule protects it", async (t) => {
   const namespace = await world.namespace("window");
   world.operator(t);
   const spec = { members: 1, volumeClaimTemplate, archive: { storageProvider } };
-  const root = archiveRoot("", (await world.create(namespace, spec)).metadata);
+  const root = clusterStorageRoot("", (await world.create(namespace, spec)).metadata);
   await waitFor(
     "a Pod",
     LIMIT_MS,

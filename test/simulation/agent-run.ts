@@ -2,7 +2,7 @@
 
 import { buildProbeResponse } from "../../src/agent/publish/probe.ts";
 import { parseAgentSettings } from "../../src/agent/settings.ts";
-import { AGENT_USER, leaseName, podName, primaryServiceName } from "../../src/api/names.ts";
+import { AGENT_USER, agentLeaseName, podName, primaryServiceName } from "../../src/api/names.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { KubeClient } from "../../src/kube/client.ts";
@@ -42,7 +42,7 @@ const ACCOUNT = {
 
 const settingsOf = (multiPrimary: boolean) =>
   parseAgentSettings(JSON.stringify({
-    leaseName: leaseName(CLUSTER),
+    leaseName: agentLeaseName(CLUSTER),
     primaryService: multiPrimary ? null : primaryServiceName(CLUSTER),
     dataClaim: "data",
     multiPrimary,

@@ -2,7 +2,7 @@
 
 import { clusters } from "../../src/api/group.ts";
 import { persistentVolumeClaims, pods, services } from "../../src/api/kinds.ts";
-import { leaseName, primaryServiceName } from "../../src/api/names.ts";
+import { agentLeaseName, primaryServiceName } from "../../src/api/names.ts";
 import { leases, resourcePath } from "../../src/kube/resource.ts";
 
 export const CLUSTER = "main";
@@ -17,7 +17,7 @@ const POD_PATHS = Array.from(
 export const PATHS = {
   cluster: resourcePath(clusters, { namespace: NAMESPACE, name: CLUSTER }),
   service: resourcePath(services, { namespace: NAMESPACE, name: primaryServiceName(CLUSTER) }),
-  lease: resourcePath(leases, { namespace: NAMESPACE, name: leaseName(CLUSTER) }),
+  lease: resourcePath(leases, { namespace: NAMESPACE, name: agentLeaseName(CLUSTER) }),
   pod: (ordinal: number) => POD_PATHS[ordinal] ?? "",
   claim: (ordinal: number) =>
     resourcePath(persistentVolumeClaims, {

@@ -2,7 +2,7 @@
 // replaced, volumes that are lost, the Cluster object that is made anew.
 
 import type { Logger } from "../../src/base/log.ts";
-import { INSTANCE_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
+import { INSTANCE_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { formatTime } from "../../src/base/clock.ts";
 import { Chance } from "../model/chance.ts";
@@ -251,7 +251,8 @@ export class World {
 
   /** What a member last said. */
   reportOf(ordinal: number): InstanceReport | undefined {
-    const text = this.api.get(PATHS.pod(ordinal))?.metadata.annotations?.[INSTANCE_ANNOTATION];
+    const text = this.api.get(PATHS.pod(ordinal))?.metadata.annotations
+      ?.[INSTANCE_REPORT_ANNOTATION];
     const known = this.#reports.get(ordinal);
     if (known?.text === text) return known?.report;
     const report = parseInstanceReport(text);

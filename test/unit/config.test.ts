@@ -4,13 +4,13 @@
 import t from "tap";
 import {
   agentFlags,
-  type Command,
-  CONFIG_FILE,
+  OPERATOR_CONFIG_FILE,
+  OPERATOR_VERSION,
   operatorFlags,
   parseCommandLine,
+  type ParsedCommand,
   RESOLV_CONF_PATH,
   UsageError,
-  VERSION,
 } from "../../src/cli/config.ts";
 import { parseDurationMs } from "../../src/base/duration.ts";
 
@@ -22,8 +22,8 @@ type Line = {
   readonly resolver?: string;
 };
 
-function parse({ args, env = {}, file, resolver }: Line): Command {
-  const files = new Map([[CONFIG_FILE, file], [RESOLV_CONF_PATH, resolver]]);
+function parse({ args, env = {}, file, resolver }: Line): ParsedCommand {
+  const files = new Map([[OPERATOR_CONFIG_FILE, file], [RESOLV_CONF_PATH, resolver]]);
   return parseCommandLine({ args, env, readFile: (path) => files.get(path) });
 }
 
@@ -302,8 +302,8 @@ for (const { name, says, ...line } of refusals) {
 }
 
 t.test("help and version are printed", async (t) => {
-  t.strictSame(parse({ args: ["version"] }), { type: "print", text: VERSION });
-  t.strictSame(parse({ args: ["operator", "version"] }), { type: "print", text: VERSION });
+  t.strictSame(parse({ args: ["version"] }), { type: "print", text: OPERATOR_VERSION });
+  t.strictSame(parse({ args: ["operator", "version"] }), { type: "print", text: OPERATOR_VERSION });
   for (const [role, flags] of [["operator", operatorFlags], ["agent", agentFlags]] as const) {
     const command = parse({ args: [role, "--help"] });
     if (command.type !== "print") throw new Error(`${role} --help runs`);

@@ -2,10 +2,10 @@
 
 import { readFileSync } from "node:fs";
 import t from "tap";
-import { type Command, parseCommandLine, UsageError } from "../../src/cli/config.ts";
-import { extractFlagDefinitions } from "../../src/cli/offline-flags.ts";
+import { parseCommandLine, type ParsedCommand, UsageError } from "../../src/cli/config.ts";
+import { backupExtractFlagDefinitions } from "../../src/cli/offline-flags.ts";
 
-function parse(line: string, env: Record<string, string> = {}): Command {
+function parse(line: string, env: Record<string, string> = {}): ParsedCommand {
   return parseCommandLine({ args: ["backup", ...line.split(" ")], env, readFile: () => undefined });
 }
 
@@ -55,7 +55,7 @@ t.test("--help and the format's page name every flag", async (t) => {
     new URL("../../deploy/docs/reference/backup-format.md", import.meta.url),
     "utf8",
   );
-  for (const { name } of Object.values(extractFlagDefinitions)) {
+  for (const { name } of Object.values(backupExtractFlagDefinitions)) {
     t.match(parse("extract --help"), { text: `--${name} ` });
     t.ok(page.includes(`\`--${name}\``), name);
   }

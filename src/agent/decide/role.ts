@@ -3,7 +3,7 @@
 // and changes nothing else.
 
 import { podName } from "../../api/names.ts";
-import type { Role } from "../../api/labels.ts";
+import type { MemberRole } from "../../api/labels.ts";
 import type { MemberFacts } from "../../mysql/queries.ts";
 import type { AgentAction } from "./actions.ts";
 import {
@@ -20,7 +20,7 @@ import { type Identity, podNameOfMember } from "../settings.ts";
 
 export type RoleLabelPlan = {
   /** Role label by Pod name; null removes the label. Pods that are not listed stay unchanged. */
-  readonly labels: ReadonlyMap<string, Role | null>;
+  readonly labels: ReadonlyMap<string, MemberRole | null>;
   /** For each Pod name, the server_uuid of the group member whose role the label shows. */
   readonly servers?: ReadonlyMap<string, string>;
   /**
@@ -44,7 +44,7 @@ export type RoleLabelInput = {
 
 export function decideRoleLabels(input: RoleLabelInput): RoleLabelPlan {
   const { identity, local, now, recorded } = input;
-  const labelOwnPod = (role: Role | null): RoleLabelPlan => ({
+  const labelOwnPod = (role: MemberRole | null): RoleLabelPlan => ({
     labels: new Map([[identity.podName, role]]),
   });
   if (local.server !== "up" || now - local.at > MAX_OBSERVATION_AGE_MS) return labelOwnPod(null);
@@ -66,7 +66,7 @@ function rolesOfMembers(
   input: RoleLabelInput,
 ): Pick<RoleLabelPlan, "labels" | "servers"> {
   const { identity, members } = input;
-  const labels = new Map<string, Role | null>();
+  const labels = new Map<string, MemberRole | null>();
   const servers = new Map<string, string>();
   for (let ordinal = 0; ordinal < members; ordinal++) {
     labels.set(podName(identity.clusterName, ordinal), null);

@@ -15,15 +15,15 @@
 
 import { ordinalOf } from "../../api/names.ts";
 import {
+  backupDownloadDirectory,
+  binlogReplayDirectory,
   dataDirectoryOn,
   previousDataDirectory,
-  replayingDirectory,
   RESTORE_REQUEST_FILE,
   RESTORED_BACKUP_INFO_FILE,
-  restoredDirectory,
-  unpackingDirectory,
+  restoredDataDirectory,
 } from "../../api/agent/pod-paths.ts";
-import type { PreviousData } from "../../api/backup/restore.ts";
+import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { renderWaitForDrainShellFunction } from "./stop-signal.ts";
 
 export type StartupScriptPaths = {
@@ -42,7 +42,7 @@ export type VolumeOwner = {
   /** UID of the Restore that provides the group's initial data, or "". */
   readonly restoreUid?: string;
   readonly endedGroup?: string;
-  readonly previousData?: PreviousData;
+  readonly previousData?: PreviousDataPolicy;
 };
 
 /** SQL that mysqld runs at start-up to set up the agent's account (see `writeStartupSql`). */
@@ -136,7 +136,7 @@ refuse() {
 mark=${places.volumeDirectory}/instance
 data=${data}
 new=${data}.initializing
-restored=${restoredDirectory(places.volumeDirectory)}
+restored=${restoredDataDirectory(places.volumeDirectory)}
 
 # 9.7 of "... Ver 9.7.4 for ..."
 series() { sed -n 's/.*[Vv]er \\([0-9]*\\.[0-9]*\\).*/\\1/p' | head -n 1; }
@@ -190,8 +190,8 @@ if [ -d "$restored" ] && [ ! -d "$data" ]; then
 fi
 
 # Left by a restore that failed or was cancelled.
-rm -rf "$restored" ${replayingDirectory(places.volumeDirectory)} ${
-    unpackingDirectory(places.volumeDirectory)
+rm -rf "$restored" ${binlogReplayDirectory(places.volumeDirectory)} ${
+    backupDownloadDirectory(places.volumeDirectory)
   }
 
 if [ -d "$data" ]; then

@@ -2,10 +2,10 @@
 // in the background, one at a time. A write is skipped if only the report's timestamp has changed.
 // The patch includes the Pod's UID, so it never changes a replacement Pod with the same name.
 
-import { INSTANCE_ANNOTATION } from "../../api/labels.ts";
+import { INSTANCE_REPORT_ANNOTATION } from "../../api/labels.ts";
 import {
   type InstanceReport,
-  isSameReport,
+  isSameInstanceReport,
   renderInstanceReport,
 } from "../../api/agent/instance-report.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
@@ -42,7 +42,7 @@ export class InstanceReportPublisher {
    * main loop calls this in every iteration.
    */
   publish(report: InstanceReport, signal: AbortSignal): void {
-    if (this.#writing || !this.#uncertain && isSameReport(this.#published, report)) return;
+    if (this.#writing || !this.#uncertain && isSameInstanceReport(this.#published, report)) return;
     if (this.#options.clock.monotonic() < this.#notBefore) return;
     this.#writing = true;
     this.#write(report, signal).then(() => {
@@ -62,7 +62,7 @@ export class InstanceReportPublisher {
   async #write(report: InstanceReport, signal: AbortSignal): Promise<void> {
     const { client, identity } = this.#options;
     const metadata = {
-      annotations: { [INSTANCE_ANNOTATION]: renderInstanceReport(report) },
+      annotations: { [INSTANCE_REPORT_ANNOTATION]: renderInstanceReport(report) },
       ...(identity.podUid === "" ? {} : { uid: identity.podUid }),
     };
     const ref = { namespace: identity.namespace, name: identity.podName };

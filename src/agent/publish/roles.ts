@@ -15,9 +15,9 @@
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
-  INSTANCE_ANNOTATION,
+  INSTANCE_REPORT_ANNOTATION,
+  type MemberRole,
   PRIMARY_VIEW_ID_ANNOTATION,
-  type Role,
   ROLE_LABEL,
 } from "../../api/labels.ts";
 import { createAbortError, describeError, isAbortError } from "../../base/errors.ts";
@@ -175,7 +175,7 @@ export class RoleLabelWriter {
     return name === null ? undefined : await client.of(services).get({ namespace, name }, signal);
   }
 
-  async #label(pod: string, wanted: Role | null, signal: AbortSignal): Promise<void> {
+  async #label(pod: string, wanted: MemberRole | null, signal: AbortSignal): Promise<void> {
     const { client, identity, log } = this.#options;
     const ref = { namespace: identity.namespace, name: pod };
     try {
@@ -202,7 +202,8 @@ export class RoleLabelWriter {
  * can stay in the group while the replacement Pod of the same name runs a different server.
  */
 function runsServer({ metadata: { annotations } }: Pod, server: string | undefined): boolean {
-  const { serverUuid = server } = parseInstanceReport(annotations?.[INSTANCE_ANNOTATION]) ?? {};
+  const { serverUuid = server } = parseInstanceReport(annotations?.[INSTANCE_REPORT_ANNOTATION]) ??
+    {};
   return server === undefined || serverUuid === server;
 }
 

@@ -10,11 +10,11 @@ import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
 import { HEARTBEAT_ANNOTATION } from "../../api/labels.ts";
 import { podName, primaryServiceName } from "../../api/names.ts";
 import {
-  hasReadinessOverride,
   hasSidecars,
-  readinessOverridePatch,
-  reasonToEndReadinessOverride,
-  selectedPrimaries,
+  primaryPodsBehindService,
+  publishesNotReadyAddresses,
+  publishNotReadyPatch,
+  reasonToStopRoutingToUnready,
   unreadySidecars,
 } from "../../api/cluster/sidecars.ts";
 import type { Finding } from "../../api/agent/findings.ts";
@@ -109,10 +109,10 @@ export class PrimaryServiceReadinessTask implements Task {
     this.#serviceReadAt = clock.monotonic();
     const ref = { namespace, name: primaryServiceName(clusterName) };
     const service = await client.of(services).get(ref, signal);
-    this.#isOverrideOn = service !== undefined && hasReadinessOverride(service);
+    this.#isOverrideOn = service !== undefined && publishesNotReadyAddresses(service);
     if (service === undefined || !this.#isOverrideOn && !needsOverride) return;
-    const selected = selectedPrimaries(service, await this.#readCandidates(service, signal));
-    const endReason = reasonToEndReadinessOverride(selected, clock.now());
+    const selected = primaryPodsBehindService(service, await this.#readCandidates(service, signal));
+    const endReason = reasonToStopRoutingToUnready(selected, clock.now());
     if (this.#isOverrideOn) {
       if (endReason !== undefined) {
         await this.#setOverride(service, { isOn: false, why: endReason }, signal);
@@ -179,7 +179,7 @@ export class PrimaryServiceReadinessTask implements Task {
     const { client, log, multiPrimary } = this.#options;
     const body = {
       metadata: { resourceVersion },
-      spec: readinessOverridePatch(isOn, multiPrimary),
+      spec: publishNotReadyPatch(isOn, multiPrimary),
     };
     await client.of(services).patch({ namespace, name }, { body }, signal);
     this.#isOverrideOn = isOn;

@@ -11,7 +11,7 @@ export const FINDING_REASONS = {
   SchemasDiffer:
     "members with the same transactions have different databases or tables, usually after writes with sql_log_bin off",
   ErrantTransactions: "an ONLINE member has transactions that the primary lacks",
-  AccountsDamaged: "an account that the Cluster needs was dropped, locked or overwritten",
+  AccountsDamaged: "a MySQL account that the Cluster needs was dropped, locked or overwritten",
   MetadataDamaged: "the schema mysql_innodb_cluster_metadata was dropped or overwritten",
   ActionFailing: "an operation of the agent, such as joining the group, keeps failing",
   ConnectionsExhausted: "a member has reached max_connections and refuses new clients",
@@ -24,12 +24,13 @@ export const FINDING_REASONS = {
     "binary logs were purged to keep the volume from filling up, although the archive or " +
     "an absent member still needed them",
   BinaryLogsRetained:
-    "binary logs use more of the volume than allowed, because they are not archived yet " +
+    "binary logs exceed their share of the data volume, because they are not archived yet " +
     "or an absent member needs them",
   OutOfMemory: "mysqld was killed because its container reached the memory limit",
-  RootAccountUnusable: "root was dropped, locked or stripped of privileges that the agent needs",
-  DrainRefused: "an agent refused a request to drain its member, because the request came from " +
-    "outside its Pod",
+  RootAccountUnusable:
+    "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
+  DrainRefused: "an agent refused a call to its preStop endpoint /drain, because the Pod was " +
+    "not stopping",
 } as const;
 
 export type FindingReason = keyof typeof FINDING_REASONS;
@@ -61,8 +62,8 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<Record<FindingReason, Conditio
 };
 
 /**
- * A problem that an agent has detected. The message names the cause and the remedy. The message
- * never contains a secret, SQL text, or a number that changes from poll to poll.
+ * A problem that an agent has detected. The message names the cause and the remedy. It must not
+ * contain secrets, SQL text or constantly changing numbers.
  */
 export type Finding = { readonly reason: FindingReason; readonly message: string };
 

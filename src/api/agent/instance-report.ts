@@ -1,7 +1,7 @@
 // The instance report, through which an agent publishes its instance's state to the operator.
 //
-// The agent writes the report as JSON to INSTANCE_ANNOTATION on its Pod, with a merge patch, and
-// only when the content changes (`isSameReport`). The agent never reads the report back. It writes
+// The agent writes the report as JSON to INSTANCE_REPORT_ANNOTATION on its Pod, with a merge patch, and
+// only when the content changes (`isSameInstanceReport`). The agent never reads the report back. It writes
 // the Pod's role label in the same way. Nothing else writes the annotation or the label.
 //
 // The operator reads the annotation through its Pod watch and derives the Cluster's status from it.
@@ -41,10 +41,10 @@ export const INSTANCE_STATES = [
 export const waitReasonNames = Object.keys(WAIT_REASONS) as [WaitReason, ...WaitReason[]];
 
 /**
- * The text that an agent adds to its report's list of unapplied settings (`pending`) if root's
- * password on the server differs from the one in the Secret.
+ * An agent's report lists the settings that are not in effect yet (`pending`). This entry means
+ * that root's password on the server differs from the one in the Secret.
  */
-export const PENDING_ROOT_PASSWORD = "the password of root";
+export const ROOT_PASSWORD_SETTING_NAME = "the password of root";
 
 const memberSchema = z.object({
   host: z.string(),
@@ -77,7 +77,7 @@ const instanceReportSchema = z.object({
   // Settings that are not in effect yet, because they changed after mysqld's configuration files
   // were written.
   pending: z.array(z.string()).optional(),
-  // Hash of the configuration that the list `pending` was computed from; see hashConfigTexts().
+  // Hash of the configuration that the agent saw when it computed `pending`; see hashConfigTexts().
   pendingBy: z.string().optional(),
   // Problems that would make dba.rebootClusterFromCompleteOutage() fail after a future outage. Each
   // entry includes the remedy.
@@ -87,22 +87,22 @@ const instanceReportSchema = z.object({
   upgradeObstacles: z.array(z.string()).optional(),
   // True if the primary found all members' schemas equal. This clears the warning SchemasDiffer.
   schemasEqual: z.boolean().optional(),
-  // The value is "clear" if this member is the primary, a rolling restart evicts it next, and
-  // nothing blocks a switchover. Otherwise it is "unchecked".
+  // "clear" means that a switchover away from this primary is possible. The agent checks this only
+  // when its Pod is next in a rolling restart. In all other cases the value is "unchecked".
   switchover: z.enum(["unchecked", "clear"]).optional(),
   findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived
   lacksBackup: z.boolean().optional(), // no backup exists to replay the archived binary logs on
-  archived: recoveryWindowSchema.optional(), // the restorable times; only the primary reports them
+  archived: recoveryWindowSchema.optional(), // the restorable time range (primary only)
   progress: z.string().optional(), // approximate progress of the clone or incremental recovery
   waiting: z.object({ reason: z.enum(waitReasonNames), message: z.string(), since: z.string() })
     .optional(),
 });
 
 /**
- * Hashes the operator's settings and the user's my.cnf. The operator compares its own hash with the
- * one in an agent's report, to detect that the agent still sees the old configuration. This happens
- * because a ConfigMap change takes up to two minutes to reach a Pod.
+ * Hashes the operator's settings and the user's my.cnf. A ConfigMap change takes up to two minutes
+ * to reach a Pod. The operator compares its own hash with the hash in an agent's report to see
+ * whether the change has arrived.
  */
 export function hashConfigTexts(settings: string, userText: string): string {
   return shortHash(JSON.stringify([settings, userText]));
@@ -110,7 +110,7 @@ export function hashConfigTexts(settings: string, userText: string): string {
 
 export type InstanceReport = z.infer<typeof instanceReportSchema>;
 export type InstanceState = InstanceReport["state"];
-export type ReportedMember = InstanceReport["members"][number];
+export type ReportedGroupMember = InstanceReport["members"][number];
 
 /**
  * Parses an agent's report from its Pod annotation. Returns undefined if it is absent or invalid.
@@ -130,7 +130,7 @@ export function renderInstanceReport(report: InstanceReport): string {
 }
 
 /** True if two reports are equal apart from `observedAt` and the order of members. */
-export function isSameReport(
+export function isSameInstanceReport(
   a: InstanceReport | undefined,
   b: InstanceReport | undefined,
 ): boolean {
@@ -143,6 +143,6 @@ function withoutMembers(report: InstanceReport): InstanceReport {
   return { ...report, observedAt: "", members: [] };
 }
 
-function byHost({ members }: InstanceReport): ReportedMember[] {
+function byHost({ members }: InstanceReport): ReportedGroupMember[] {
   return members.toSorted((a, b) => a.host < b.host ? -1 : a.host > b.host ? 1 : 0);
 }

@@ -39,31 +39,26 @@ export const RESTORED_BACKUP_INFO_FILE = "restored.json";
 export const RESTORE_REQUEST_FILE = "restore-request.json";
 
 /** The directory that holds a backup's data during the download. */
-export const unpackingDirectory = (volume: string): string => `${volume}/data.restoring`;
+export const backupDownloadDirectory = (volume: string): string => `${volume}/data.restoring`;
 
 /**
- * The directory that holds the restored data. When the member starts, it renames this directory to
- * mysqld's data directory.
+ * The directory that holds the restored data until the member starts. It then becomes mysqld's data
+ * directory.
  */
-export const restoredDirectory = (volume: string): string => `${volume}/data.restored`;
+export const restoredDataDirectory = (volume: string): string => `${volume}/data.restored`;
 
-/** The directory that keeps the data that a member had before the Restore with this UID. */
+/** The directory to which a Restore moves the member's old data. */
 export const previousDataDirectory = (volume: string, restoreUid: string): string =>
   `${volume}/data.before-${restoreUid.slice(0, 8)}`;
 
 /**
  * The directory that holds the restored data while a temporary server replays binary logs on it.
  */
-export const replayingDirectory = (volume: string): string => `${volume}/data.replaying`;
+export const binlogReplayDirectory = (volume: string): string => `${volume}/data.replaying`;
 
-/**
- * The file to which a backup Pod writes the exit code of its temporary mysqld, in POD_PATHS.run.
- */
+/** A file in POD_PATHS.run with the exit code of the temporary mysqld in a backup Pod. */
 export const TEMP_SERVER_EXIT_CODE_FILE = "scratch-ended";
-/**
- * The file to which a backup Pod copies the first errors that its temporary mysqld logs, in
- * POD_PATHS.run.
- */
+/** A file in POD_PATHS.run with the first errors logged by the temporary mysqld in a backup Pod. */
 export const TEMP_SERVER_ERRORS_FILE = "scratch-errors";
 
 /** Exit code of a backup command whose failure is permanent, so that its Job does not retry. */

@@ -11,14 +11,15 @@ export const RECOVERY_PLAN_ACTIONS = {
 } as const;
 
 export const PLANNED_MEMBER_OUTCOMES = {
-  Seed: "the group restarts from this member's data; if the member received transactions that " +
-    "it cannot apply, they are saved on its volume and then dropped",
+  Seed: "the group restarts from this member's data; any received transactions that the member " +
+    "cannot apply are saved on its volume and then discarded",
   Rejoin: "the member rejoins automatically, because the seed member has all of its transactions",
   Diverges: "the member has transactions that the group will lack, so it stays out of the group " +
     "and keeps its data",
   Reclone: "the member's errant transactions are saved to a file on its volume, then discarded",
-  Differs: "the member has the group's transactions but different rows; its logs are saved on " +
-    "its volume before it is cloned again",
+  Differs:
+    "the member's rows differ from the group's despite the same transactions; the member's " +
+    "logs are saved on its volume, and then the member is recloned",
   Absent: "the member is unreachable and may hold acknowledged transactions that no other " +
     "member has",
 } as const;
@@ -29,7 +30,7 @@ const keys = <T extends object>(map: T) => Object.keys(map) as [keyof T & string
 
 export const recoveryPlanSchema = z.object({
   hash: z.string().describe(
-    "Identifies this plan for approval.",
+    "The plan's ID, which is needed to approve it.",
   ),
   action: z.enum(keys(RECOVERY_PLAN_ACTIONS)).describe(
     `The proposed action: ${

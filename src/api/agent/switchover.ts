@@ -1,14 +1,12 @@
-// The inputs to a planned switchover that agents read from the Cluster object.
+// Reads the annotations and status of a Cluster that an agent needs for a planned switchover.
 
 import type { Cluster } from "../cluster/cluster.ts";
-import { FORCE_SWITCHOVER_ANNOTATION, RESTART_NEXT_ANNOTATION } from "../labels.ts";
+import { FORCE_SWITCHOVER_ANNOTATION, NEXT_POD_TO_RESTART_ANNOTATION } from "../labels.ts";
 
 export type SwitchoverInputs = {
   readonly forcedTo?: string | undefined;
   readonly restartNext?: string | undefined;
-  /**
-   * True if a member reports SchemasDiffer. A new primary might then lack some databases or tables.
-   */
+  /** True if the members' schemas differ, so that a new primary might lack databases or tables. */
   readonly schemasDiffer?: boolean;
 };
 
@@ -19,7 +17,7 @@ export function hasDifferingSchemas(status: Cluster["status"]): boolean {
 export function readSwitchoverInputs({ metadata, status }: Cluster): SwitchoverInputs {
   return {
     forcedTo: metadata.annotations?.[FORCE_SWITCHOVER_ANNOTATION],
-    restartNext: metadata.annotations?.[RESTART_NEXT_ANNOTATION],
+    restartNext: metadata.annotations?.[NEXT_POD_TO_RESTART_ANNOTATION],
     schemasDiffer: hasDifferingSchemas(status),
   };
 }

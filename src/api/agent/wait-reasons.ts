@@ -10,28 +10,30 @@ export const WAIT_REASONS = {
   ServerStarting: "mysqld is starting or initialising its data directory",
   ServerSlow: "mysqld runs but does not answer the agent in time",
   TooManyConnections: "mysqld has no free connection for the agent",
-  WaitingForLease: "another member holds the Lease for a group operation",
+  WaitingForLease: "another member's agent is changing the group and holds the Lease",
   WaitingForPrimary: "the group has no primary that could admit this member yet",
-  WaitingForPeers: "other members must report or answer before it is safe to act",
+  WaitingForPeers:
+    "the agent needs the state of other members before it can safely change the group",
   WaitingForView:
-    "the group still lists this member from before its restart, or has expelled the " +
-    "member and its server has not noticed yet",
+    "either the member restarted and the group still lists its old entry, or the member " +
+    "was expelled and has not noticed yet",
   Recovering: "the member is catching up with the group: incremental recovery or clone",
   NoQuorum: "a majority of members is unreachable, so writes are blocked",
-  CompleteOutage: "all members are out of the group; the most up-to-date one reboots it",
-  Diverged: "the member has errant transactions, or rows that differ from the group's; its data " +
-    "is replaced only with approval",
+  CompleteOutage:
+    "all members have left the group; the most up-to-date member will reboot the group",
+  Diverged: "the member has errant transactions or differing rows; replacing the member's data " +
+    "needs an administrator's approval",
   DataLost:
     "no volume holds the Cluster's data; restore a backup, or recreate the Cluster to start empty",
   ForeignData: "the volume holds data that does not belong to this Cluster",
-  Replaced: "another server answers under this instance's name, so this instance's agent stops " +
-    "acting",
+  Replaced: "this Pod's host name now leads to a different server, so this Pod's agent takes no " +
+    "further action",
   SplitBrain: "several groups with quorum claim this Cluster; an administrator must choose one",
   DiskFull: "the data volume is full, so commits are blocked",
   DiskStalled: "writes to the data volume hang, so commits are blocked",
   ApiUnavailable: "the agent cannot reach the Kubernetes API server",
   ActionFailed: "an agent action failed and is retried",
-  IncompatibleServer: "the server's version or configuration cannot join this group",
+  IncompatibleServer: "the server cannot join the group because of its version or configuration",
 } as const;
 
 export type WaitReason = keyof typeof WAIT_REASONS;

@@ -9,14 +9,14 @@ import {
   conditionsSchema,
   observedGenerationSchema,
   SCHEDULE_CONDITION_TYPES,
-  timestamp,
+  timestampSchema,
 } from "../conditions.ts";
-import { type Parsed, parseSpec } from "../parse-spec.ts";
-import { type Rule, withRules } from "../rule.ts";
+import { parseSpec, type SpecParseResult } from "../parse-spec.ts";
+import { type ValidationRule, withValidationRules } from "../rule.ts";
 
 const cron = (description: string) => z.string().min(1).max(256).describe(description);
 
-const drillIsPhysical: Rule<
+const drillIsPhysical: ValidationRule<
   { drill?: unknown; backupTemplate: { executor?: { mysqldump?: unknown } | undefined } }
 > = {
   cel:
@@ -62,17 +62,17 @@ const schedule = z.object({
   ).optional(),
 });
 
-export const scheduleSpecSchema = withRules(schedule, [drillIsPhysical])
+export const scheduleSpecSchema = withValidationRules(schedule, [drillIsPhysical])
   .describe("What to back up, when, and how long to keep it.");
 
 export const scheduleStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(SCHEDULE_CONDITION_TYPES),
-  lastBackup: timestamp("Scheduled time of the last Backup.").optional(),
-  nextBackup: timestamp("When the next Backup is due; absent while suspended.").optional(),
-  lastComplete: timestamp("When the newest complete Backup finished.").optional(),
-  lastDrill: timestamp("Scheduled time of the last restore test.").optional(),
-  lastVerified: timestamp("When a restore test last passed.").optional(),
+  lastBackup: timestampSchema("Scheduled time of the last Backup.").optional(),
+  nextBackup: timestampSchema("When the next Backup is due; absent while suspended.").optional(),
+  lastComplete: timestampSchema("When the newest complete Backup finished.").optional(),
+  lastDrill: timestampSchema("Scheduled time of the last restore test.").optional(),
+  lastVerified: timestampSchema("When a restore test last passed.").optional(),
   lastVerifiedFrom: z.enum(["Newest", "Oldest"])
     .describe(
       "Whether the last successful restore test used the newest or the oldest backup. The " +
@@ -80,9 +80,10 @@ export const scheduleStatusSchema = z.object({
     )
     .optional(),
   outOfTurnFor: z.string().describe(
-    "Set when the operator takes an extra Backup because point-in-time recovery has no backup " +
-      "to start from. The value is the ID of the Cluster's transaction history. No second extra " +
-      "Backup is taken until that ID changes or the Cluster's condition Archiving is True.",
+    "The operator takes an extra Backup when point-in-time recovery has no backup " +
+      "to start from. This field then records the ID of the Cluster's transaction history. " +
+      "No second extra Backup is taken until that ID changes or the Cluster's condition " +
+      "Archiving is True.",
   ).optional(),
 }).describe("Observed state. Read-only.");
 
@@ -94,6 +95,6 @@ export interface BackupSchedule extends KubeObject {
   status?: ScheduleStatus;
 }
 
-export function parseScheduleSpec(spec: unknown): Parsed<ScheduleSpec> {
+export function parseScheduleSpec(spec: unknown): SpecParseResult<ScheduleSpec> {
   return parseSpec(scheduleSpecSchema, spec, "mysqlbackupschedule");
 }

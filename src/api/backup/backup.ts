@@ -7,16 +7,16 @@ import {
   BACKUP_CONDITION_TYPES,
   conditionsSchema,
   observedGenerationSchema,
-  timestamp,
+  timestampSchema,
 } from "../conditions.ts";
-import { type Parsed, parseSpec } from "../parse-spec.ts";
+import { parseSpec, type SpecParseResult } from "../parse-spec.ts";
 import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
-import { immutable, type Rule, withRules } from "../rule.ts";
+import { immutabilityRule, type ValidationRule, withValidationRules } from "../rule.ts";
 import { storageProviderSchema } from "./storage-provider.ts";
 
 type Executor = { physical?: unknown; mysqldump?: unknown };
 
-const exactlyOneMethod: Rule<Executor> = {
+const exactlyOneMethod: ValidationRule<Executor> = {
   cel: "has(self.physical) != has(self.mysqldump)",
   check: (value) => (value.physical === undefined) !== (value.mysqldump === undefined),
   message: "exactly one backup method is required",
@@ -25,14 +25,14 @@ const exactlyOneMethod: Rule<Executor> = {
 
 const SYSTEM_DATABASES = ["mysql", "sys", "information_schema", "performance_schema"];
 
-const notSystemDatabase: Rule<string> = {
+const notSystemDatabase: ValidationRule<string> = {
   cel: `!(self in [${SYSTEM_DATABASES.map((name) => `'${name}'`).join(", ")}])`,
   check: (name) => !SYSTEM_DATABASES.includes(name),
   message: "system databases cannot be dumped",
-  remedy: "remove it, or take a physical backup, which includes accounts",
+  remedy: "remove the database from the list, or take a physical backup, which includes accounts",
 };
 
-const executorSchema = withRules(
+const executorSchema = withValidationRules(
   z.object({
     physical: z.object({
       verify: z.enum(["Start", "Check"]).describe(
@@ -44,7 +44,7 @@ const executorSchema = withRules(
     mysqldump: z.object({
       databases: z.array(
         z.object({
-          name: withRules(z.string().min(1).max(64), [notSystemDatabase])
+          name: withValidationRules(z.string().min(1).max(64), [notSystemDatabase])
             .describe("Name of the database."),
         }).describe("One database."),
       ).min(1).max(256).meta({
@@ -58,14 +58,15 @@ const executorSchema = withRules(
   [exactlyOneMethod],
 ).describe("The backup method. Default: physical.");
 
-const dumpIsNotEncrypted: Rule<{ executor?: Executor | undefined; encryptionKeySecret?: unknown }> =
-  {
-    cel: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)",
-    check: (value) =>
-      value.encryptionKeySecret === undefined || value.executor?.mysqldump === undefined,
-    message: "dumps cannot be encrypted",
-    remedy: "remove encryptionKeySecret, or take a physical backup",
-  };
+const dumpIsNotEncrypted: ValidationRule<
+  { executor?: Executor | undefined; encryptionKeySecret?: unknown }
+> = {
+  cel: "!has(self.encryptionKeySecret) || !has(self.executor) || !has(self.executor.mysqldump)",
+  check: (value) =>
+    value.encryptionKeySecret === undefined || value.executor?.mysqldump === undefined,
+  message: "dumps cannot be encrypted",
+  remedy: "remove encryptionKeySecret, or take a physical backup",
+};
 
 const template = z.object({
   cluster: localObjectReferenceSchema("The Cluster to back up."),
@@ -81,15 +82,16 @@ const template = z.object({
 });
 
 /**
- * The schema of a BackupSchedule's `backupTemplate`. It equals a Backup's spec, but may be changed.
+ * The schema of a BackupSchedule's `backupTemplate`. It has the same fields as a Backup's spec, but
+ * is not immutable.
  */
-export const backupTemplateSchema = withRules(template, [dumpIsNotEncrypted])
+export const backupTemplateSchema = withValidationRules(template, [dumpIsNotEncrypted])
   .describe("The spec of each scheduled Backup.");
 
-export const backupSpecSchema = withRules(
+export const backupSpecSchema = withValidationRules(
   template,
   [dumpIsNotEncrypted],
-  [immutable("a Backup's spec is immutable", "revert the change, or create another Backup")],
+  [immutabilityRule("a Backup's spec is immutable", "revert the change, or create another Backup")],
 ).describe("What to back up, how, and where to store it.");
 
 export const backupStatusSchema = z.object({
@@ -100,14 +102,14 @@ export const backupStatusSchema = z.object({
       "Path of the finished backup in its storage. Use it as a new Cluster's " +
         "spec.initFrom.location.path.",
     ),
-  }).describe("The result; absent until the backup is complete.").optional(),
+  }).describe("The result of the backup; absent until it is complete.").optional(),
   path: z.string().describe(
     "The storage path that the backup Job writes to. For a physical backup, each upload " +
       "attempt adds a suffix; outcome.location is the one that succeeded.",
   )
     .optional(),
-  timeStarted: timestamp("When the backup's first Job was created.").optional(),
-  timeCompleted: timestamp("When the backup completed.").optional(),
+  timeStarted: timestampSchema("When the backup's first Job was created.").optional(),
+  timeCompleted: timestampSchema("When the backup completed.").optional(),
   instance: z.string().describe("The Pod that was backed up.").optional(),
   version: z.string().describe(
     "MySQL version of the backed-up server. A restore needs this version or a newer one.",
@@ -174,10 +176,11 @@ export interface Backup extends KubeObject {
   status?: BackupStatus;
 }
 
-export function parseBackupSpec(spec: unknown): Parsed<BackupSpec> {
+export function parseBackupSpec(spec: unknown): SpecParseResult<BackupSpec> {
   return parseSpec(backupSpecSchema, spec, "mysqlbackup");
 }
 
 /** True for a mysqldump backup. */
-export const isDump = ({ executor }: { readonly executor?: Executor | undefined }): boolean =>
-  executor?.mysqldump !== undefined;
+export const isLogicalDump = (
+  { executor }: { readonly executor?: Executor | undefined },
+): boolean => executor?.mysqldump !== undefined;

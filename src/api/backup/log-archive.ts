@@ -23,7 +23,7 @@ import { parseJson } from "../../base/json.ts";
 const FORMAT = 1;
 
 /** The storage path under which all backups and archived binary logs of a Cluster are stored. */
-export function archiveRoot(
+export function clusterStorageRoot(
   prefix: string,
   cluster: {
     readonly namespace?: string | undefined;
@@ -34,8 +34,8 @@ export function archiveRoot(
   return `${prefix}${cluster.namespace}.${cluster.name}.${cluster.uid?.slice(0, 8)}`;
 }
 
-/** The status fields that identify a Cluster's current transaction history; see epochOf(). */
-export type EpochInputs = {
+/** The fields of Cluster.status from which transactionHistoryId() is computed. */
+export type HistoryIdInputs = {
   readonly bootstrap?:
     | { readonly at?: string | undefined; readonly groupName?: string | undefined }
     | undefined;
@@ -43,10 +43,13 @@ export type EpochInputs = {
 };
 
 /**
- * Returns the Cluster's epoch: the ID of its current, unbroken transaction history. A Restore or a
- * reboot under a recovery plan starts a new epoch. Returns undefined until the group exists.
+ * Returns the ID of the Cluster's current transaction history, also called its epoch. A Restore or
+ * a reboot under a recovery plan can discard transactions, so each starts a new history. Returns
+ * undefined until the group exists.
  */
-export function epochOf({ bootstrap, restarts = [] }: EpochInputs = {}): string | undefined {
+export function transactionHistoryId(
+  { bootstrap, restarts = [] }: HistoryIdInputs = {},
+): string | undefined {
   const group = bootstrap?.at && bootstrap.groupName?.slice(0, 8);
   return group ? `${group}-${restarts.length}` : undefined;
 }
@@ -56,28 +59,28 @@ export function epochOf({ bootstrap, restarts = [] }: EpochInputs = {}): string 
  * backups. Only the final "/backups/NAME" is removed, because the user's prefix may also contain
  * "backups".
  */
-export const archiveRootOfBackup = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
+export const storageRootOfBackup = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
 
-export const logsFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
+export const binlogArchiveFolder = (root: string, epoch: string): string => `${root}/logs/${epoch}`;
 
-export const catalogFolder = (root: string): string => `${root}/catalog`;
+export const backupCatalogFolder = (root: string): string => `${root}/catalog`;
 
 /**
  * The object key of the catalog entry for the backup in `folder`. The catalog has one small JSON
  * object for each backup of a Cluster.
  */
-export const catalogKey = (folder: string): string =>
+export const backupCatalogKey = (folder: string): string =>
   folder.replace(/\/backups\/([^/]+)$/, "/catalog/$1");
 
-/** The folder of the backup that a catalog entry describes. */
-export const backupFolderOf = (key: string): string =>
+/** Returns a backup's folder, given the object key of its entry in the backup catalog. */
+export const backupFolderOfCatalogKey = (key: string): string =>
   key.replace(/\/catalog\/([^/]+)$/, "/backups/$1");
 
 /**
  * The ID of an archived binary log: the last two segments of its folder's path. The ID is also
  * stored in the log's JSON records, so that readers detect a record that is in the wrong folder.
  */
-export const logId = (folder: string): string => folder.split("/").slice(-2).join("/");
+export const archivedLogId = (folder: string): string => folder.split("/").slice(-2).join("/");
 
 const time = z.iso.datetime();
 const gtids = z.string().regex(/^[\w:,-]*$/);
@@ -99,23 +102,30 @@ const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
 const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 
 /**
- * A time and an optional GTID set, as stored in the binary log archive's files "gap", "pruned" and
- * "backup". Operator release 696730c also used this format for the file "alive".
+ * A position in the binary log archive: a time and an optional GTID set. The archive's files "gap",
+ * "pruned" and "backup" each store one. In older archives, the file "alive" does too.
  */
 export type ArchivePosition = z.infer<typeof markerSchema>;
 /**
- * Records how far the binary log archive is complete. The GTID set `gtids` includes every
- * transaction that was acknowledged up to the time `until`. The set is the server's gtid_executed,
- * read when the binary log file `log` had the size `bytes`. The agent stores a checkpoint only
- * after it has uploaded the log up to that size.
+ * Records how far the binary log archive is complete. `gtids` is the server's gtid_executed, and
+ * includes every transaction acknowledged up to the time `until`. `log` and `bytes` are the binary
+ * log position at which `gtids` was read. The agent stores a checkpoint only after it has uploaded
+ * the log up to that position.
  */
-export type Checkpoint = z.infer<typeof checkpointSchema>;
-export type LogBegin = z.infer<typeof beginSchema>;
-export type LogEnd = z.infer<typeof endSchema>;
-export type CatalogEntry = z.infer<typeof catalogSchema>;
-export type ArchiveRecord = ArchivePosition | Checkpoint | LogBegin | LogEnd | CatalogEntry;
+export type ArchiveCheckpoint = z.infer<typeof checkpointSchema>;
+export type BinlogStartRecord = z.infer<typeof beginSchema>;
+export type BinlogEndRecord = z.infer<typeof endSchema>;
+export type BackupCatalogEntry = z.infer<typeof catalogSchema>;
+export type ArchiveRecord =
+  | ArchivePosition
+  | ArchiveCheckpoint
+  | BinlogStartRecord
+  | BinlogEndRecord
+  | BackupCatalogEntry;
 
-export const buildLogBegin = (fields: Omit<LogBegin, "format">): LogBegin => (
+export const buildBinlogStartRecord = (
+  fields: Omit<BinlogStartRecord, "format">,
+): BinlogStartRecord => (
   { format: FORMAT, ...fields }
 );
 
@@ -126,17 +136,17 @@ export const buildLogBegin = (fields: Omit<LogBegin, "format">): LogBegin => (
 const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | undefined =>
   schema.safeParse(parseJson(text ?? "")).data;
 
-export const parseMarker = parser(markerSchema);
-export const parseCheckpoint = parser(checkpointSchema);
-export const parseLogEnd = parser(endSchema);
+export const parseArchivePosition = parser(markerSchema);
+export const parseArchiveCheckpoint = parser(checkpointSchema);
+export const parseBinlogEndRecord = parser(endSchema);
 export const parseCatalogEntry = parser(catalogSchema);
 
 /** Parses the file begin.json of an archived log. @throws if it has a newer format */
-export function parseLogBegin(text: string | undefined): LogBegin | undefined {
+export function parseBinlogStartRecord(text: string | undefined): BinlogStartRecord | undefined {
   const { format = FORMAT } = parser(z.object({ format: z.int() }))(text) ?? {};
   if (format <= FORMAT) return parser(beginSchema)(text);
   throw new Error(
-    `the archive has format ${format}, and this operator reads format ${FORMAT}: use a newer operator`,
+    `the binary log archive has format ${format}, but this operator reads only format ${FORMAT}: use a newer operator`,
   );
 }
 
@@ -154,7 +164,7 @@ export function archivedLogFolderName({ time, server, number }: ArchivedLogNameP
   return `${time.replace(/\D/g, "")}-${server.slice(0, 8)}.${digits(number, 6)}`;
 }
 
-export const chunkName = (from: number, to: number): string =>
+export const binlogChunkName = (from: number, to: number): string =>
   `${digits(from, 12)}-${digits(to, 12)}`;
 
 export type ArchivedLog = {
@@ -170,7 +180,7 @@ export type ArchivedLog = {
 /**
  * Groups the object keys under `folder` by the binary log that they belong to, oldest log first.
  */
-export function groupKeysIntoLogs(folder: string, keys: readonly string[]): ArchivedLog[] {
+export function groupObjectKeysByBinlog(folder: string, keys: readonly string[]): ArchivedLog[] {
   const logs = new Map<string, { chunks: ArchivedLog["chunks"][number][]; isClosed: boolean }>();
   for (const key of keys.toSorted()) {
     const [name = "", file = ""] = key.slice(folder.length + 1).split("/");

@@ -1,12 +1,12 @@
-// The point in time that a restore reached, and the range of times that a Cluster can be restored
-// to.
+// Schemas for two status fields. The recovery point is the point in time that a restore reached.
+// The recovery window is the time range that a Cluster can be restored to.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
-import { timestamp } from "../conditions.ts";
+import { timestampSchema } from "../conditions.ts";
 
 export const recoveryPointSchema = z.object({
-  time: timestamp(
+  time: timestampSchema(
     "The restored data includes every write acknowledged up to this time. Exception: if " +
       "an earlier operator release took the backup and no binary logs were replayed, the " +
       "last few seconds may be missing.",
@@ -23,12 +23,14 @@ export const recoveryWindowSchema = z.object({
     "ID of the transaction history that the recovery window belongs to. A Restore or an " +
       "approved recovery plan starts a new history.",
   ),
-  earliest: timestamp(
-    "The earliest restorable time: that of the oldest backup after which the archived " +
-      "binary logs have no gap. Absent if there is no such backup.",
+  earliest: timestampSchema(
+    "The earliest restorable time. It is the time of the oldest backup that is followed by " +
+      "gapless archived binary logs. Absent if there is no such backup.",
   ).optional(),
-  latest: timestamp("The time up to which binary logs are archived. Updated about once a minute."),
-}).describe("The times that point-in-time recovery can restore.");
+  latest: timestampSchema(
+    "The time up to which binary logs are archived. Updated about once a minute.",
+  ),
+}).describe("The time range available for point-in-time recovery.");
 
 export type RecoveryWindow = z.infer<typeof recoveryWindowSchema>;
 
@@ -39,15 +41,15 @@ export type RecoveryWindow = z.infer<typeof recoveryWindowSchema>;
  */
 const MAX_SET_LENGTH = 1_900;
 
-/** Renders the point that a restore reached as the restore Job's termination message. */
+/** Renders the restore Job's termination message: the time and GTID set of the restored data. */
 export function renderRecoveryPoint({ time, gtidExecuted }: RecoveryPoint): string {
   const fits = gtidExecuted !== undefined && gtidExecuted.length <= MAX_SET_LENGTH;
   return JSON.stringify(fits ? { time, gtidExecuted } : { time });
 }
 
 /**
- * Parses a restore Job's termination message. Returns undefined for any other text, such as an
- * error or the empty message of an older release's Job.
+ * Parses a restore Job's termination message. Returns undefined if the message is an error or is
+ * empty. Jobs of older operator releases leave it empty.
  */
 export function parseRecoveryPoint(text: string | undefined): RecoveryPoint | undefined {
   return recoveryPointSchema.safeParse(parseJson(text ?? "")).data;

@@ -3,9 +3,9 @@
 import { z } from "zod";
 import { parseTime } from "../../base/clock.ts";
 import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
-import { type TransitionRule, withRules } from "../rule.ts";
+import { type TransitionRule, withValidationRules } from "../rule.ts";
 
-export const LATEST = "latest";
+export const LATEST_RECOVERY_TARGET = "latest";
 
 const MONTH_AND_DAY =
   "(0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31";
@@ -17,18 +17,18 @@ export const VALID_RFC3339_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP
 
 /**
  * Rejects a time that does not exist, such as February 30. Only the API server enforces this rule.
- * The operator's spec parser skips it, so that a running Cluster that was stored with such a time
- * stays valid. The controllers check the time when a restore starts.
+ * An existing Cluster may already have such a time in its spec and must stay valid, so the
+ * operator's spec parser skips the rule. The controllers check the time when a restore starts.
  */
 const TIME_EXISTS: TransitionRule = {
   cel: `!has(self.time) || self.time.matches('${VALID_RFC3339_TIME_PATTERN}')`,
   at: "time",
   message: "this date or time does not exist",
   remedy:
-    "use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00",
+    "use a valid calendar date, a time from 00:00:00 to 23:59:59 and a UTC offset below 24:00",
 };
 
-export const recoveryTargetSchema = withRules(
+export const recoveryTargetSchema = withValidationRules(
   z.object({
     time: z.string().max(40).regex(
       /^[0-9]{4}(-[0-9]{2}){2}T[0-9]{2}(:[0-9]{2}){2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$/,
@@ -55,7 +55,7 @@ export const recoveryTargetSchema = withRules(
     check: ({ time, gtid, latest }) =>
       [time !== undefined, gtid !== undefined, latest === true].filter(Boolean).length === 1,
     message: "exactly one recovery target is required",
-    remedy: "set one of time, gtid and latest: true",
+    remedy: "set either time, gtid or latest: true",
   }],
   [TIME_EXISTS],
 ).describe(
@@ -78,7 +78,7 @@ export function describeRecoveryTargetProblem(
  * that no binary logs are replayed.
  */
 export function renderRecoveryTargetFlag({ gtid, latest, time }: RecoveryTargetSpec = {}): string {
-  return time ?? gtid ?? (latest ? LATEST : "");
+  return time ?? gtid ?? (latest ? LATEST_RECOVERY_TARGET : "");
 }
 
 export type RecoveryTargetSpec = z.output<typeof recoveryTargetSchema>;

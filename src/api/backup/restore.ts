@@ -7,25 +7,25 @@ import {
   conditionsSchema,
   observedGenerationSchema,
   RESTORE_CONDITION_TYPES,
-  timestamp,
+  timestampSchema,
 } from "../conditions.ts";
-import { type Parsed, parseSpec } from "../parse-spec.ts";
+import { parseSpec, type SpecParseResult } from "../parse-spec.ts";
 import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
 import { recoveryPointSchema } from "./recovery-point.ts";
-import { immutable, withRules } from "../rule.ts";
+import { immutabilityRule, withValidationRules } from "../rule.ts";
 import { recoveryTargetSchema } from "./recovery-target.ts";
 
 /** What happens to the members' existing data when a physical backup is restored. */
 export const PREVIOUS_DATA_POLICIES = ["Keep", "Delete"] as const;
-export type PreviousData = typeof PREVIOUS_DATA_POLICIES[number];
+export type PreviousDataPolicy = typeof PREVIOUS_DATA_POLICIES[number];
 
 /**
- * The command `backup restore` starts its termination message with this line if it deleted the
+ * The first line of the termination message of `backup restore`, if that command deleted the
  * member's previous data to free space.
  */
 export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
 
-export const restoreSpecSchema = withRules(
+export const restoreSpecSchema = withValidationRules(
   z.object({
     cluster: localObjectReferenceSchema("The Cluster to restore into."),
     backup: localObjectReferenceSchema(
@@ -36,7 +36,7 @@ export const restoreSpecSchema = withRules(
     previousData: z.enum(PREVIOUS_DATA_POLICIES).describe(
       'For a physical backup: whether the members\' volumes keep the previous data. "Delete" ' +
         "removes the previous data once a server has run on the restored data. If the first " +
-        'member\'s volume is too small for both copies, "Delete" frees it before the download. ' +
+        'member\'s volume is too small for both copies, "Delete" removes the previous data before the download. ' +
         "The backup, the server settings and the recovery target are checked first. Default: " +
         "Keep.",
     ).default("Keep"),
@@ -46,14 +46,17 @@ export const restoreSpecSchema = withRules(
     ).optional(),
   }),
   [],
-  [immutable("a Restore's spec is immutable", "revert the change, or create another Restore")],
+  [immutabilityRule(
+    "a Restore's spec is immutable",
+    "revert the change, or create another Restore",
+  )],
 ).describe("What to restore, and where. A dump replaces existing databases of the same name.");
 
 export const restoreStatusSchema = z.object({
   observedGeneration: observedGenerationSchema,
   conditions: conditionsSchema(RESTORE_CONDITION_TYPES),
-  timeStarted: timestamp("When the restore started.").optional(),
-  timeCompleted: timestamp("When the restore completed.").optional(),
+  timeStarted: timestampSchema("When the restore started.").optional(),
+  timeCompleted: timestampSchema("When the restore completed.").optional(),
   restoredTo: recoveryPointSchema.optional(),
 }).describe("Observed state. Read-only.");
 
@@ -65,6 +68,6 @@ export interface Restore extends KubeObject {
   status?: RestoreStatus;
 }
 
-export function parseRestoreSpec(spec: unknown): Parsed<RestoreSpec> {
+export function parseRestoreSpec(spec: unknown): SpecParseResult<RestoreSpec> {
   return parseSpec(restoreSpecSchema, spec, "mysqlrestore");
 }

@@ -3,12 +3,12 @@
 
 import { z } from "zod";
 import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
-import { type Rule, withRules } from "../rule.ts";
+import { type ValidationRule, withValidationRules } from "../rule.ts";
 
 /** Paths that are valid both as S3 keys and as file paths. */
 const PATH_PATTERN = "^[A-Za-z0-9_-][A-Za-z0-9._-]*(/[A-Za-z0-9_-][A-Za-z0-9._-]*)*$";
 
-export const storagePath = (description: string) =>
+export const storagePathSchema = (description: string) =>
   z.string().max(512).regex(new RegExp(PATH_PATTERN), {
     error: "must be a relative path of letters, digits and ._- separated by /",
   }).describe(description);
@@ -17,16 +17,16 @@ type S3 = {
   serverSideEncryption?: { type: string; keyId?: string | undefined } | undefined;
 };
 
-const keyIdOnlyForKms: Rule<S3> = {
+const keyIdOnlyForKms: ValidationRule<S3> = {
   cel: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || " +
     "self.serverSideEncryption.type == 'aws:kms'",
   check: ({ serverSideEncryption: sse }) => sse?.keyId === undefined || sse.type === "aws:kms",
   at: "serverSideEncryption",
   message: "keyId applies only to aws:kms",
-  remedy: "set type: aws:kms, or remove keyId",
+  remedy: "set the encryption type to aws:kms, or remove keyId",
 };
 
-const s3Schema = withRules(
+const s3Schema = withValidationRules(
   z.object({
     bucket: z.string().min(1).max(255).regex(/^[A-Za-z0-9][A-Za-z0-9._-]*$/)
       .describe("Name of the bucket, which must exist."),
@@ -47,7 +47,7 @@ const s3Schema = withRules(
       "ServiceAccount of the Pods that access the bucket. Set it to use that account's " +
         "cloud IAM role. Default: the agents' ServiceAccount.",
     ).optional(),
-    prefix: storagePath("Prefix of all object keys. Default: none.")
+    prefix: storagePathSchema("Prefix of all object keys. Default: none.")
       .optional(),
     caBundle: z.string().max(65_536).describe(
       "CA certificates for the endpoint, as PEM or base64-encoded PEM. Default: the public CAs.",
@@ -64,19 +64,19 @@ const s3Schema = withRules(
 const claimSchema = z.object({
   claimName: z.string().min(1).max(253).regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/)
     .describe("PersistentVolumeClaim in the same namespace, which must exist."),
-  path: storagePath("Directory on the volume. Default: its root.").optional(),
+  path: storagePathSchema("Directory on the volume. Default: its root.").optional(),
 }).describe("A dedicated backup volume.");
 
 type Provider = { s3?: unknown; persistentVolumeClaim?: unknown };
 
-const exactlyOneStorage: Rule<Provider> = {
+const exactlyOneStorage: ValidationRule<Provider> = {
   cel: "has(self.s3) != has(self.persistentVolumeClaim)",
   check: (value) => (value.s3 === undefined) !== (value.persistentVolumeClaim === undefined),
   message: "exactly one backup storage is required",
   remedy: "set either s3 or persistentVolumeClaim",
 };
 
-export const storageProviderSchema = withRules(
+export const storageProviderSchema = withValidationRules(
   z.object({ s3: s3Schema.optional(), persistentVolumeClaim: claimSchema.optional() }),
   [exactlyOneStorage],
 ).describe("Where backups are stored.");

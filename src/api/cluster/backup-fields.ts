@@ -2,11 +2,11 @@
 
 import { z } from "zod";
 import { recoveryTargetSchema } from "../backup/recovery-target.ts";
-import { storagePath, storageProviderSchema } from "../backup/storage-provider.ts";
-import { withRules } from "../rule.ts";
+import { storagePathSchema, storageProviderSchema } from "../backup/storage-provider.ts";
+import { withValidationRules } from "../rule.ts";
 import { localObjectReferenceSchema } from "./pod-fields.ts";
 
-export const archiveSchema = z.object({
+export const binlogArchiveSchema = z.object({
   storageProvider: storageProviderSchema,
   encryptionKeySecret: localObjectReferenceSchema(
     'Secret whose entry "key" (at least 32 characters) encrypts the logs. Default: not encrypted.',
@@ -20,20 +20,21 @@ export const archiveSchema = z.object({
     "storageProvider. A change causes a rolling restart. Default: none.",
 );
 
-export const initFromSchema = withRules(
+export const initFromSchema = withValidationRules(
   z.object({
     backup: localObjectReferenceSchema(
       "The Backup to restore. If it is still running, the Cluster waits for it.",
     ).optional(),
     location: z.object({
       storageProvider: storageProviderSchema,
-      path: storagePath(
+      path: storagePathSchema(
         "The backup's path in the storage, as shown in the Backup's status.outcome.location.",
       ),
       encryptionKeySecret: localObjectReferenceSchema(
         'Secret whose entry "key" decrypts the backup. Default: not encrypted.',
       ).optional(),
-    }).describe("A backup given by its storage path, without a Backup object.").optional(),
+    }).describe("Selects a backup by its storage path, so that no Backup object is needed.")
+      .optional(),
     until: recoveryTargetSchema.optional(),
     clone: localObjectReferenceSchema(
       "Another Cluster in this namespace to copy. Not available in this version.",
@@ -49,6 +50,6 @@ export const initFromSchema = withRules(
 ).describe(
   "The backup that a new Cluster starts from. The Cluster uses its own passwords and " +
     "settings, not those in the backup. This field can be changed until the data is " +
-    "restored, and removed at any time. A Cluster that is recreated with the same value " +
+    "restored. It can be removed at any time. A Cluster recreated with the same initFrom " +
     "reuses its retained volumes. Default: no data.",
 );

@@ -9,15 +9,15 @@ import { type ClusterSpecInput, clusterSpecSchema } from "./spec.ts";
 import type { ClusterStatus } from "./status.ts";
 import { replaceNullMapsWithEmpty } from "../emptied-maps.ts";
 import { CLUSTER_NAME_PATTERN, MAX_CLUSTER_NAME_LENGTH } from "../names.ts";
-import { type Parsed as ParsedOf, parseSpec, type SpecIssue } from "../parse-spec.ts";
+import { parseSpec, type SpecIssue, type SpecParseResult } from "../parse-spec.ts";
 
 export { type ClusterSpecInput, clusterSpecSchema } from "./spec.ts";
 export type {
   BootstrapStatus,
   ClusterStatus,
   GroupRebootRecord,
+  InstanceStateChange,
   InstanceStatus,
-  StateChange,
 } from "./status.ts";
 export { clusterStatusSchema } from "./status.ts";
 
@@ -34,15 +34,15 @@ export type ClusterSpec = Omit<Parsed, "multiMaster" | "imagePullSecret"> & {
   imagePullSecrets: { name: string }[];
 };
 
-export type ParsedSpec = ParsedOf<ClusterSpec>;
+export type ClusterSpecParseResult = SpecParseResult<ClusterSpec>;
 
-/** Fields that are not implemented yet. They are rejected, because ignoring them would mislead. */
-export const UNAVAILABLE_FIELDS: Readonly<Record<string, string>> = {
+/** Spec fields that are not implemented yet. They are rejected instead of silently ignored. */
+export const UNIMPLEMENTED_SPEC_FIELDS: Readonly<Record<string, string>> = {
   "initFrom.clone": "copying another Cluster is not available in this version; restore a Backup",
 };
 
 /** Validates a stored spec and applies defaults. An absent spec counts as empty. Never throws. */
-export function parseClusterSpec(spec: unknown): ParsedSpec {
+export function parseClusterSpec(spec: unknown): ClusterSpecParseResult {
   const parsed = parseSpec(clusterSpecSchema, replaceNullMapsWithEmpty(spec), "mysqlcluster");
   if (!parsed.ok) return parsed;
   const issues = findUnavailableFields(parsed.spec);
@@ -62,7 +62,7 @@ export const CLUSTER_NAME_RULES = [{
   cel: `self.metadata.name.size() <= ${MAX_CLUSTER_NAME_LENGTH}`,
   check: (name: string): boolean => name.length <= MAX_CLUSTER_NAME_LENGTH,
   message: `metadata.name has more than ${MAX_CLUSTER_NAME_LENGTH} characters, so the Pods' ` +
-    "controller-revision-hash label would exceed 63",
+    "controller-revision-hash label would exceed 63 characters",
   remedy: "choose a shorter name",
 }, {
   cel: `self.metadata.name.matches('${CLUSTER_NAME_PATTERN}')`,
@@ -93,7 +93,7 @@ function mapLegacyFields(spec: Parsed): ClusterSpec {
 }
 
 function findUnavailableFields(spec: Parsed): SpecIssue[] {
-  return Object.entries(UNAVAILABLE_FIELDS)
+  return Object.entries(UNIMPLEMENTED_SPEC_FIELDS)
     .filter(([field]) => isSet(spec, field.split(".")))
     .map(([field, message]) => ({
       path: `spec.${field}`,

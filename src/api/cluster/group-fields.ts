@@ -1,9 +1,9 @@
 // The fields of Cluster.spec that configure Group Replication and the recovery from failures.
 
 import { z } from "zod";
-import { withRules } from "../rule.ts";
+import { withValidationRules } from "../rule.ts";
 
-export const recoverySchema = z.object({
+export const recoveryPolicySchema = z.object({
   completeOutage: z.enum(["Automatic", "Manual"]).describe(
     'How to recover when all members are out of the group. With "Automatic", the most ' +
       "up-to-date member reboots the group once all members are up. If that could lose a " +
@@ -36,8 +36,8 @@ export const groupReplicationSchema = z.object({
     "AFTER",
     "BEFORE_AND_AFTER",
   ]).describe(
-    "Sets group_replication_consistency. AFTER and BEFORE_AND_AFTER make every write wait " +
-      "for all members, even an unreachable one until it is expelled. Default: " +
+    "Sets group_replication_consistency. With AFTER or BEFORE_AND_AFTER, every write waits " +
+      "for all members, so an unreachable member blocks writes until it is expelled. Default: " +
       "BEFORE_ON_PRIMARY_FAILOVER (a new primary first applies its backlog).",
   ).default("BEFORE_ON_PRIMARY_FAILOVER"),
   autoRejoinTries: z.int().min(0).max(2016).describe(
@@ -45,10 +45,10 @@ export const groupReplicationSchema = z.object({
       "rejoins an expelled member immediately. Each attempt by MySQL can delay the agent by " +
       "a minute. Default: 0.",
   ).default(0),
-  transactionSizeLimit: withRules(z.int().min(0).max(2_147_483_647), [{
+  transactionSizeLimit: withValidationRules(z.int().min(0).max(2_147_483_647), [{
     cel: "self == 0 || self >= 1000000",
     check: (bytes) => bytes === 0 || bytes >= 1_000_000,
-    message: "the limit is in bytes, and ordinary writes would fail below 1000000",
+    message: "the limit is in bytes, and a limit below 1000000 would make ordinary writes fail",
     remedy: "write 150000000 for 150 MB, or 0 for no limit",
   }]).describe(
     "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones " +
@@ -57,7 +57,7 @@ export const groupReplicationSchema = z.object({
       "MySQL's 150000000.",
   ).optional(),
   messageCacheSize: z.int().min(134_217_728).describe(
-    "Bytes of recent messages cached for briefly unreachable members " +
+    "Size in bytes of the message cache from which a briefly unreachable member catches up " +
       "(group_replication_message_cache_size). Needs no restart. Default: 128 MiB to 1 GiB, " +
       "depending on the server container's memory.",
   ).optional(),

@@ -5,7 +5,7 @@
 
 import { z } from "zod";
 import { enforcedSettings, normalizeOptionName } from "../../mysql/config/my-cnf.ts";
-import { boundedMap, type Rule, withRules } from "../rule.ts";
+import { boundedMapSchema, type ValidationRule, withValidationRules } from "../rule.ts";
 
 type Settings = Record<string, string | number>;
 
@@ -13,7 +13,10 @@ const KEY_PATTERN = "^[a-z][a-z0-9_]*([.][a-z0-9_]+)?$";
 /** Variables with these prefixes are always rejected. */
 const REFUSED_PREFIXES = ["group_replication_", "replicate_"];
 
-/** The variables that the operator manages, sorted, except those with a rejected prefix. */
+/**
+ * The sorted names of the variables that the operator manages. Names that are already rejected by
+ * their prefix are left out.
+ */
 export const operatorManagedVariables: readonly string[] = [
   ...new Set(enforcedSettings.map(({ name }) => normalizeOptionName(name))),
 ].filter((name) => !REFUSED_PREFIXES.some((prefix) => name.startsWith(prefix))).sort();
@@ -21,7 +24,7 @@ export const operatorManagedVariables: readonly string[] = [
 const quoted = operatorManagedVariables.map((name) => `'${name}'`).join(", ");
 const bareKey = "(k.startsWith('loose_') ? k.substring(6) : k)";
 
-const rules: Rule<Settings>[] = [{
+const rules: ValidationRule<Settings>[] = [{
   cel: `self.all(k, k.matches('${KEY_PATTERN}'))`,
   check: (map) => Object.keys(map).every((key) => new RegExp(KEY_PATTERN).test(key)),
   message: "a variable name is not in the form that SHOW VARIABLES prints",
@@ -30,8 +33,8 @@ const rules: Rule<Settings>[] = [{
   cel: `self.all(k, !(${bareKey} in [${quoted}]))`,
   check: (map) =>
     !Object.keys(map).some((key) => operatorManagedVariables.includes(normalizeOptionName(key))),
-  message: "a variable is managed by the operator",
-  remedy: "remove it; deploy/docs/reference/api.md lists these variables",
+  message: "spec.mysqld sets a variable that the operator manages",
+  remedy: "remove the variable; deploy/docs/reference/api.md lists the managed variables",
 }, {
   cel: `self.all(k, !${bareKey}.startsWith('${REFUSED_PREFIXES[0]}'))`,
   check: (map) =>
@@ -43,7 +46,7 @@ const rules: Rule<Settings>[] = [{
   cel: `self.all(k, !${bareKey}.startsWith('${REFUSED_PREFIXES[1]}'))`,
   check: (map) =>
     !Object.keys(map).some((key) => normalizeOptionName(key).startsWith("replicate_")),
-  message: "replication filters would make a member lose transactions",
+  message: "replication filters are not allowed, because a member would miss transactions",
   remedy: "remove the variable",
 }];
 
@@ -52,7 +55,10 @@ const settingSchema = z.union([
   z.string().max(1024).regex(/^[^\n\r]*$/, { error: "must be one line of text or a number" }),
 ]).meta({ "x-kubernetes-int-or-string": true, maxLength: 1024, pattern: "^[^\\n\\r]*$" });
 
-export const mysqldSchema = withRules(boundedMap(settingSchema, 200), rules).describe(
+export const mysqldVariablesSchema = withValidationRules(
+  boundedMapSchema(settingSchema, 200),
+  rules,
+).describe(
   "MySQL server variables, which override the my.cnf in spec.config. Each value is a " +
     'number or one line of text. Quote words such as "ON", which YAML reads as booleans. ' +
     "Variables that the operator manages are rejected. A change causes a rolling restart. " +

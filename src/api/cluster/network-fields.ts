@@ -1,7 +1,7 @@
 // The fields of Cluster.spec that control how clients reach the members.
 
 import { z } from "zod";
-import { stringMap, withRules } from "../rule.ts";
+import { stringMapSchema, withValidationRules } from "../rule.ts";
 
 const ADDRESS_PATTERN = "^([0-9.]{7,15}|[0-9a-fA-F:.]{2,45})(/[0-9]{1,3})?$";
 const addressOrBlock = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
@@ -11,7 +11,7 @@ const serviceSchema = (description: string) =>
     type: z.enum(["ClusterIP", "NodePort", "LoadBalancer"])
       .describe("Type of the Service. Default: ClusterIP.")
       .default("ClusterIP"),
-    annotations: stringMap({ maxEntries: 32, maxLength: 4096 })
+    annotations: stringMapSchema({ maxEntries: 32, maxLength: 4096 })
       .describe("Annotations for the Service, for example to configure a cloud load balancer.")
       .optional(),
     loadBalancerSourceRanges: z.array(z.string().max(49).regex(new RegExp(ADDRESS_PATTERN))).max(64)
@@ -32,7 +32,7 @@ export const servicesSchema = z.object({
 }).describe("The Services for clients. Default: ClusterIP Services.")
   .prefault({});
 
-export const ipAllowlistSchema = z.array(withRules(
+export const ipAllowlistSchema = z.array(withValidationRules(
   z.string().max(49).regex(new RegExp(ADDRESS_PATTERN), {
     error: "must be an IP address or a CIDR block",
   }),

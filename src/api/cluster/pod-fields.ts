@@ -7,7 +7,12 @@
 import { z } from "zod";
 import { RESERVED_LABEL_PREFIXES } from "../labels.ts";
 import { quantitySchema, quantityValue } from "../quantity.ts";
-import { boundedMap, type Rule, stringMap, withRules } from "../rule.ts";
+import {
+  boundedMapSchema,
+  stringMapSchema,
+  type ValidationRule,
+  withValidationRules,
+} from "../rule.ts";
 
 const passedThrough = (description: string) => z.looseObject({}).describe(description);
 
@@ -22,7 +27,7 @@ export const pullSecretsSchema = (description: string) =>
   z.array(localObjectReferenceSchema("A Secret of type kubernetes.io/dockerconfigjson.")).max(16)
     .meta({ description, "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"] });
 
-export const nodeSelectorSchema = stringMap({ maxEntries: 64, maxLength: 63 }).meta({
+export const nodeSelectorSchema = stringMapSchema({ maxEntries: 64, maxLength: 63 }).meta({
   description: "Labels that a node must have to run a member. Default: none.",
 });
 
@@ -34,7 +39,7 @@ export const affinitySchema = z.object({
   "Affinity of the Pods. Replaces the default, under which members prefer different nodes.",
 );
 
-const tolerationSchema = withRules(
+const tolerationSchema = withValidationRules(
   z.object({
     key: z.string().max(316).describe(
       'Taint key. An empty key with the operator "Exists" matches every taint.',
@@ -55,13 +60,13 @@ const tolerationSchema = withRules(
     cel: "has(self.key) && self.key != '' || has(self.operator) && self.operator == 'Exists'",
     check: (value) => (value.key ?? "") !== "" || value.operator === "Exists",
     at: "key",
-    message: "a toleration without a key tolerates everything and needs operator Exists",
-    remedy: "set key, or operator: Exists",
+    message: "a toleration without a key must have operator: Exists, which matches every taint",
+    remedy: "set a key, or set operator: Exists",
   }, {
     cel: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''",
     check: (value) => value.operator !== "Exists" || (value.value ?? "") === "",
     at: "value",
-    message: "operator Exists does not take a value",
+    message: "a toleration with operator: Exists must not have a value",
     remedy: "remove value, or use operator: Equal",
   }],
 );
@@ -82,14 +87,14 @@ export const topologySpreadSchema = z.array(
       .describe("What to do if the constraint cannot be met."),
     labelSelector: passedThrough("The Pods to count. Default: the members of this Cluster.")
       .optional(),
-  }).describe("One constraint, as in a Pod."),
+  }).describe("One topology spread constraint, as in a Pod."),
 ).max(8).meta({
   description: "How the Pods spread over zones or nodes. Default: only the affinity applies.",
   "x-kubernetes-list-type": "atomic",
 });
 
 const amounts = (description: string) =>
-  boundedMap(quantitySchema, 16).meta({ maxProperties: 16, description });
+  boundedMapSchema(quantitySchema, 16).meta({ maxProperties: 16, description });
 
 type Resources = {
   requests?: Record<string, string | number> | undefined;
@@ -97,13 +102,12 @@ type Resources = {
 };
 
 /**
- * The resources for which validation checks that the request does not exceed the limit. The list is
- * short because the API server limits the cost of a CEL rule. Kubernetes checks other resources
- * when it creates the Pods.
+ * Validation compares request and limit only for these resources, because the API server limits the
+ * cost of a CEL rule. Kubernetes checks the other resources when it creates the Pods.
  */
 const COMPARED_RESOURCES = ["cpu", "memory", "ephemeral-storage"];
 
-const requestsWithinLimits: Rule<Resources> = {
+const requestsWithinLimits: ValidationRule<Resources> = {
   cel:
     `!has(self.requests) || !has(self.limits) || ['${COMPARED_RESOURCES.join("', '")}'].all(k, ` +
     "!(k in self.requests) || !(k in self.limits) || " +
@@ -116,15 +120,15 @@ const requestsWithinLimits: Rule<Resources> = {
         (quantityValue(request) ?? 0) <= (quantityValue(limit) ?? 0);
     }),
   at: "requests",
-  message: "a request is larger than its limit",
+  message: "a resource request is larger than its limit",
   remedy: "lower the request or raise the limit",
 };
 
 const containerResources = (description: string) =>
-  withRules(
+  withValidationRules(
     z.object({
-      requests: amounts("Reserved amounts, by resource name.").optional(),
-      limits: amounts("Maximum amounts, by resource name.").optional(),
+      requests: amounts("Resource requests, as in a container.").optional(),
+      limits: amounts("Resource limits, as in a container.").optional(),
     }),
     [requestsWithinLimits],
   ).describe(description);
@@ -149,9 +153,13 @@ export const securityContextSchema = z.looseObject({
     .optional(),
   fsGroup: z.int().min(1).describe("Group that owns the volumes. Default: 27.").optional(),
   seccompProfile: z.looseObject({
-    type: z.enum(["RuntimeDefault", "Localhost"]).describe("Kind of profile; never Unconfined."),
+    type: z.enum(["RuntimeDefault", "Localhost"]).describe(
+      "Type of seccomp profile. Unconfined is not allowed.",
+    ),
   }).describe("Seccomp profile, as in a Pod. Default: RuntimeDefault.").optional(),
-  runAsNonRoot: z.literal(true).describe("May only be true, which is the default.").optional(),
+  runAsNonRoot: z.literal(true).describe(
+    "Containers must run as non-root, so only true is allowed.",
+  ).optional(),
 }).describe(
   "Pod security context, merged over defaults that meet the restricted Pod Security " +
     "Standard. Containers always drop all capabilities and have a read-only root file system.",
@@ -163,16 +171,16 @@ const reservedCel = RESERVED_LABEL_PREFIXES.map((prefix) => `k.startsWith('${pre
   " || ",
 );
 
-const noReservedKeys = (kind: "label" | "annotation"): Rule<Record<string, string>> => ({
+const noReservedKeys = (kind: "label" | "annotation"): ValidationRule<Record<string, string>> => ({
   cel: `self.all(k, !(${reservedCel}))`,
   check: (map) => !Object.keys(map).some(isReserved),
-  message: `one ${kind} key is reserved for the operator or Kubernetes`,
+  message: `a Pod ${kind} uses a key that is reserved for the operator or Kubernetes`,
   remedy: "use a key with a prefix of your own",
 });
 
 export const podMetadataSchema = z.object({
-  labels: withRules(
-    stringMap({
+  labels: withValidationRules(
+    stringMapSchema({
       maxEntries: 32,
       maxLength: 63,
       pattern: "^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$",
@@ -180,7 +188,7 @@ export const podMetadataSchema = z.object({
     [noReservedKeys("label")],
   ).describe("Extra Pod labels. Keys that the operator or Kubernetes uses are rejected.")
     .optional(),
-  annotations: withRules(stringMap({ maxEntries: 32, maxLength: 4096 }), [
+  annotations: withValidationRules(stringMapSchema({ maxEntries: 32, maxLength: 4096 }), [
     noReservedKeys("annotation"),
   ])
     .describe("Extra Pod annotations. Keys that the operator or Kubernetes uses are rejected.")

@@ -4,10 +4,10 @@
  * The default repository of the server image, with tags for amd64 and arm64. deploy/Dockerfile also
  * takes MySQL Shell from this repository.
  */
-export const DEFAULT_REPOSITORY = "docker.io/library/mysql";
+export const DEFAULT_IMAGE_REPOSITORY = "docker.io/library/mysql";
 
 /**
  * The server image repository that earlier operator versions used by default. Its plain version
  * tags, such as "8.4", have no arm64 image.
  */
-export const ORACLE_REPOSITORY = "container-registry.oracle.com/mysql/community-server";
+export const ORACLE_IMAGE_REPOSITORY = "container-registry.oracle.com/mysql/community-server";

@@ -13,9 +13,9 @@ import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../labels.ts";
 const ESSENTIAL_CONTAINERS = ["mysql", "agent"];
 
 /**
- * An agent counts as dead if the heartbeat annotation on its Pod is older than this. A Pod that is
- * already unready needs this heartbeat, because Kubernetes takes 40 s or more to show that the
- * Pod's node has failed.
+ * An agent counts as dead if the heartbeat annotation on its Pod is older than this. The heartbeat
+ * reveals a node failure while a sidecar keeps the Pod unready. Kubernetes itself takes 40 s or
+ * more to report a failed node.
  */
 const HEARTBEAT_TIMEOUT_MS = 30_000;
 /**
@@ -46,19 +46,22 @@ export function unreadySidecars({ status }: Pod): string[] {
  * True if the Pod is Ready. Also true if only sidecars are unready and the agent is known to be
  * alive.
  */
-export function isServing(pod: Pod, now: number): boolean {
+export function isReadyIgnoringSidecars(pod: Pod, now: number): boolean {
   const { isReady, since } = readinessOf(pod);
   if (isReady) return true;
   const heartbeat = parseTime(pod.metadata.annotations?.[HEARTBEAT_ANNOTATION]) ?? 0;
   return unreadySidecars(pod).length > 0 && now - Math.max(heartbeat, since) < HEARTBEAT_TIMEOUT_MS;
 }
 
-export function hasReadinessOverride({ spec }: Service): boolean {
+export function publishesNotReadyAddresses({ spec }: Service): boolean {
   return spec.publishNotReadyAddresses === true && spec.selector?.[ROLE_LABEL] !== undefined;
 }
 
 /** The Pods that have the role label "primary" and match the primary Service's selector. */
-export function selectedPrimaries({ spec: { selector } }: Service, pods: readonly Pod[]): Pod[] {
+export function primaryPodsBehindService(
+  { spec: { selector } }: Service,
+  pods: readonly Pod[],
+): Pod[] {
   if (selector === undefined) return [];
   const wanted = Object.entries({ ...selector, [ROLE_LABEL]: "primary" });
   return pods.filter(({ metadata: { labels = {} } }) =>
@@ -70,11 +73,11 @@ export function selectedPrimaries({ spec: { selector } }: Service, pods: readonl
  * Returns why the primary Service must stop routing to unready Pods, or undefined if it may
  * continue. `selected` lists the Pods that the Service routes to.
  */
-export function reasonToEndReadinessOverride(
+export function reasonToStopRoutingToUnready(
   selected: readonly Pod[],
   now: number,
 ): string | undefined {
-  const failed = selected.find((pod) => !isServing(pod, now));
+  const failed = selected.find((pod) => !isReadyIgnoringSidecars(pod, now));
   if (failed !== undefined) return `${failed.metadata.name} does not serve`;
   const isSettled = selected.length > 0 &&
     selected.map(readinessOf).every(({ isReady, since }) =>
@@ -84,11 +87,11 @@ export function reasonToEndReadinessOverride(
 }
 
 /**
- * The merge patch that sets (`isOn`) or removes `publishNotReadyAddresses` on the primary Service,
- * together with the role label in its selector. In multi-primary mode the selector is left
- * unchanged, because it always has the role label.
+ * Returns a merge patch for the primary Service. If `isOn`, the patch sets
+ * `publishNotReadyAddresses` and adds the role label to the selector. Otherwise it removes both. In
+ * multi-primary mode the selector always has the role label and is left unchanged.
  */
-export function readinessOverridePatch(isOn: boolean, multiPrimary: boolean): object {
+export function publishNotReadyPatch(isOn: boolean, multiPrimary: boolean): object {
   const selector = { [ROLE_LABEL]: isOn ? "primary" : null };
   return { publishNotReadyAddresses: isOn || null, ...(!multiPrimary && { selector }) };
 }

@@ -6,25 +6,30 @@
 // Leaving a field unset selects the safe behaviour.
 
 import { z } from "zod";
-import { mysqldSchema } from "./mysqld-field.ts";
+import { mysqldVariablesSchema } from "./mysqld-field.ts";
 import { DEFAULT_BACKUP_VOLUME, DEFAULT_DATA_VOLUME } from "../names.ts";
 import * as pod from "./pod-fields.ts";
-import { immutable, type Rule, type TransitionRule, withRules } from "../rule.ts";
-import { archiveSchema, initFromSchema } from "./backup-fields.ts";
-import { groupReplicationSchema, recoverySchema } from "./group-fields.ts";
+import {
+  immutabilityRule,
+  type TransitionRule,
+  type ValidationRule,
+  withValidationRules,
+} from "../rule.ts";
+import { binlogArchiveSchema, initFromSchema } from "./backup-fields.ts";
+import { groupReplicationSchema, recoveryPolicySchema } from "./group-fields.ts";
 import { ipAllowlistSchema, servicesSchema } from "./network-fields.ts";
 import {
-  DEFAULT_VERSION,
+  DEFAULT_MYSQL_VERSION,
   isSupportedVersion,
   SUPPORTED_VERSION_PATTERN,
   VERSION_PATTERN,
 } from "./version.ts";
 import { volumeClaimSchema } from "./volume-claim.ts";
 
-/** The highest baseServerId with which the server IDs of nine members stay below 2^32. */
+/** The maximum baseServerId. It keeps the server IDs of all nine possible members below 2^32. */
 const MAX_BASE_SERVER_ID = 4_294_967_286;
 
-const versionSchema = withRules(
+const versionSchema = withValidationRules(
   z.string().max(64).regex(new RegExp(VERSION_PATTERN), {
     error: "must be a version such as 9.7.4, 8.4 or 9.7.4-2",
   }),
@@ -38,8 +43,8 @@ const versionSchema = withRules(
   "MySQL version and image tag: a patch release (9.7.4), a package revision (9.7.4-2) or a " +
     "floating series (8.4). Supported series: 8.0 (from 8.0.34), 8.4, 9.7. A change causes a " +
     "rolling upgrade. Upgrade one series at a time; returning to an earlier series is not " +
-    `possible. Default: ${DEFAULT_VERSION}.`,
-).default(DEFAULT_VERSION);
+    `possible. Default: ${DEFAULT_MYSQL_VERSION}.`,
+).default(DEFAULT_MYSQL_VERSION);
 
 const REPOSITORY_PATTERN = "^([A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?(:[0-9]+)?/)?" +
   "[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*(@sha256:[0-9a-f]{64})?$";
@@ -71,7 +76,7 @@ const fields = {
     "Legacy name of imagePullSecrets; set only one of them. Default: none.",
   )
     .optional(),
-  members: withRules(z.int().max(9), [{
+  members: withValidationRules(z.int().max(9), [{
     cel: "self >= 1",
     check: (value) => value >= 1,
     message: "a Cluster has at least one member",
@@ -81,13 +86,13 @@ const fields = {
       "count adds no tolerance. Scaling down removes the highest ordinals and keeps their " +
       "volumes. Default: 3.",
   ).default(3),
-  baseServerId: withRules(z.int().min(1).max(MAX_BASE_SERVER_ID), [], [
-    immutable(
+  baseServerId: withValidationRules(z.int().min(1).max(MAX_BASE_SERVER_ID), [], [
+    immutabilityRule(
       "baseServerId is immutable, because accounts and binary logs contain the server IDs",
       "revert the change, or create a new Cluster and copy the data",
     ),
   ]).describe(
-    "server_id of the first member, 1 to 4294967286; each further member adds its " +
+    "server_id of the first member, 1 to 4294967286. Each member uses this value plus its " +
       "ordinal. Clusters that replicate from each other need disjoint ranges. Immutable. " +
       "Default: 1000.",
   ).default(1000),
@@ -129,18 +134,18 @@ const fields = {
     "Whether all members accept writes. Conflicting transactions on different members fail " +
       "at commit, and a Service cannot route clients to avoid that. Immutable. Default: false.",
   ).optional(),
-  mysqld: mysqldSchema.optional(),
+  mysqld: mysqldVariablesSchema.optional(),
   podMetadata: pod.podMetadataSchema.optional(),
   topologySpreadConstraints: pod.topologySpreadSchema.optional(),
   priorityClassName: z.string().min(1).max(253).describe(
     "PriorityClass of the Pods. Default: none.",
   ).optional(),
   terminationGracePeriodSeconds: z.int().min(10).max(3600).describe(
-    "Seconds for a member to switch over and shut down before it is killed. Default: 120.",
+    "Seconds that a terminating Pod gets for a switchover and a clean shutdown. Default: 120.",
   ).default(120),
   ipAllowlist: ipAllowlistSchema.optional(),
   services: servicesSchema,
-  recovery: recoverySchema,
+  recovery: recoveryPolicySchema,
   groupReplication: groupReplicationSchema,
   deletionPolicy: z.enum(["Retain", "Delete"]).describe(
     "What happens to the data volumes when the Cluster is deleted. A new Cluster of the " +
@@ -154,13 +159,13 @@ const fields = {
       "kept. Unset this field to restart the group. Default: false.",
   ).default(false),
   initFrom: initFromSchema.optional(),
-  archive: archiveSchema.optional(),
+  archive: binlogArchiveSchema.optional(),
   metrics: metricsSchema.optional(),
 };
 
 type Fields = z.output<z.ZodObject<typeof fields>>;
 
-const rules: Rule<Fields>[] = [{
+const rules: ValidationRule<Fields>[] = [{
   cel: "!has(self.imagePullSecret) || !has(self.imagePullSecrets)",
   check: (spec) => spec.imagePullSecret === undefined || spec.imagePullSecrets === undefined,
   at: "imagePullSecret",
@@ -180,7 +185,7 @@ const rules: Rule<Fields>[] = [{
     backup?.metadata.name !== (data?.metadata.name ?? DEFAULT_DATA_VOLUME),
   at: "backupVolumeClaimTemplate",
   message: "the data volume and the backup volume have the same name",
-  remedy: "give backupVolumeClaimTemplate another metadata.name, such as backup",
+  remedy: 'give backupVolumeClaimTemplate another metadata.name, such as "backup"',
 }, {
   cel: "!has(self.initFrom) || has(self.volumeClaimTemplate)",
   check: ({ initFrom, volumeClaimTemplate }) =>
@@ -217,7 +222,7 @@ const transitions: TransitionRule[] = [{
   remedy: "use a Restore to replace the data, or create a new Cluster",
 }];
 
-export const clusterSpecSchema = withRules(z.object(fields), rules, transitions)
+export const clusterSpecSchema = withValidationRules(z.object(fields), rules, transitions)
   .describe("Desired state. An empty spec gives three members of the default version.");
 
 /** The spec before validation and defaults, in which almost every field is optional. */

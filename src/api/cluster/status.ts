@@ -9,10 +9,10 @@
 
 import { z } from "zod";
 import {
-  CONDITION_TYPES,
+  CLUSTER_CONDITION_TYPES,
   conditionsSchema,
   observedGenerationSchema,
-  timestamp,
+  timestampSchema,
 } from "../conditions.ts";
 import { INSTANCE_STATES, waitReasonNames } from "../agent/instance-report.ts";
 import { recoveryPlanSchema } from "../agent/recovery-plan.ts";
@@ -23,10 +23,10 @@ const bootstrapSchema = z.object({
   instance: z.string().describe("Pod that created the group, or is about to.").optional(),
   serverUuid: z.string().describe("server_uuid of the instance that created the group.")
     .optional(),
-  intentAt: timestamp("When the instance recorded that it was about to create the group.")
+  intentAt: timestampSchema("When the first member announced that it would create the group.")
     .optional(),
   groupName: z.string().describe("Name (UUID) of the group.").optional(),
-  at: timestamp("When the group was created. While set, no second group is created.")
+  at: timestampSchema("When the group was created. While this is set, no agent creates a group.")
     .optional(),
   restore: z.object({
     uid: z.string().describe("metadata.uid of the Restore."),
@@ -44,8 +44,8 @@ const bootstrapSchema = z.object({
   "Record of the group's creation, written once by the first member's agent.",
 );
 
-const restartSchema = z.object({
-  at: timestamp("When the reboot started."),
+const groupRebootSchema = z.object({
+  at: timestampSchema("When the reboot of the group started."),
   serverUuid: z.string().describe(
     "server_uuid of the seed, the member that the group was rebooted from.",
   ),
@@ -56,14 +56,15 @@ const restartSchema = z.object({
       "are lost to the group.",
     "x-kubernetes-list-type": "atomic",
   }),
-}).describe("One reboot of the group under an approved plan.");
+}).describe("One reboot of the group under an approved recovery plan.");
 
 const recoverySchema = z.object({
-  plan: z.string().describe("Hash of the plan."),
+  plan: z.string().describe("Hash of the recovery plan."),
   instance: z.string().describe("The Pod whose agent executes the plan."),
-  at: timestamp("When the agent started to execute the plan."),
-  completedAt: timestamp("When the agent finished the plan. A plan runs only once.").optional(),
-  restarts: z.array(restartSchema).max(32).meta({
+  at: timestampSchema("When the agent started to execute the plan."),
+  completedAt: timestampSchema("When the agent finished the plan. A plan runs only once.")
+    .optional(),
+  restarts: z.array(groupRebootSchema).max(32).meta({
     description:
       "Past reboots of the group, oldest first. They are used to detect returning members " +
       "that hold discarded transactions.",
@@ -78,7 +79,7 @@ const instanceSchema = z.object({
   role: z.enum(["primary", "secondary"]).describe("Role in the group; absent unless ONLINE.")
     .optional(),
   version: z.string().describe("Version that the server reports.").optional(),
-  since: timestamp("When the instance was first seen in its current state.").optional(),
+  since: timestampSchema("When the instance was first seen in its current state.").optional(),
   message: z.string().describe("What the instance is doing, or why it is blocked.").optional(),
   waiting: z.enum(waitReasonNames).describe("Why the instance is blocked; absent if it is not.")
     .optional(),
@@ -89,24 +90,26 @@ const instanceSchema = z.object({
   restarts: z.int().describe("Restarts of mysqld within the Pod.").optional(),
 }).describe("One instance: mysqld in one Pod.");
 
-const trialSchema = z.object({
+const preflightStatusSchema = z.object({
   of: z.string().describe(
-    "Hash of the Pod spec, operator settings and my.cnf being checked.",
+    "Hash of the configuration under test: Pod spec, operator settings and my.cnf.",
   ),
   state: z.enum(["Running", "Passed", "Failed"]).describe(
     'State of the check. The rolling restart starts once it is "Passed".',
   ),
-  message: z.string().describe("Why the check has not passed.").optional(),
+  message: z.string().describe("Why the preflight check has not passed.").optional(),
 }).describe(
-  "The preflight check before a rolling restart; absent when no change is in progress.",
+  "The preflight check, which tests a spec change in a temporary Pod before the rolling " +
+    "restart. Absent when no change is in progress.",
 );
 
 const stateChangeSchema = z.object({
-  at: timestamp("When the change was observed."),
+  at: timestampSchema("When the change was observed."),
   name: z.string().describe("Name of the Pod."),
   from: z.string().describe("Previous state and role; absent for a new instance.").optional(),
   to: z.string().describe("New state and role."),
-  message: z.string().describe("The instance's message at that time.").optional(),
+  message: z.string().describe("The instance's status message at the time of the change.")
+    .optional(),
 }).describe("One change of an instance's state or role.");
 
 const warningSchema = z.object({
@@ -148,22 +151,22 @@ export const clusterStatusSchema = z.object({
       "The Cluster's known problems, most serious first. Missing members are not listed.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
-  stopped: timestamp(
-    "When spec.stopped finished stopping the members. Cleared once all members are " +
+  stopped: timestampSchema(
+    "When the last member stopped because of spec.stopped. Cleared once all members are " +
       "ONLINE again.",
   )
     .optional(),
-  trial: trialSchema.optional(),
+  trial: preflightStatusSchema.optional(),
   history: z.array(stateChangeSchema).max(32).meta({
     description: "The last 20 changes of the instances' states, oldest first.",
     "x-kubernetes-list-type": "atomic",
   }).optional(),
-  conditions: conditionsSchema(CONDITION_TYPES),
+  conditions: conditionsSchema(CLUSTER_CONDITION_TYPES),
 }).describe("Observed state. Read-only.");
 
 export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
 export type InstanceStatus = z.infer<typeof instanceSchema>;
-export type StateChange = z.infer<typeof stateChangeSchema>;
-export type PreflightStatus = z.infer<typeof trialSchema>;
-export type GroupRebootRecord = z.infer<typeof restartSchema>;
+export type InstanceStateChange = z.infer<typeof stateChangeSchema>;
+export type PreflightStatus = z.infer<typeof preflightStatusSchema>;
+export type GroupRebootRecord = z.infer<typeof groupRebootSchema>;
 export type BootstrapStatus = z.infer<typeof bootstrapSchema>;

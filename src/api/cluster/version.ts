@@ -4,10 +4,10 @@
 // communication stack with the current AdminAPI.
 
 /** Default of `spec.version`: the newest LTS release that the operator is tested with. */
-export const DEFAULT_VERSION = "9.7.4";
+export const DEFAULT_MYSQL_VERSION = "9.7.4";
 /** Release series that are accepted, oldest first. */
-export const SUPPORTED_SERIES = ["8.0", "8.4", "9.7"] as const;
-/** Oldest patch of 8.0 that is accepted. */
+export const SUPPORTED_MYSQL_SERIES = ["8.0", "8.4", "9.7"] as const;
+/** The oldest accepted patch release of MySQL 8.0. */
 export const MIN_PATCH_OF_8_0 = 34;
 
 /** The form of a MySQL image tag: series, optional patch and optional package revision. */
@@ -19,9 +19,9 @@ export const SUPPORTED_VERSION_PATTERN =
 export type MysqlVersion = {
   major: number;
   minor: number;
-  /** Absent in a floating tag such as `8.4`. */
+  /** The patch number. Absent in a tag such as `8.4`. */
   patch?: number;
-  /** What follows the dash: a package revision such as `2`. */
+  /** The part of the image tag after the dash, such as the package revision `2` in `8.4.5-2`. */
   revision?: string;
 };
 

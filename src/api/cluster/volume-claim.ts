@@ -8,25 +8,25 @@ import { z } from "zod";
 import { RESERVED_VOLUME_NAMES } from "../names.ts";
 import { quantitySchema, quantityValue } from "../quantity.ts";
 import {
-  boundedMap,
-  immutable,
-  type Rule,
-  stringMap,
+  boundedMapSchema,
+  immutabilityRule,
+  stringMapSchema,
   type TransitionRule,
-  withRules,
+  type ValidationRule,
+  withValidationRules,
 } from "../rule.ts";
 
 const MODES = ["ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany"] as const;
 
 const NEW_CLUSTER_REMEDY = "to move the data, create a new Cluster and copy or restore it there";
 
-const resourcesSchema = withRules(
+const resourcesSchema = withValidationRules(
   z.object({
-    requests: boundedMap(quantitySchema, 4).meta({
+    requests: boundedMapSchema(quantitySchema, 4).meta({
       description:
         'Requested resources. The entry "storage" is required and sets the size of each volume.',
     }),
-    limits: boundedMap(quantitySchema, 4).meta({
+    limits: boundedMapSchema(quantitySchema, 4).meta({
       description: "Resource limits, if the StorageClass needs them.",
     })
       .optional(),
@@ -43,10 +43,10 @@ const resourcesSchema = withRules(
   "Size of the volume. Raising it expands the volumes online; they never shrink.",
 );
 
-const writable: Rule<readonly string[]> = {
+const writable: ValidationRule<readonly string[]> = {
   cel: "self.exists(m, m != 'ReadOnlyMany')",
   check: (modes) => modes.some((mode) => mode !== "ReadOnlyMany"),
-  message: "mysqld must write to its volume",
+  message: "the access modes are read-only, but mysqld must write to its volume",
   remedy: "use ReadWriteOnce",
 };
 
@@ -63,9 +63,9 @@ const fixedFields: readonly TransitionRule[] = IMMUTABLE_FIELDS.map((field) => (
   remedy: `revert the change; ${NEW_CLUSTER_REMEDY}`,
 }));
 
-const claimSpecSchema = withRules(
+const claimSpecSchema = withValidationRules(
   z.looseObject({
-    accessModes: withRules(z.array(z.enum(MODES)).min(1).max(4), [writable])
+    accessModes: withValidationRules(z.array(z.enum(MODES)).min(1).max(4), [writable])
       .meta({ "x-kubernetes-list-type": "atomic" })
       .describe("How the volume is mounted. Default: [ReadWriteOnce].").default(["ReadWriteOnce"]),
     resources: resourcesSchema,
@@ -85,22 +85,22 @@ const claimSpecSchema = withRules(
 ).describe("The same fields as in the spec of a PersistentVolumeClaim.");
 
 const nameSchema = (defaultName: string) =>
-  withRules(
+  withValidationRules(
     z.string().min(1).max(63).regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/, {
       error: "must be a DNS label: at most 63 of a-z, 0-9 and -",
     }),
     [{
       cel: `!(self in [${RESERVED_VOLUME_NAMES.map((name) => `'${name}'`).join(", ")}])`,
       check: (name) => !(RESERVED_VOLUME_NAMES as readonly string[]).includes(name),
-      message: "the Pods already have a volume of this name",
-      remedy: `use another one, such as ${defaultName}`,
+      message: "this volume name is reserved for one of the operator's own volumes",
+      remedy: `use another name, such as ${defaultName}`,
     }],
-    [immutable(
+    [immutabilityRule(
       "the name of existing claims cannot change",
       `revert the change; ${NEW_CLUSTER_REMEDY}`,
     )],
   ).describe(
-    "Name of the volume; the claims are NAME-CLUSTER-ORDINAL. At most 63 characters. " +
+    "Name of the volume. Claims are named NAME-CLUSTER-ORDINAL. At most 63 characters. " +
       `Default: ${defaultName}.`,
   ).default(defaultName);
 
@@ -115,9 +115,9 @@ export const volumeClaimSchema = (defaultName: string, description: string) =>
     ).optional(),
     metadata: z.object({
       name: nameSchema(defaultName),
-      labels: stringMap({ maxEntries: 32, maxLength: 63 }).describe("Labels of the claims.")
+      labels: stringMapSchema({ maxEntries: 32, maxLength: 63 }).describe("Labels of the claims.")
         .optional(),
-      annotations: stringMap({ maxEntries: 32, maxLength: 4096 })
+      annotations: stringMapSchema({ maxEntries: 32, maxLength: 4096 })
         .describe("Annotations of the claims.").optional(),
     }).describe("Name and labels of the claims.").prefault({}),
     spec: claimSpecSchema,

@@ -10,7 +10,7 @@ import { chmod, mkdir, open, readdir, rename, rm, rmdir, writeFile } from "node:
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { archiveRootOfBackup } from "../../api/backup/log-archive.ts";
+import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { createProgressLogger } from "../../base/progress.ts";
@@ -168,7 +168,7 @@ async function extractLogs(
   const fileOf = (number: number): string => join(folder, relayLogName(number));
   job.log.info("reading archived binary logs", { until: job.until });
   const plan = await downloadArchivedLogs(
-    { ...job, root: archiveRootOfBackup(job.location), backup, until, fileOf },
+    { ...job, root: storageRootOfBackup(job.location), backup, until, fileOf },
     signal,
   );
   if (plan.count === 0) {

@@ -2,9 +2,9 @@
 // metadata of the binary log archive. It downloads no backup data, logs or dumps.
 
 import {
-  archiveRootOfBackup,
-  catalogKey,
+  backupCatalogKey,
   parseCatalogEntry,
+  storageRootOfBackup,
 } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -174,7 +174,7 @@ async function readBackup(
   if (opened.state === "locked") {
     const problem = "the backup's encryption key was not given: add the key's file to --key-file";
     const locked = { ...listed, state: "locked", problem, encrypted: true } as const;
-    const entry = parseCatalogEntry(await getObjectText(store, catalogKey(location), signal));
+    const entry = parseCatalogEntry(await getObjectText(store, backupCatalogKey(location), signal));
     if (entry === undefined) return locked;
     const { epoch, gtids: gtidExecuted, until: copiedAt } = entry;
     const window = await findWindow(location, { epoch, gtidExecuted, copiedAt });
@@ -214,7 +214,7 @@ function createWindowFinder(
   const indexes = new Map<string, Promise<BinaryLogArchiveIndex>>();
   return async (location, source) => {
     const { epoch = "none" } = source;
-    const root = archiveRootOfBackup(location);
+    const root = storageRootOfBackup(location);
     const index = indexes.get(epoch) ?? readArchiveIndex({ store, root, epoch }, signal);
     indexes.set(epoch, index);
     try {

@@ -3,7 +3,7 @@
 // chunk names, not the content of the logs. So the window may be shorter than what a restore can
 // reach, but is never longer.
 
-import { type Checkpoint, logId } from "../../api/backup/log-archive.ts";
+import { type ArchiveCheckpoint, archivedLogId } from "../../api/backup/log-archive.ts";
 import { parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type {
@@ -30,7 +30,7 @@ export type BackupRecoveryWindow = {
   readonly limit?: "noArchive" | "gap" | "superseded";
 };
 
-type GtidsAtOffset = Pick<Checkpoint, "bytes" | "gtids">;
+type GtidsAtOffset = Pick<ArchiveCheckpoint, "bytes" | "gtids">;
 type ReachedTime = { readonly time: number; readonly isAtEnd: boolean };
 
 export function deriveRecoveryWindow(
@@ -68,7 +68,7 @@ function findReachableTime(
   let isIntact = true;
   for (let log = next(); log !== undefined; log = next()) {
     unread.delete(log);
-    const records: GtidsAtOffset[] = [...checkpointsOf.get(logId(log.folder)) ?? []];
+    const records: GtidsAtOffset[] = [...checkpointsOf.get(archivedLogId(log.folder)) ?? []];
     if (log.end !== undefined) records.push({ gtids: log.end.after, bytes: log.end.bytes });
     const stored = contiguousBytes(log);
     const covered = records.filter(({ bytes }) => bytes <= stored);

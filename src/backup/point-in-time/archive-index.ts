@@ -3,17 +3,17 @@
 // log content is downloaded.
 
 import {
+  type ArchiveCheckpoint,
   type ArchivedLog,
-  type Checkpoint,
-  groupKeysIntoLogs,
-  type LogBegin,
-  type LogEnd,
-  logId,
-  logsFolder,
-  parseCheckpoint,
-  parseLogBegin,
-  parseLogEnd,
-  parseMarker,
+  archivedLogId,
+  binlogArchiveFolder,
+  type BinlogEndRecord,
+  type BinlogStartRecord,
+  groupObjectKeysByBinlog,
+  parseArchiveCheckpoint,
+  parseArchivePosition,
+  parseBinlogEndRecord,
+  parseBinlogStartRecord,
 } from "../../api/backup/log-archive.ts";
 import { prefetch } from "../../base/prefetch.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -24,20 +24,20 @@ import { getObjectText } from "../../objectstore/records.ts";
  * if its file is missing, is damaged or belongs to another log.
  */
 export type ArchivedLogWithMetadata = ArchivedLog & {
-  readonly begin: LogBegin | undefined;
-  readonly end: LogEnd | undefined;
+  readonly begin: BinlogStartRecord | undefined;
+  readonly end: BinlogEndRecord | undefined;
 };
 
 export type BinaryLogArchiveIndex = {
   /** The archived logs, in the order in which their uploads began. */
   readonly logs: readonly ArchivedLogWithMetadata[];
   /** The newest checkpoint, and the older checkpoints stored in each log's `begin.json`. */
-  readonly checkpoints: readonly Checkpoint[];
+  readonly checkpoints: readonly ArchiveCheckpoint[];
   /**
    * The newest checkpoint, read from the file `alive` in the archive. Earlier operator releases
    * wrote only a time to that file, without a GTID set.
    */
-  readonly head: Checkpoint | { readonly until: string } | undefined;
+  readonly head: ArchiveCheckpoint | { readonly until: string } | undefined;
   /**
    * Whether the Cluster has stopped writing to this archive folder and moved to a newer one. That
    * happens when a Restore or a forced recovery replaces the Cluster's data, or when the Cluster is
@@ -59,17 +59,17 @@ export async function readArchiveIndex(
   { epoch, root, store }: ArchiveFolderLocation,
   signal: AbortSignal,
 ): Promise<BinaryLogArchiveIndex> {
-  const folder = logsFolder(root, epoch);
+  const folder = binlogArchiveFolder(root, epoch);
   // Read the newest checkpoint first, and list the logs afterwards. The listing then includes all
   // log data that was uploaded before that checkpoint.
   const alive = await getObjectText(store, `${folder}/alive`, signal);
   const epochs = await listArchiveFolders(store, root, signal);
   const position = epochs.findIndex((one) => one.epoch === epoch);
   const logs = await readArchivedLogMetadata(store, epochs[position]?.logs ?? [], signal);
-  const newest = parseCheckpoint(alive);
+  const newest = parseArchiveCheckpoint(alive);
   const checkpoints = [...logs.map(({ begin }) => begin?.checkpoint), newest]
-    .filter((one): one is Checkpoint => one?.log.startsWith(`${epoch}/`) === true);
-  const marker = parseMarker(alive);
+    .filter((one): one is ArchiveCheckpoint => one?.log.startsWith(`${epoch}/`) === true);
+  const marker = parseArchivePosition(alive);
   const timeOnly = marker?.gtids === undefined ? marker : undefined;
   return {
     logs,
@@ -95,7 +95,7 @@ export async function listArchiveFolders(
   root: string,
   signal: AbortSignal,
 ): Promise<ArchiveFolder[]> {
-  const prefix = logsFolder(root, "");
+  const prefix = binlogArchiveFolder(root, "");
   const keysByEpoch = new Map<string, string[]>();
   for await (const { key } of store.list(prefix, signal)) {
     const epoch = key.slice(prefix.length, key.indexOf("/", prefix.length));
@@ -108,7 +108,7 @@ export async function listArchiveFolders(
     .map(([epoch, keys]) => ({
       epoch,
       keys,
-      logs: groupKeysIntoLogs(logsFolder(root, epoch), keys),
+      logs: groupObjectKeysByBinlog(binlogArchiveFolder(root, epoch), keys),
     }))
     .filter(({ logs }) => logs.length > 0)
     .sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
@@ -121,12 +121,14 @@ export async function readArchivedLogMetadata(
   signal: AbortSignal,
 ): Promise<ArchivedLogWithMetadata[]> {
   const read = async (log: ArchivedLog): Promise<ArchivedLogWithMetadata> => {
-    const begin = parseLogBegin(await getObjectText(store, `${log.folder}/begin.json`, signal));
+    const begin = parseBinlogStartRecord(
+      await getObjectText(store, `${log.folder}/begin.json`, signal),
+    );
     const end = log.isClosed
       ? await getObjectText(store, `${log.folder}/end.json`, signal)
       : undefined;
-    const belongsToLog = begin?.log === undefined || begin.log === logId(log.folder);
-    return { ...log, begin: belongsToLog ? begin : undefined, end: parseLogEnd(end) };
+    const belongsToLog = begin?.log === undefined || begin.log === archivedLogId(log.folder);
+    return { ...log, begin: belongsToLog ? begin : undefined, end: parseBinlogEndRecord(end) };
   };
   const indexed: ArchivedLogWithMetadata[] = [];
   for await (const log of prefetch(logs, read, { limit: PARALLEL_READS })) indexed.push(log);

@@ -1,6 +1,6 @@
 // Opens a backup and its archive for a point-in-time recovery. It needs no server.
 
-import { archiveRootOfBackup } from "../../api/backup/log-archive.ts";
+import { storageRootOfBackup } from "../../api/backup/log-archive.ts";
 import type { Logger } from "../../base/log.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import {
@@ -69,7 +69,7 @@ export async function prepareRecovery(
       return { backup, target, time, skipped: [], eventChanges: [], count: 0, bytes: 0 };
     }
     const keys = [...await readEncryptionKeysFromSecret(archiveKeyDirectory), ...backupKeys];
-    const place = { store, root: archiveRootOfBackup(path), keys };
+    const place = { store, root: storageRootOfBackup(path), keys };
     return {
       ...await downloadArchivedLogs({ ...options, ...place, backup, until }, signal),
       backup,

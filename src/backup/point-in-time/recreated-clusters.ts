@@ -2,7 +2,7 @@
 // Cluster has a new UID, so it archives its binary logs under another root folder. A replay of the
 // older backup does not read that folder.
 
-import { logsFolder, parseCheckpoint } from "../../api/backup/log-archive.ts";
+import { binlogArchiveFolder, parseArchiveCheckpoint } from "../../api/backup/log-archive.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { getObjectText } from "../../objectstore/records.ts";
@@ -36,8 +36,10 @@ export async function readArchivesOfSameNameClusters(
 ): Promise<SameNameClusterArchiveFolder[]> {
   const found: SameNameClusterArchiveFolder[] = [];
   for (const other of await store.folders(clusterFolderWithoutUid(root), signal)) {
-    for (const epoch of await store.folders(logsFolder(other, ""), signal)) {
-      const checkpoint = parseCheckpoint(await getObjectText(store, `${epoch}/alive`, signal));
+    for (const epoch of await store.folders(binlogArchiveFolder(other, ""), signal)) {
+      const checkpoint = parseArchiveCheckpoint(
+        await getObjectText(store, `${epoch}/alive`, signal),
+      );
       const [oldest] = (await store.folders(`${epoch}/`, signal)).sort();
       if (checkpoint === undefined || oldest === undefined) continue;
       const [startedAt = ""] = oldest.slice(epoch.length + 1).split("-");

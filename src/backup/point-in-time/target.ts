@@ -1,6 +1,6 @@
 // Pure: the target of a point-in-time recovery.
 
-import { LATEST } from "../../api/backup/recovery-target.ts";
+import { LATEST_RECOVERY_TARGET } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import type { GtidEvent } from "../../mysql/binlog/events.ts";
@@ -17,7 +17,7 @@ const GTID_PATTERN = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:
 /** @throws when the text is neither a time nor a GTID */
 export function parseRecoveryTargetText(text: string): Until {
   if (GTID_PATTERN.test(text)) return { gtid: text.toLowerCase() };
-  if (text === LATEST) return { time: Infinity };
+  if (text === LATEST_RECOVERY_TARGET) return { time: Infinity };
   const time = parseTime(text);
   if (time !== undefined) return { time };
   throw new TerminalError(

@@ -3,9 +3,9 @@
 // A restore looks for the archived binary logs in the storage that holds the backup. Point-in-time
 // recovery therefore needs the backup and the archive in the same storage.
 
-import { type Backup, isDump } from "../../api/backup/backup.ts";
+import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { archiveRoot, archiveRootOfBackup } from "../../api/backup/log-archive.ts";
+import { clusterStorageRoot, storageRootOfBackup } from "../../api/backup/log-archive.ts";
 
 type Template = NonNullable<Backup["spec"]>;
 type Provider = Template["storageProvider"];
@@ -24,7 +24,7 @@ export function findBackupArchiveMismatches(
   cluster: Cluster | undefined,
 ): BackupArchiveMismatch[] {
   const archive = cluster?.spec?.archive;
-  if (backup === undefined || archive === undefined || isDump(backup)) return [];
+  if (backup === undefined || archive === undefined || isLogicalDump(backup)) return [];
   const found: BackupArchiveMismatch[] = [];
   if (!isSameStorage(backup.storageProvider, archive.storageProvider)) {
     found.push({
@@ -50,7 +50,7 @@ export function findBackupArchiveMismatches(
 
 /** True if the backup is of this Cluster, and not of an earlier one with the same name. */
 export function isBackupOfCluster({ status }: Backup, { metadata }: Cluster): boolean {
-  return archiveRootOfBackup(status?.path ?? "").endsWith(archiveRoot("", metadata));
+  return storageRootOfBackup(status?.path ?? "").endsWith(clusterStorageRoot("", metadata));
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   type BackupStatus,
   parseBackupResult,
 } from "../../api/backup/backup.ts";
-import type { BackupReason } from "../../api/conditions.ts";
+import type { BackupConditionReason } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
@@ -25,7 +25,7 @@ import { findBackupArchiveMismatches } from "./archive-match.ts";
 import { BACKUP_CONTAINER, backupStoragePath, renderBackupJob } from "./render-job.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
 
-export type BackupPlan = JobPlan<BackupReason> & { readonly result?: BackupResult };
+export type BackupPlan = JobPlan<BackupConditionReason> & { readonly result?: BackupResult };
 
 const RECHECK_INTERVAL_MS = 5_000;
 
@@ -78,7 +78,7 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
 
 function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
   const { backup, missing, parsed } = snapshot;
-  const wait = (reason: BackupReason, message: string) => (
+  const wait = (reason: BackupConditionReason, message: string) => (
     { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
   );
   const name = parsed.ok ? parsed.spec.cluster.name : "";

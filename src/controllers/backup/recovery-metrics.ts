@@ -5,7 +5,7 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { findCondition, isTrue } from "../../api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { backups, backupSchedules, clusters } from "../../api/group.ts";
 import { parseTime } from "../../base/clock.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
@@ -58,7 +58,7 @@ function archivedUntil(cluster: Cluster): number | undefined {
 function measureUsable(stores: StoreReader): Measure {
   const backedUp = new Set(
     (stores.of(backups).list() as readonly Backup[])
-      .filter(({ status }) => isTrue(status?.conditions, "Complete"))
+      .filter(({ status }) => isConditionTrue(status?.conditions, "Complete"))
       .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.cluster.name}`),
   );
   const scheduled = new Set(

@@ -2,10 +2,10 @@
 // of the members' version on a scratch volume. The backup program (src/backup) clones a member into
 // that server, stops it and uploads its files.
 
-import { type BackupSpec, isDump } from "../../api/backup/backup.ts";
+import { type BackupSpec, isLogicalDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
-import { archiveRoot, epochOf } from "../../api/backup/log-archive.ts";
+import { clusterStorageRoot, transactionHistoryId } from "../../api/backup/log-archive.ts";
 import { backupJobName } from "../../api/names.ts";
 import { storagePrefixOf } from "../../api/backup/storage-provider.ts";
 import {
@@ -60,7 +60,7 @@ export function renderBackupJob(
     }, spec);
   const { bootstrap, recovery } = cluster.status ?? {};
   const verify = spec.executor?.physical?.verify ?? "Check";
-  const epoch = epochOf({ bootstrap, restarts: recovery?.restarts }) ?? "";
+  const epoch = transactionHistoryId({ bootstrap, restarts: recovery?.restarts }) ?? "";
   const createArgs = ["--backup-name", backup.metadata.name, "--verify", verify, "--epoch", epoch];
   const { container, volumes } = program(BACKUP_CONTAINER, ["create", ...createArgs]);
   const job = renderJob(metadata, template, spec, {
@@ -94,10 +94,10 @@ export function backupStoragePath(
 ): string {
   const time = creationTimestamp.replace(/[-:]/g, "");
   const prefix = storagePrefixOf(spec.storageProvider);
-  if (isDump(spec)) {
+  if (isLogicalDump(spec)) {
     const unique = `${namespace}-${uid.slice(0, 8)}.${time.replace(/[TZ]/g, "")}`;
     return status?.path ?? `${prefix}${cluster.name}-${name}.${unique}.sql.gz`;
   }
-  const root = archiveRoot(prefix, cluster);
+  const root = clusterStorageRoot(prefix, cluster);
   return `${root}/backups/${time}-${uid.slice(0, 8)}`;
 }

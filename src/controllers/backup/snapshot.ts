@@ -1,12 +1,12 @@
 // The immutable input of one Backup reconcile.
 
 import type { Backup, BackupSpec } from "../../api/backup/backup.ts";
-import type { Parsed } from "../../api/parse-spec.ts";
+import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 
 export type BackupReconcileInput = ObservedClusterAndJobs & {
   readonly backup: Backup;
-  readonly parsed: Parsed<BackupSpec>;
+  readonly parsed: SpecParseResult<BackupSpec>;
   /**
    * One message for each referenced Secret, key or claim that is missing. Checked only before a Job
    * is created.

@@ -7,7 +7,7 @@ import {
   type BackupConditionType,
   type Condition,
   findCondition,
-  isTrue,
+  isConditionTrue,
   setCondition,
 } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
@@ -130,8 +130,9 @@ export function createJobController<
 
 /** True if the object is complete, failed or being deleted. It is then never reconciled again. */
 export function isFinishedOrDeleting({ metadata, status }: JobOwner): boolean {
-  return metadata.deletionTimestamp !== undefined || isTrue(status?.conditions, "Complete") ||
-    isTrue(status?.conditions, "Failed");
+  return metadata.deletionTimestamp !== undefined ||
+    isConditionTrue(status?.conditions, "Complete") ||
+    isConditionTrue(status?.conditions, "Failed");
 }
 
 async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R extends string>(

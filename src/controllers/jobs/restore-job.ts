@@ -3,11 +3,11 @@
 
 import type { Container, Job, PodTemplateSpec } from "../../api/kinds.ts";
 import {
+  binlogReplayDirectory,
   PERMANENT_FAILURE_EXIT_CODE,
   POD_PATHS,
-  replayingDirectory,
 } from "../../api/agent/pod-paths.ts";
-import type { PreviousData } from "../../api/backup/restore.ts";
+import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import {
   type RecoveryTargetSpec,
   renderRecoveryTargetFlag,
@@ -34,7 +34,7 @@ export type RestoreDestination = {
   readonly claimName: string;
   readonly until?: RecoveryTargetSpec | undefined;
   /** Set if a Restore replaces the data of an existing, stopped Cluster. */
-  readonly inPlace?: { readonly uid: string; readonly previousData: PreviousData };
+  readonly inPlace?: { readonly uid: string; readonly previousData: PreviousDataPolicy };
 };
 
 /** The container that reports the result in its termination message. */
@@ -77,7 +77,7 @@ export function renderRestoreJob(
     }, { ...source, archiveKeySecret: until?.encryptionKeySecret });
   const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
   const server = temporaryServerContainer(template, [
-    `--datadir=${replayingDirectory(POD_PATHS.volume)}`,
+    `--datadir=${binlogReplayDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
     ...REPLAY_MYSQLD_OPTIONS,
   ]);

@@ -11,7 +11,7 @@ import {
   type PodTemplateSpec,
   type Volume,
 } from "../../api/kinds.ts";
-import { CLIENT_LABEL, CLUSTER_LABEL } from "../../api/labels.ts";
+import { ALLOWED_CLIENT_LABEL, CLUSTER_LABEL } from "../../api/labels.ts";
 import { controllerRef } from "../../api/owner.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
@@ -88,7 +88,7 @@ export function renderJob(
       ttlSecondsAfterFinished: JOB_TTL_SECONDS,
       template: {
         metadata: {
-          labels: { ...labels, [CLIENT_LABEL]: metadata.labels?.[CLUSTER_LABEL] ?? "" },
+          labels: { ...labels, [ALLOWED_CLIENT_LABEL]: metadata.labels?.[CLUSTER_LABEL] ?? "" },
           ...(Object.keys(annotations).length > 0 && { annotations }),
         },
         spec: {

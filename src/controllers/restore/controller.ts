@@ -5,7 +5,7 @@ import { clusters, restores } from "../../api/group.ts";
 import { parseBackupSpec } from "../../api/backup/backup.ts";
 import { jobs, type Pod, pods } from "../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../api/labels.ts";
-import { ordinalOf, podName, restoreResourceJobName } from "../../api/names.ts";
+import { jobNameForRestore, ordinalOf, podName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { parseRestoreSpec } from "../../api/backup/restore.ts";
 import type { KubeClient } from "../../kube/client.ts";
@@ -63,7 +63,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
       // member.
       const [cluster, job, { areBackupsDisabled, backup }, members] = await Promise.all([
         client.of(clusters).get(of(spec.cluster.name), signal),
-        client.of(jobs).get(of(restoreResourceJobName(metadata)), signal),
+        client.of(jobs).get(of(jobNameForRestore(metadata)), signal),
         findBackup(client, of(spec.backup.name), signal),
         membersOf(client, { namespace, name: spec.cluster.name }, signal),
       ]);

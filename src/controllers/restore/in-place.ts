@@ -10,11 +10,11 @@
 // cannot hold both the previous and the restored data.
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
-import { findCondition, isTrue } from "../../api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
 import { RESTORE_ANNOTATION } from "../../api/labels.ts";
-import { dataClaimName, podName, restoreResourceJobName } from "../../api/names.ts";
+import { dataClaimName, jobNameForRestore, podName } from "../../api/names.ts";
 import { POD_PATHS, previousDataDirectory } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
@@ -80,7 +80,7 @@ export function planStartupAfterRestore(
   const isFirstOffline = instances.some(({ ordinal, state }) =>
     ordinal === 0 && state !== "Online"
   );
-  if (bootstrap?.at === undefined || !isTrue(conditions, "Available") || isFirstOffline) {
+  if (bootstrap?.at === undefined || !isConditionTrue(conditions, "Available") || isFirstOffline) {
     return { ...whileStarting(cluster, members), restoredTo };
   }
   const folder = previousDataDirectory(POD_PATHS.volume, restore.metadata.uid ?? "");
@@ -218,7 +218,7 @@ export function planPhysicalRestoreStart(
   if (holder !== name) return wait(`is in use by Restore ${holder}`);
   if (members.length > 0 || replicas !== 0) return running(`Stopping the members of ${what}`);
   const clusterName = cluster.metadata.name;
-  const metadata = jobMetadata(restoreResourceJobName(restore.metadata), restore, clusterName);
+  const metadata = jobMetadata(jobNameForRestore(restore.metadata), restore, clusterName);
   const job = renderRestoreJob(metadata, {
     clusterName,
     template,

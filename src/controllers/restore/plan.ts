@@ -11,10 +11,14 @@
 // A restore overwrites application data. So it is attempted only once, and never starts more than
 // an hour after it was requested.
 
-import { isDump, parseBackupSpec } from "../../api/backup/backup.ts";
-import { findCondition, isTrue, type RestoreReason } from "../../api/conditions.ts";
+import { isLogicalDump, parseBackupSpec } from "../../api/backup/backup.ts";
+import {
+  findCondition,
+  isConditionTrue,
+  type RestoreConditionReason,
+} from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
-import { restoreResourceJobName } from "../../api/names.ts";
+import { jobNameForRestore } from "../../api/names.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import type { RestoreSpec, RestoreStatus } from "../../api/backup/restore.ts";
 import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
@@ -106,7 +110,7 @@ function planFromJobOutcome({ pods }: RestoreReconcileInput, job: Job): RestoreP
 function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): RestorePlan {
   const { backup, missing, restore } = snapshot;
   const { namespace } = restore.metadata;
-  const wait = (reason: RestoreReason, message: string): RestorePlan => (
+  const wait = (reason: RestoreConditionReason, message: string): RestorePlan => (
     { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
   );
   const source = `Backup ${namespace}/${spec.backup.name}`;
@@ -115,20 +119,20 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   const { conditions, outcome, sha256 } = backup.status ?? {};
   const backupMessage = findCondition(conditions, "Complete")?.message ??
     "the Backup has no status yet";
-  if (isTrue(conditions, "Failed")) {
+  if (isConditionTrue(conditions, "Failed")) {
     return {
       reason: "Refused",
       message: `${source} has failed: ${backupMessage}. Use another Backup`,
     };
   }
-  if (!isTrue(conditions, "Complete") || outcome === undefined) {
+  if (!isConditionTrue(conditions, "Complete") || outcome === undefined) {
     return wait("BackupNotReady", `${source} is not complete yet: ${backupMessage}`);
   }
   const backupSpec = parseBackupSpec(backup.spec);
   if (!backupSpec.ok) {
     return { reason: "Refused", message: `${source}: ${describeIssues(backupSpec.issues)}` };
   }
-  if (!isDump(backupSpec.spec)) {
+  if (!isLogicalDump(backupSpec.spec)) {
     const moved = spec.until?.latest &&
       describeArchiveStorageChange(backup, snapshot.sourceCluster);
     if (moved) return { reason: "Refused", message: `${moved}. Then ${RETRY_RESTORE_ADVICE}` };
@@ -147,7 +151,7 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   const { cluster, statefulSet } = ready;
   if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
   const metadata = jobMetadata(
-    restoreResourceJobName(restore.metadata),
+    jobNameForRestore(restore.metadata),
     restore,
     cluster.metadata.name,
   );

@@ -1,7 +1,10 @@
 // Reports whether the Cluster's previous data survived a failed restore Job. Pure.
 
 import type { ContainerStatus, Job, Pod } from "../../api/kinds.ts";
-import { PREVIOUS_DATA_DELETED_MESSAGE, type PreviousData } from "../../api/backup/restore.ts";
+import {
+  PREVIOUS_DATA_DELETED_MESSAGE,
+  type PreviousDataPolicy,
+} from "../../api/backup/restore.ts";
 import { DOWNLOAD_CONTAINER } from "../jobs/restore-job.ts";
 
 const OTHER_MEMBERS =
@@ -13,7 +16,7 @@ const OTHER_MEMBERS =
  * still exists. It claims that the data is kept only if that is certain.
  */
 export function describeWhetherOldDataSurvived(
-  previousData: PreviousData,
+  previousData: PreviousDataPolicy,
   job: Job,
   pods: readonly Pod[],
 ): string {

@@ -2,16 +2,16 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import type { RestoreReason } from "../../api/conditions.ts";
+import type { RestoreConditionReason } from "../../api/conditions.ts";
 import type { Pod } from "../../api/kinds.ts";
-import type { Parsed } from "../../api/parse-spec.ts";
+import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore, RestoreSpec } from "../../api/backup/restore.ts";
 import type { JobPlan, ObservedClusterAndJobs } from "../jobs/job-controller.ts";
 
 export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly restore: Restore;
-  readonly parsed: Parsed<RestoreSpec>;
+  readonly parsed: SpecParseResult<RestoreSpec>;
   readonly backup?: Backup | undefined;
   readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster that the Backup was taken from. */
@@ -22,7 +22,7 @@ export type RestoreReconcileInput = ObservedClusterAndJobs & {
   readonly members: readonly Pod[];
 };
 
-export type RestorePlan = JobPlan<RestoreReason> & {
+export type RestorePlan = JobPlan<RestoreConditionReason> & {
   readonly restoredTo?: RecoveryPoint | undefined;
 };
 

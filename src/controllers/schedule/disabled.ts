@@ -3,8 +3,8 @@
 import type { BackupSchedule, ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import {
   type NewCondition,
+  type ScheduleConditionReason,
   type ScheduleConditionType,
-  type ScheduleReason,
   setCondition,
 } from "../../api/conditions.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../backup/availability.ts";
@@ -21,7 +21,7 @@ export function deriveBackupsDisabledStatus(
     message: BACKUPS_DISABLED_MESSAGE,
     ...observed,
   } as const;
-  const next: NewCondition<ScheduleConditionType, ScheduleReason>[] = [
+  const next: NewCondition<ScheduleConditionType, ScheduleConditionReason>[] = [
     { type: "Healthy", status: "False", ...why },
     { type: "Stalled", status: "True", ...why },
   ];

@@ -8,7 +8,7 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { findCondition, isTrue } from "../../api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import type { Job } from "../../api/kinds.ts";
 import { isRestoreTestJobName } from "../../api/names.ts";
 import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
@@ -33,7 +33,9 @@ export function chooseRestoreTest(
   const { backups, cluster, jobs } = snapshot;
   if (latestRestoreTestJobs(jobs).running !== undefined) return undefined;
   const complete = backups
-    .filter((backup) => isTrue(backup.status?.conditions, "Complete") && !removing.includes(backup))
+    .filter((backup) =>
+      isConditionTrue(backup.status?.conditions, "Complete") && !removing.includes(backup)
+    )
     .toSorted((a, b) => backupCompletionTime(a) - backupCompletionTime(b));
   const newest = complete.at(-1);
   if (newest === undefined) return undefined;

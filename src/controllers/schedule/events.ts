@@ -3,12 +3,12 @@
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import {
   findCondition,
+  type ScheduleConditionReason,
   type ScheduleConditionType,
-  type ScheduleReason,
 } from "../../api/conditions.ts";
 import type { EventContent } from "../write/recorder.ts";
 
-type EventTypes = Partial<Record<ScheduleReason, EventContent["type"]>>;
+type EventTypes = Partial<Record<ScheduleConditionReason, EventContent["type"]>>;
 
 /**
  * The type of the Event for each condition and reason. Unlisted reasons get no Event, because they
@@ -37,7 +37,7 @@ export function eventsForConditionChanges(
     const was = findCondition(before?.conditions, condition);
     const is = findCondition(after.conditions, condition);
     if (is === undefined || was?.reason === is.reason && was.message === is.message) return [];
-    const type = EVENT_TYPES[condition][is.reason as ScheduleReason];
+    const type = EVENT_TYPES[condition][is.reason as ScheduleConditionReason];
     return type === undefined ? [] : [{ type, reason: is.reason, message: is.message }];
   });
 }

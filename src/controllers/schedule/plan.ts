@@ -1,18 +1,18 @@
 // Plans one reconcile of a BackupSchedule: Backups, restore tests and removals. Pure. Names are
 // deterministic, so a repeated reconcile creates nothing twice.
 
-import { type Backup, isDump } from "../../api/backup/backup.ts";
+import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
 import type {
   BackupSchedule,
   ScheduleSpec,
   ScheduleStatus,
 } from "../../api/backup/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { findCondition, isTrue } from "../../api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { backups as backupType } from "../../api/group.ts";
 import { jobs as jobType } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
-import { epochOf } from "../../api/backup/log-archive.ts";
+import { transactionHistoryId } from "../../api/backup/log-archive.ts";
 import { scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { KubeWrite } from "../write/apply.ts";
@@ -50,7 +50,7 @@ export type SchedulePlan = {
 
 export function newestCompleteBackup(backups: readonly Backup[]): Backup | undefined {
   const timeOf = ({ status }: Backup) => status?.timeCompleted ?? "";
-  return backups.filter(({ status }) => isTrue(status?.conditions, "Complete"))
+  return backups.filter(({ status }) => isConditionTrue(status?.conditions, "Complete"))
     .toSorted((a, b) => timeOf(a) < timeOf(b) ? -1 : 1).at(-1);
 }
 
@@ -70,7 +70,9 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
   const handled = lastScheduledTimesFromStatus(schedule);
   // Archiving works again. Clear the record of the last unscheduled backup, so that another can be
   // taken if the binary log archive lacks a backup again.
-  if (isTrue(snapshot.cluster?.status?.conditions, "Archiving")) delete handled.outOfTurnFor;
+  if (isConditionTrue(snapshot.cluster?.status?.conditions, "Archiving")) {
+    delete handled.outOfTurnFor;
+  }
   if (!parsed.ok || metadata.deletionTimestamp !== undefined) return { actions: [], handled };
   const { spec } = parsed;
   const since = parseTime(metadata.creationTimestamp) ?? now;
@@ -134,12 +136,12 @@ function planUnscheduledBackup(
   const { backups, cluster, schedule: { status } } = snapshot;
   const { backupTemplate: template } = spec;
   const { bootstrap, recovery } = cluster?.status ?? {};
-  const epoch = epochOf({ bootstrap, restarts: recovery?.restarts });
+  const epoch = transactionHistoryId({ bootstrap, restarts: recovery?.restarts });
   const archive = cluster?.spec?.archive;
   if (!lacksBackupForLogReplay(cluster) || epoch === undefined || epoch === status?.outOfTurnFor) {
     return NOTHING;
   }
-  if (archive === undefined || isDump(template)) return NOTHING;
+  if (archive === undefined || isLogicalDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
   // The primary's agent may not have noticed the newest backup yet, so give it time. Do not wait if
   // the agent reported "NoBackup" even though it already knew that backup.

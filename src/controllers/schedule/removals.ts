@@ -8,7 +8,7 @@ import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import { backups as backupType } from "../../api/group.ts";
 import { type Job, jobs as jobType } from "../../api/kinds.ts";
-import { removalJobName } from "../../api/names.ts";
+import { backupDeletionJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
@@ -82,7 +82,8 @@ export function planBackupRemovals(
 function jobNames({ metadata: { name, uid } }: Backup): string[] {
   return Array.from(
     { length: MAX_REMOVAL_JOBS },
-    (_, retry) => removalJobName({ name: retry === 0 ? name : `retry-${retry}-${name}`, uid }),
+    (_, retry) =>
+      backupDeletionJobName({ name: retry === 0 ? name : `retry-${retry}-${name}`, uid }),
   );
 }
 

@@ -7,7 +7,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
-import { isTrue } from "../../api/conditions.ts";
+import { isConditionTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
 import { backupStartTime, isUnscheduledBackup } from "./history.ts";
 
@@ -23,7 +23,7 @@ export function findExpiredBackups(
   { retention, now }: { readonly retention: ScheduleSpec["retention"]; readonly now: number },
 ): Backup[] {
   if (retention === undefined) return [];
-  const complete = backups.filter(({ status }) => isTrue(status?.conditions, "Complete"))
+  const complete = backups.filter(({ status }) => isConditionTrue(status?.conditions, "Complete"))
     .toSorted((a, b) => backupCompletionTime(b) - backupCompletionTime(a));
   const { keepDays = 0, keepLast } = retention;
   const lastKept =
@@ -33,7 +33,7 @@ export function findExpiredBackups(
   // A failed Backup is kept for its error message until a later one completes.
   const [newest] = complete;
   const failed = backups.filter((backup) =>
-    isTrue(backup.status?.conditions, "Failed") && newest !== undefined &&
+    isConditionTrue(backup.status?.conditions, "Failed") && newest !== undefined &&
     createdAt(backup) < createdAt(newest)
   );
   return [...old, ...failed];
@@ -49,7 +49,7 @@ export function extendedRetentionEnd(
   bootstrapAndRecoveryTimes: readonly number[],
 ): number {
   const endedAt = bootstrapAndRecoveryTimes.find((start) => start > backupStartTime(backup));
-  const isComplete = isTrue(backup.status?.conditions, "Complete");
+  const isComplete = isConditionTrue(backup.status?.conditions, "Complete");
   return endedAt === undefined || !isComplete ? 0 : endedAt + ENDED_HISTORY_RETENTION_MS;
 }
 

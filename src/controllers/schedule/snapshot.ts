@@ -4,12 +4,12 @@ import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule, ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
-import type { Parsed } from "../../api/parse-spec.ts";
+import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 
 export type ScheduleReconcileInput = {
   readonly schedule: BackupSchedule;
-  readonly parsed: Parsed<ScheduleSpec>;
+  readonly parsed: SpecParseResult<ScheduleSpec>;
   /** The Backups that the schedule created. */
   readonly backups: readonly Backup[];
   /** The schedule's Jobs, which run restore tests or delete the data of expired backups. */

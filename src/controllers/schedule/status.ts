@@ -1,15 +1,15 @@
 // Derives the status of a BackupSchedule: the last good backup, the last restore test and any
 // problems. Pure.
 
-import { type Backup, isDump } from "../../api/backup/backup.ts";
+import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
 import {
   type BackupConditionType,
   findCondition,
-  isTrue,
+  isConditionTrue,
   type NewCondition,
+  type ScheduleConditionReason,
   type ScheduleConditionType,
-  type ScheduleReason,
   setCondition,
 } from "../../api/conditions.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
@@ -59,7 +59,7 @@ export function deriveScheduleStatus(
   };
   const conditions = Object.entries(verdicts).map((
     [type, verdict],
-  ): NewCondition<ScheduleConditionType, ScheduleReason> => ({
+  ): NewCondition<ScheduleConditionType, ScheduleConditionReason> => ({
     type: type as ScheduleConditionType,
     ...verdict,
     ...(generation !== undefined && { observedGeneration: generation }),
@@ -82,7 +82,7 @@ function deriveBackupHealth(
   { backups, parsed }: ScheduleReconcileInput,
   plan: SchedulePlan,
 ): ScheduleCondition {
-  const no = (reason: ScheduleReason, message: string): ScheduleCondition => (
+  const no = (reason: ScheduleConditionReason, message: string): ScheduleCondition => (
     { status: "False", reason, message }
   );
   if (!parsed.ok) return no("InvalidSpec", describeIssues(parsed.issues));
@@ -90,7 +90,7 @@ function deriveBackupHealth(
   if (parsed.spec.suspend) return no("Suspended", "No backups are taken while spec.suspend is set");
   const sorted = backups.toSorted((a, b) => a.metadata.name < b.metadata.name ? -1 : 1);
   const is = (type: BackupConditionType) => ({ status }: Backup) =>
-    isTrue(status?.conditions, type);
+    isConditionTrue(status?.conditions, type);
   const messageOf = ({ status }: Backup) => findCondition(status?.conditions, "Complete")?.message;
   const last = sorted.findLast((one) => is("Complete")(one) || is("Failed")(one));
   if (last !== undefined && is("Failed")(last)) {
@@ -111,7 +111,7 @@ function deriveBackupHealth(
 function deriveArchiveCondition({ cluster, parsed }: ScheduleReconcileInput): ScheduleCondition {
   if (!parsed.ok) return INVALID_SPEC;
   const { backupTemplate } = parsed.spec;
-  if (cluster?.spec?.archive === undefined || isDump(backupTemplate)) {
+  if (cluster?.spec?.archive === undefined || isLogicalDump(backupTemplate)) {
     const message = "Point-in-time recovery needs physical backups and a Cluster with spec.archive";
     return { status: "False", reason: "NoArchive", message };
   }

@@ -3,7 +3,7 @@
 import type { Backup } from "../../../src/api/backup/backup.ts";
 import type { BackupSchedule } from "../../../src/api/backup/backup-schedule.ts";
 import type { ClusterStatus } from "../../../src/api/cluster/status.ts";
-import { findCondition, isTrue } from "../../../src/api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../../src/api/conditions.ts";
 import { SCHEDULE_LABEL } from "../../../src/api/labels.ts";
 import type { Restore } from "../../../src/api/backup/restore.ts";
 import type { Chance } from "../../model/chance.ts";
@@ -113,7 +113,7 @@ async function outcomeOfRestore(history: History, name: string): Promise<Outcome
   await waitFor(`Restore ${name} to end`, STEP_TIMEOUT_MS, async () => {
     ({ status } = await read<Restore>(`${pathOf(history, "mysqlrestores")}/${name}`));
     const conditions = status?.conditions;
-    return isTrue(conditions, "Complete") || isTrue(conditions, "Failed") ||
+    return isConditionTrue(conditions, "Complete") || isConditionTrue(conditions, "Failed") ||
       String(findCondition(conditions, "Complete")?.message);
   });
   const failed = findCondition(status?.conditions, "Failed");

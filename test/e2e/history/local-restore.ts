@@ -12,9 +12,9 @@ import {
 } from "../../../fixtures/mysqld/mod.ts";
 import { ACCESS_KEY, SECRET_KEY } from "../../../fixtures/objectstore/s3-server.ts";
 import {
-  replayingDirectory,
+  binlogReplayDirectory,
   RESTORED_BACKUP_INFO_FILE,
-  restoredDirectory,
+  restoredDataDirectory,
 } from "../../../src/api/agent/pod-paths.ts";
 import { parseRecoveryPoint } from "../../../src/api/backup/recovery-point.ts";
 import type { StorageProvider } from "../../../src/api/backup/storage-provider.ts";
@@ -90,7 +90,7 @@ export class LocalRestorer {
       path: backup.location,
       until: renderRecoveryTargetFlag(until),
       volumeDirectory: volume,
-      dataDirectory: replayingDirectory(volume),
+      dataDirectory: binlogReplayDirectory(volume),
       keysDirectory: `${directory}/storage`,
       encryptionDirectory: `${directory}/backup-key`,
       archiveKeyDirectory: `${directory}/archive-key`,
@@ -120,7 +120,7 @@ export class LocalRestorer {
         await readFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, "utf8"),
       )
         ?.time;
-      await startOn(restoredDirectory(volume));
+      await startOn(restoredDataDirectory(volume));
       return { contents: await readContents((sql) => server.query(sql)), reached };
     } finally {
       await server.kill();

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import t, { type Test } from "tap";
-import { DEFAULT_REPOSITORY } from "../../../src/api/cluster/repositories.ts";
+import { DEFAULT_IMAGE_REPOSITORY } from "../../../src/api/cluster/repositories.ts";
 import { apply, cluster, kubectl, kubectlArgv, run } from "../kubectl.ts";
 import { manualBlocks, scriptOf } from "../manual.ts";
 
@@ -101,7 +101,7 @@ t.before(async () => {
     .exec(manualBlocks().map(({ text }) => text).join("\n"))?.[1];
   const tag = ["on", "node1", "ctr", "-n", "k8s.io", "images", "tag"];
   await cluster([...tag, "localhost/mysql-operator:dev", `docker.io/library/${loaded}`]);
-  await cluster([...tag, "localhost/mysql-server:9.7.4", `${DEFAULT_REPOSITORY}:9.7.4`]);
+  await cluster([...tag, "localhost/mysql-server:9.7.4", `${DEFAULT_IMAGE_REPOSITORY}:9.7.4`]);
 });
 
 t.test("the operator in the cluster", async (t) => {

@@ -1,7 +1,10 @@
 // The other holds of a switchover that can wait: a member that lags, and the check before a restart.
 
 import t from "tap";
-import { FORCE_SWITCHOVER_ANNOTATION, RESTART_NEXT_ANNOTATION } from "../../../src/api/labels.ts";
+import {
+  FORCE_SWITCHOVER_ANNOTATION,
+  NEXT_POD_TO_RESTART_ANNOTATION,
+} from "../../../src/api/labels.ts";
 import { safety } from "../../safety.ts";
 import { HEAL_MS } from "../agent-cluster.ts";
 import { STATEMENTS, SwitchoverStage } from "../agent-switchover.ts";
@@ -38,7 +41,7 @@ t.test("holds of a switchover", async (t) => {
     const { id } = await stage.run(primary, STATEMENTS["LOCK TABLES"]);
     // The operator would withdraw the question, because it has no restart to make.
     await stage.operator.stop();
-    await stage.annotate({ [RESTART_NEXT_ANNOTATION]: primary.pod });
+    await stage.annotate({ [NEXT_POD_TO_RESTART_ANNOTATION]: primary.pod });
     await stage.untilFinding(primary, "SwitchoverBlocked", `connection ${id} `);
     t.match(await stage.reportOf(primary), { switchover: "unchecked" });
     await primary.sql(`KILL ${id}`);

@@ -2,7 +2,7 @@
 
 import t, { type Test } from "tap";
 import { BinlogArchiver } from "../../../src/agent/tasks/archive/archive.ts";
-import { parseCheckpoint } from "../../../src/api/backup/log-archive.ts";
+import { parseArchiveCheckpoint } from "../../../src/api/backup/log-archive.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import {
@@ -64,7 +64,8 @@ function start(t: Test) {
       if (archive.window) windows.add(archive.window.latest);
     }
   };
-  const checkpoint = () => parseCheckpoint(objects.get("c/logs/aaaaaaaa-0/alive")?.toString());
+  const checkpoint = () =>
+    parseArchiveCheckpoint(objects.get("c/logs/aaaaaaaa-0/alive")?.toString());
   const age = () => clock.now() - Date.parse(checkpoint()?.until ?? "");
   return { age, archive, checkpoint, run, windows, world };
 }

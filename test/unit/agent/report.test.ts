@@ -5,7 +5,7 @@ import {
   type InstanceReportInput,
 } from "../../../src/agent/publish/report.ts";
 import {
-  isSameReport,
+  isSameInstanceReport,
   parseInstanceReport,
   renderInstanceReport,
 } from "../../../src/api/agent/instance-report.ts";
@@ -159,7 +159,7 @@ t.test("buildInstanceReport() keeps since when the reason stays", (t) => {
   const before = buildInstanceReport(input({ decision }));
   const after = buildInstanceReport(input({ decision, before, time: "2026-01-01T00:02:00Z" }));
   t.equal(after.waiting?.since, before.waiting?.since);
-  t.ok(isSameReport(before, after), "nothing to write");
+  t.ok(isSameInstanceReport(before, after), "nothing to write");
   const other = buildInstanceReport(
     input({ decision: wait("NoQuorum", "x"), before, time: "later" }),
   );

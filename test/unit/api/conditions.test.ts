@@ -1,11 +1,11 @@
 import t from "tap";
 import {
-  CONDITION_TYPES,
+  CLUSTER_CONDITION_REASONS,
+  CLUSTER_CONDITION_TYPES,
   findCondition,
-  isTrue,
-  MAX_MESSAGE_LENGTH,
+  isConditionTrue,
+  MAX_CONDITION_MESSAGE_LENGTH,
   type NewCondition,
-  REASONS,
   setCondition,
   WAIT_REASONS,
 } from "../../../src/api/conditions.ts";
@@ -32,7 +32,7 @@ t.test("setCondition() keeps the transition time until the status changes", asyn
   t.equal(first.length, 1, "the given list is untouched");
 });
 
-t.test("setCondition() keeps the others, in the order of CONDITION_TYPES", async (t) => {
+t.test("setCondition() keeps the others, in the order of CLUSTER_CONDITION_TYPES", async (t) => {
   const degraded: NewCondition = {
     type: "Degraded",
     status: "False",
@@ -41,22 +41,27 @@ t.test("setCondition() keeps the others, in the order of CONDITION_TYPES", async
   };
   const both = setCondition(setCondition([], degraded, T1), notReady, T1);
   t.strictSame(both.map(({ type }) => type), ["Ready", "Degraded"]);
-  t.notOk(isTrue(both, "Ready"));
+  t.notOk(isConditionTrue(both, "Ready"));
   t.equal(findCondition(both, "Available"), undefined);
-  t.notOk(isTrue(undefined, "Ready"));
+  t.notOk(isConditionTrue(undefined, "Ready"));
 });
 
 t.test("setCondition() drops what the caller no longer says and cuts what is too long", async (t) => {
   const first = setCondition([], { ...notReady, observedGeneration: 3 }, T1);
   t.equal(setCondition(first, notReady, T1)[0]?.observedGeneration, undefined);
   const long = setCondition([], { ...notReady, message: "x".repeat(40_000) }, T1)[0]?.message;
-  t.equal(long?.length, MAX_MESSAGE_LENGTH);
+  t.equal(long?.length, MAX_CONDITION_MESSAGE_LENGTH);
 });
 
 t.test("types and reasons are CamelCase words with a meaning", async (t) => {
-  for (const [name, meaning] of Object.entries({ ...CONDITION_TYPES, ...REASONS })) {
+  for (
+    const [name, meaning] of Object.entries({
+      ...CLUSTER_CONDITION_TYPES,
+      ...CLUSTER_CONDITION_REASONS,
+    })
+  ) {
     t.match(name, /^[A-Z][A-Za-z]+$/);
     t.match(meaning, /^[a-z].{15,}[^.]$/, name);
   }
-  t.ok(Object.keys(WAIT_REASONS).every((reason) => reason in REASONS));
+  t.ok(Object.keys(WAIT_REASONS).every((reason) => reason in CLUSTER_CONDITION_REASONS));
 });

@@ -5,8 +5,8 @@ import t from "tap";
 import { parse } from "yaml";
 import { renderFiles } from "../../../scripts/generate-crds.ts";
 import { clusterNameIssues, parseClusterSpec } from "../../../src/api/cluster/cluster.ts";
-import { definitions } from "../../../src/api/definition.ts";
-import { GROUP, VERSION } from "../../../src/api/group.ts";
+import { crdDefinitions } from "../../../src/api/definition.ts";
+import { API_GROUP, API_VERSION } from "../../../src/api/group.ts";
 import { specSchema } from "./bad-specs.ts";
 
 const DEPLOY = new URL("../../../deploy/", import.meta.url);
@@ -20,7 +20,7 @@ t.test("deploy/crds is what src/api says (npm run generate)", async (t) => {
   for (const [path, text] of files) t.ok(read(`../${path}`) === text, path);
   const lines = [...files.values()].join("").split("\n").length;
   t.ok(lines <= 2800, `${lines} lines of CRDs`);
-  t.equal(files.size, definitions.length);
+  t.equal(files.size, crdDefinitions.length);
 });
 
 type Node = {
@@ -69,7 +69,7 @@ t.test("every example is one valid Cluster, and no two have the same name", asyn
     const file of readdirSync(new URL("examples/", DEPLOY)).filter((name) => name.endsWith(".yaml"))
   ) {
     const { apiVersion, kind, metadata, spec } = parse(read(`examples/${file}`));
-    t.strictSame([apiVersion, kind], [`${GROUP}/${VERSION}`, "Cluster"], file);
+    t.strictSame([apiVersion, kind], [`${API_GROUP}/${API_VERSION}`, "Cluster"], file);
     t.strictSame(clusterNameIssues(metadata.name), [], file);
     t.match(parseClusterSpec(spec), { ok: true }, file);
     names.push(metadata.name);

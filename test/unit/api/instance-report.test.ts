@@ -1,7 +1,7 @@
 import t from "tap";
 import {
   type InstanceReport,
-  isSameReport,
+  isSameInstanceReport,
   parseInstanceReport,
   renderInstanceReport,
 } from "../../../src/api/agent/instance-report.ts";
@@ -69,12 +69,12 @@ t.test("parseInstanceReport() gives undefined for anything else", async (t) => {
   }
 });
 
-t.test("isSameReport() ignores when it was observed, and nothing else", async (t) => {
-  t.ok(isSameReport(online, { ...online, observedAt: "2026-02-02T03:04:05Z" }));
-  t.ok(isSameReport(online, { ...online, members: online.members.toReversed() }));
-  t.ok(isSameReport(undefined, undefined));
-  t.notOk(isSameReport(online, undefined));
-  t.notOk(isSameReport(online, { ...online, role: "secondary" }));
-  t.notOk(isSameReport(online, { ...online, viewId: "17:4" }));
-  t.notOk(isSameReport(starting, { ...starting, waiting: undefined }));
+t.test("isSameInstanceReport() ignores when it was observed, and nothing else", async (t) => {
+  t.ok(isSameInstanceReport(online, { ...online, observedAt: "2026-02-02T03:04:05Z" }));
+  t.ok(isSameInstanceReport(online, { ...online, members: online.members.toReversed() }));
+  t.ok(isSameInstanceReport(undefined, undefined));
+  t.notOk(isSameInstanceReport(online, undefined));
+  t.notOk(isSameInstanceReport(online, { ...online, role: "secondary" }));
+  t.notOk(isSameInstanceReport(online, { ...online, viewId: "17:4" }));
+  t.notOk(isSameInstanceReport(starting, { ...starting, waiting: undefined }));
 });

@@ -38,7 +38,7 @@ function derived(name: string): { what: string; value: string; limit: number }[]
     { what: "AdminAPI cluster name", value: name, limit: 63 },
     { what: "root password Secret", value: names.rootPasswordSecretName(name), limit: 253 },
     { what: "ConfigMap", value: names.configMapName(name), limit: 253 },
-    { what: "Lease", value: names.leaseName(name), limit: 253 },
+    { what: "Lease", value: names.agentLeaseName(name), limit: 253 },
   ];
 }
 
@@ -69,7 +69,7 @@ t.test("every derived name of Cluster main", async (t) => {
     serviceAccount: names.agentServiceAccountName("main"),
     role: names.agentRoleName("main"),
     roleBinding: names.agentRoleBindingName("main"),
-    lease: names.leaseName("main"),
+    lease: names.agentLeaseName("main"),
     budget: names.disruptionBudgetName("main"),
     pod: names.podName("main", 0),
     host: names.instanceHost({

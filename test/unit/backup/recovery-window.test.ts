@@ -2,7 +2,7 @@
 // committed at second N, and the backup has 1 to 10.
 
 import t from "tap";
-import type { Checkpoint } from "../../../src/api/backup/log-archive.ts";
+import type { ArchiveCheckpoint } from "../../../src/api/backup/log-archive.ts";
 import type {
   ArchivedLogWithMetadata,
   BinaryLogArchiveIndex,
@@ -29,7 +29,7 @@ const BACKUP = { gtidExecuted: range(1, 10), copiedAt: iso(10) };
 
 /** Each log ends with a checkpoint half a second after its last transaction, the last one at `alive`. */
 function build({ alive, isSuperseded = false, logs }: Archive) {
-  const checkpoints: Checkpoint[] = [];
+  const checkpoints: ArchiveCheckpoint[] = [];
   const contents: Buffer[] = [];
   const indexed = logs.map(
     ({ closed = false, from, lacksBegin, lost, old, to }, number): ArchivedLogWithMetadata => {

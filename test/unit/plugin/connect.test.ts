@@ -1,5 +1,5 @@
 import t from "tap";
-import { COMMANDS } from "../../../src/plugin/commands.ts";
+import { PLUGIN_COMMANDS } from "../../../src/plugin/commands.ts";
 import type { Kubectl } from "../../../src/plugin/kubectl.ts";
 
 t.test("connect reads root's password as the agents do", (t) => {
@@ -13,7 +13,7 @@ t.test("connect reads root's password as the agents do", (t) => {
       runInteractive: () => 0,
     } as unknown as Kubectl;
     const options = { replica: false, follow: false, schedule: undefined };
-    t.equal(COMMANDS["connect"]?.run(kubectl, ["main"], options).code, 0);
+    t.equal(PLUGIN_COMMANDS["connect"]?.run(kubectl, ["main"], options).code, 0);
     t.match(sent, /^password="secret"$/m);
   }
   t.end();

@@ -1,5 +1,5 @@
 import t from "tap";
-import { renderStatus } from "../../../src/plugin/status-text.ts";
+import { renderClusterStatus } from "../../../src/plugin/status-text.ts";
 
 const metadata = { namespace: "db", name: "main" };
 const none = { lag: new Map(), events: [], missing: [] };
@@ -32,7 +32,7 @@ t.test("a Cluster in trouble", (t) => {
     missing: ["Lag not shown: no right"],
   };
   t.equal(
-    renderStatus(cluster as never, extras),
+    renderClusterStatus(cluster as never, extras),
     `db/main: 1 of 2 members is ONLINE
 
 MEMBER  STATE    ROLE     VERSION  LAG  MESSAGE
@@ -55,7 +55,7 @@ Lag not shown: no right
 
 t.test("a Cluster that nobody has seen", (t) => {
   t.equal(
-    renderStatus({ metadata } as never, none),
+    renderClusterStatus({ metadata } as never, none),
     "db/main: not reconciled yet\n",
   );
   t.end();
@@ -63,7 +63,10 @@ t.test("a Cluster that nobody has seen", (t) => {
 
 t.test("the recovery window, and archiving unless it is off or healthy", async (t) => {
   const text = (archiving: object, recoveryWindow?: object): string =>
-    renderStatus({ metadata, status: { conditions: [archiving], recoveryWindow } } as never, none);
+    renderClusterStatus(
+      { metadata, status: { conditions: [archiving], recoveryWindow } } as never,
+      none,
+    );
   const healthy = text(condition("Archiving", "True", "Archived", ""), {
     earliest: "A",
     latest: "B",

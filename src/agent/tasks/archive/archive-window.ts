@@ -3,12 +3,12 @@
 
 import {
   type ArchivePosition,
-  backupFolderOf,
-  type CatalogEntry,
-  catalogFolder,
-  logsFolder,
+  type BackupCatalogEntry,
+  backupCatalogFolder,
+  backupFolderOfCatalogKey,
+  binlogArchiveFolder,
+  parseArchivePosition,
   parseCatalogEntry,
-  parseMarker,
 } from "../../../api/backup/log-archive.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { listObjectKeys } from "../../../objectstore/object-store.ts";
@@ -33,7 +33,7 @@ export function isBackupAfterArchiveGap(
 
 export class OldestUsableBackupFinder {
   /** Caches the backup catalog, which has one immutable entry for each stored backup. */
-  #entries = new Map<string, CatalogEntry>();
+  #entries = new Map<string, BackupCatalogEntry>();
 
   /**
    * Returns the time of the oldest backup from which the archived binary logs continue without a
@@ -46,9 +46,9 @@ export class OldestUsableBackupFinder {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     const { root, store } = location;
-    const folder = logsFolder(root, epoch);
-    const gap = parseMarker(await getObjectText(store, `${folder}/gap`, signal));
-    const pruned = parseMarker(await getObjectText(store, `${folder}/pruned`, signal));
+    const folder = binlogArchiveFolder(root, epoch);
+    const gap = parseArchivePosition(await getObjectText(store, `${folder}/gap`, signal));
+    const pruned = parseArchivePosition(await getObjectText(store, `${folder}/pruned`, signal));
     await this.#readCatalog(location, signal);
     const usable = [...this.#entries]
       .filter(([, entry]) => entry.epoch === epoch)
@@ -57,20 +57,24 @@ export class OldestUsableBackupFinder {
       )
       .sort(([, a], [, b]) => Date.parse(a.until) - Date.parse(b.until));
     for (const [key, { until }] of usable) {
-      const manifests = await listObjectKeys(store, `${backupFolderOf(key)}/manifest.json`, signal);
+      const manifests = await listObjectKeys(
+        store,
+        `${backupFolderOfCatalogKey(key)}/manifest.json`,
+        signal,
+      );
       if (manifests.length > 0) return until;
     }
     // The backup catalog has no usable backup. But backups from older operator releases are missing
     // from the catalog until the next backup adds them. So also read the storage object named
     // "backup", which describes the newest backup.
-    const newest = parseMarker(await getObjectText(store, `${folder}/backup`, signal));
+    const newest = parseArchivePosition(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     return isOld && isBackupAfterArchiveGap(newest, gap) ? newest.until : undefined;
   }
 
   async #readCatalog({ root, store }: BinlogArchiveLocation, signal: AbortSignal): Promise<void> {
-    const entries = new Map<string, CatalogEntry>();
-    for (const key of await listObjectKeys(store, `${catalogFolder(root)}/`, signal)) {
+    const entries = new Map<string, BackupCatalogEntry>();
+    for (const key of await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal)) {
       const entry = this.#entries.get(key) ??
         parseCatalogEntry(await getObjectText(store, key, signal));
       if (entry !== undefined) entries.set(key, entry);

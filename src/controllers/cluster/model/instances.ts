@@ -9,7 +9,7 @@
 import type { InstanceStatus } from "../../../api/cluster/cluster.ts";
 import type { InstanceReport, InstanceState } from "../../../api/agent/instance-report.ts";
 import { ordinalOf, podName } from "../../../api/names.ts";
-import { isServing, unreadySidecars } from "../../../api/cluster/sidecars.ts";
+import { isReadyIgnoringSidecars, unreadySidecars } from "../../../api/cluster/sidecars.ts";
 import { formatTime } from "../../../base/clock.ts";
 import { isOlderView } from "../../../mysql/replication/view-id.ts";
 import type { Node, Pod } from "../../../api/kinds.ts";
@@ -160,7 +160,7 @@ function stateFromReport(
     const known = [describeReport(report), problem].filter((part) => part !== undefined);
     return withMessage(report.state, known.length === 0 ? undefined : known.join("; "));
   }
-  if (!isServing(pod, now)) return stateOfUnreadyOnlineInstance(pod, report, problem);
+  if (!isReadyIgnoringSidecars(pod, now)) return stateOfUnreadyOnlineInstance(pod, report, problem);
   if (!report.quorum) {
     return withMessage("Unreachable", "the member is cut off from the majority of the group");
   }

@@ -5,6 +5,7 @@
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import {
+  agentLeaseName,
   agentRoleBindingName,
   agentRoleName,
   agentSecretName,
@@ -13,7 +14,6 @@ import {
   disruptionBudgetName,
   exporterSecretName,
   headlessServiceName,
-  leaseName,
   networkPolicyName,
   primaryServiceName,
   replicasServiceName,
@@ -105,7 +105,7 @@ export function requiredOwnedObjects(clusterName: string, spec: ClusterSpec): Ob
     { type: services, name: replicasServiceName(n) },
     { type: podDisruptionBudgets, name: disruptionBudgetName(n) },
     ...spec.ipAllowlist === undefined ? [] : [networkPolicyOf(n)],
-    { type: leases, name: leaseName(n) },
+    { type: leases, name: agentLeaseName(n) },
     ...spec.metrics?.serviceMonitor ? [serviceMonitorOf(n)] : [],
     { type: statefulSets, name: statefulSetName(n) },
   ];

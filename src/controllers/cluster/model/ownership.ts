@@ -6,7 +6,7 @@
 // recognises them by the labels and the annotation that only the operator writes.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
-import { APP_MANAGED_BY_LABEL, CLUSTER_LABEL, MANAGED_BY } from "../../../api/labels.ts";
+import { APP_MANAGED_BY_LABEL, CLUSTER_LABEL, MANAGED_BY_VALUE } from "../../../api/labels.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { APPLIED_HASH_ANNOTATION } from "../../write/fingerprint.ts";
@@ -19,7 +19,7 @@ function isOrphan({ kind, metadata }: KubeObject, cluster: Cluster): boolean {
   const { annotations, labels = {}, ownerReferences = [] } = metadata;
   if (ownerReferences.some((reference) => reference.controller)) return false;
   if (labels[CLUSTER_LABEL] !== cluster.metadata.name) return false;
-  const isManagedByOperator = labels[APP_MANAGED_BY_LABEL] === MANAGED_BY;
+  const isManagedByOperator = labels[APP_MANAGED_BY_LABEL] === MANAGED_BY_VALUE;
   // After the group has been bootstrapped, also adopt a Secret that lacks the managed-by label,
   // because a user may have recreated the Secret by hand. Adopting it is safe, because the operator
   // never updates Secrets.

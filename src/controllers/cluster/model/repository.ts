@@ -3,7 +3,10 @@
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION } from "../../../api/labels.ts";
-import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../api/cluster/repositories.ts";
+import {
+  DEFAULT_IMAGE_REPOSITORY,
+  ORACLE_IMAGE_REPOSITORY,
+} from "../../../api/cluster/repositories.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
 
 /**
@@ -18,7 +21,9 @@ export function chooseServerImageRepository(
   flag: string | undefined,
 ): string {
   return spec.repository ?? flag ??
-    (currentImages(snapshot).some(isOracleImage) ? ORACLE_REPOSITORY : DEFAULT_REPOSITORY);
+    (currentImages(snapshot).some(isOracleImage)
+      ? ORACLE_IMAGE_REPOSITORY
+      : DEFAULT_IMAGE_REPOSITORY);
 }
 
 /**

@@ -4,8 +4,8 @@
 // API client or the clock.
 
 import type { Backup } from "../../../api/backup/backup.ts";
-import type { Cluster, ParsedSpec } from "../../../api/cluster/cluster.ts";
-import type { Reason } from "../../../api/conditions.ts";
+import type { Cluster, ClusterSpecParseResult } from "../../../api/cluster/cluster.ts";
+import type { ConditionReason } from "../../../api/conditions.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
 import { statefulSetName } from "../../../api/names.ts";
 import type { Restore } from "../../../api/backup/restore.ts";
@@ -38,14 +38,14 @@ export type InitFromBackupObjects = {
 };
 
 /** A change that is waiting for Kubernetes. The message gives the cause and the remedy. */
-export type PendingOperation = { readonly reason: Reason; readonly message: string };
+export type PendingOperation = { readonly reason: ConditionReason; readonly message: string };
 
 export type ClusterSnapshot = {
   /** Milliseconds since 1970. */
   readonly now: number;
   readonly cluster: Cluster;
   /** The validated spec with defaults. Use this instead of cluster.spec. */
-  readonly parsed: ParsedSpec;
+  readonly parsed: ClusterSpecParseResult;
   /**
    * The existing Kubernetes objects whose names the Cluster needs, including any that belong to
    * another owner. Keys have the form "Service main". Secrets are stored without their values.

@@ -1,12 +1,12 @@
 // The result of classify.ts: whether the operator may change a Cluster's objects, and if not, why.
 
-import type { Reason } from "../../../api/conditions.ts";
+import type { ConditionReason } from "../../../api/conditions.ts";
 
 export type ClusterClassification =
   | { readonly state: "free" }
   | {
     readonly state: "deleting" | "invalid" | "paused" | "blocked" | "waiting";
-    readonly reason: Reason;
+    readonly reason: ConditionReason;
     readonly message: string;
     /** For `blocked`: the objects with conflicting names, each in the form `Service db/main`. */
     readonly foreign?: readonly string[];

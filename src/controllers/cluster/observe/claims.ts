@@ -7,7 +7,7 @@ import {
   type Pod,
   pods,
 } from "../../../api/kinds.ts";
-import { CLIENT_LABEL, CLUSTER_LABEL, formatSelector } from "../../../api/labels.ts";
+import { ALLOWED_CLIENT_LABEL, CLUSTER_LABEL, formatSelector } from "../../../api/labels.ts";
 import { dataClaimName, MAX_MEMBERS, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { DELETE_VOLUMES_FINALIZER } from "../operations/delete-volumes.ts";
@@ -62,7 +62,7 @@ export async function fetchPodsBlockingClaimDeletion(
   const claimName = dataClaimName(spec.volumeClaimTemplate.metadata.name, first);
   const claim = await client.of(persistentVolumeClaims).get({ namespace, name: claimName }, signal);
   if (claim?.metadata.deletionTimestamp === undefined) return [];
-  const labelSelector = formatSelector({ [CLIENT_LABEL]: name });
+  const labelSelector = formatSelector({ [ALLOWED_CLIENT_LABEL]: name });
   const { items } = await client.of(pods).list({ namespace, labelSelector }, signal);
   return items.filter((pod) => isFinishedJobPodUsingClaim(pod, claimName));
 }

@@ -9,10 +9,14 @@ import {
   hashConfigTexts,
   type InstanceReport,
   parseInstanceReport,
-  PENDING_ROOT_PASSWORD,
+  ROOT_PASSWORD_SETTING_NAME,
 } from "../../../api/agent/instance-report.ts";
 import { restores } from "../../../api/group.ts";
-import { CLUSTER_LABEL, INSTANCE_ANNOTATION, RESTORE_ANNOTATION } from "../../../api/labels.ts";
+import {
+  CLUSTER_LABEL,
+  INSTANCE_REPORT_ANNOTATION,
+  RESTORE_ANNOTATION,
+} from "../../../api/labels.ts";
 import { configMapName, preflightPodName, statefulSetName } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -205,7 +209,7 @@ export function dropPendingSettingsOfOutdatedConfig(
   const currentHash = hashConfigTexts(settings, userText);
   return new Map([...reports].map(([pod, report]) => {
     const isStale = report.pendingBy !== undefined && report.pendingBy !== currentHash;
-    const pending = report.pending?.filter((one) => one === PENDING_ROOT_PASSWORD) ?? [];
+    const pending = report.pending?.filter((one) => one === ROOT_PASSWORD_SETTING_NAME) ?? [];
     return [pod, isStale ? { ...report, pending } : report];
   }));
 }
@@ -234,7 +238,7 @@ async function observeRestartInputs(
 /** The latest report of each Pod's agent, by Pod name. */
 export function agentReportsByPod(pods: readonly Pod[]): Map<string, InstanceReport> {
   return new Map(pods.flatMap(({ metadata: { name, annotations } }) => {
-    const report = parseInstanceReport(annotations?.[INSTANCE_ANNOTATION]);
+    const report = parseInstanceReport(annotations?.[INSTANCE_REPORT_ANNOTATION]);
     return report === undefined ? [] : [[name, report] as const];
   }));
 }

@@ -5,7 +5,7 @@
 // stopped at once, it could be unknown which one has the latest data.
 
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
-import type { Reason } from "../../../api/conditions.ts";
+import type { ConditionReason } from "../../../api/conditions.ts";
 import { podName } from "../../../api/names.ts";
 import { activeRestoreName } from "./restore/in-place.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
@@ -13,7 +13,7 @@ import type { ClusterSnapshot } from "../model/snapshot.ts";
 export type ShutdownStep = {
   /** The number of Pods that keep running at this step. */
   readonly replicas: number;
-  readonly reason: Extract<Reason, "Stopped" | "Restoring">;
+  readonly reason: Extract<ConditionReason, "Stopped" | "Restoring">;
   readonly message: string;
 };
 /**

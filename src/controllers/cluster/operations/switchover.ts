@@ -5,7 +5,7 @@
 import { clusters } from "../../../api/group.ts";
 import {
   FORCE_SWITCHOVER_ANNOTATION,
-  RESTART_NEXT_ANNOTATION,
+  NEXT_POD_TO_RESTART_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../../api/labels.ts";
@@ -51,17 +51,17 @@ export function planSwitchoverCheckRequest(
   rollout: Rollout | undefined,
 ): KubeWrite[] {
   const primary = rollout?.checking;
-  if (primary === cluster.metadata.annotations?.[RESTART_NEXT_ANNOTATION]) return [];
+  if (primary === cluster.metadata.annotations?.[NEXT_POD_TO_RESTART_ANNOTATION]) return [];
   if (primary === undefined) {
     return [
       annotationRemovalPatch(
         cluster,
-        [RESTART_NEXT_ANNOTATION],
+        [NEXT_POD_TO_RESTART_ANNOTATION],
         "no switchover check is needed, because the primary is not next to restart",
       ),
     ];
   }
-  const body = { metadata: { annotations: { [RESTART_NEXT_ANNOTATION]: primary } } };
+  const body = { metadata: { annotations: { [NEXT_POD_TO_RESTART_ANNOTATION]: primary } } };
   const reason = `${primary} is next to restart and must check that a switchover is possible`;
   return [{ type: "patch", resource: clusters, object: cluster, body, reason }];
 }

@@ -3,10 +3,10 @@
 import { type Pod, type Service, services } from "../../../api/kinds.ts";
 import { primaryServiceName } from "../../../api/names.ts";
 import {
-  hasReadinessOverride,
-  readinessOverridePatch,
-  reasonToEndReadinessOverride,
-  selectedPrimaries,
+  primaryPodsBehindService,
+  publishesNotReadyAddresses,
+  publishNotReadyPatch,
+  reasonToStopRoutingToUnready,
   unreadySidecars,
 } from "../../../api/cluster/sidecars.ts";
 import type { KubeWrite } from "../../write/apply.ts";
@@ -49,10 +49,10 @@ export function planDisablingPublishNotReadyAddresses(
 ): KubeWrite[] {
   const id = kindAndNameKey(services.kind, primaryServiceName(cluster.metadata.name));
   const object = live.get(id) as Service | undefined;
-  if (object === undefined || !hasReadinessOverride(object)) return [];
-  const why = reasonToEndReadinessOverride(selectedPrimaries(object, pods), now);
+  if (object === undefined || !publishesNotReadyAddresses(object)) return [];
+  const why = reasonToStopRoutingToUnready(primaryPodsBehindService(object, pods), now);
   if (why === undefined) return [];
-  const body = { spec: readinessOverridePatch(false, multiPrimary) };
+  const body = { spec: publishNotReadyPatch(false, multiPrimary) };
   const reason = `publishNotReadyAddresses is turned off: ${why}`;
   return [{ type: "patch", resource: services, object, body, reason }];
 }

@@ -8,11 +8,11 @@
 import { clusters } from "../../../api/group.ts";
 import { type Container, type Pod, pods, type PodSpec } from "../../../api/kinds.ts";
 import {
+  AGENT_BEFORE_UPGRADE_ANNOTATION,
   AGENT_IMAGE_ANNOTATION,
+  REPLACED_AGENT_ID_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
-  UPGRADED_AGENT_ANNOTATION,
-  UPGRADED_FROM_ANNOTATION,
 } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { type Instance, restartSortKey } from "../model/instances.ts";
@@ -76,7 +76,8 @@ function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
   if (agent === undefined) return false;
   const { annotations = {} } = pod.metadata;
   const isKnown = annotations[AGENT_IMAGE_ANNOTATION] !== undefined &&
-    annotations[UPGRADED_AGENT_ANNOTATION] === annotations[UPGRADED_FROM_ANNOTATION]?.split(" ")[0];
+    annotations[REPLACED_AGENT_ID_ANNOTATION] ===
+      annotations[AGENT_BEFORE_UPGRADE_ANNOTATION]?.split(" ")[0];
   return isKnown ? annotations[AGENT_IMAGE_ANNOTATION] !== named : agent.image !== image;
 }
 
@@ -84,8 +85,8 @@ function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
 function recordAgentImage(pod: Pod, { named }: TargetImage): KubeWrite {
   const annotations = {
     [AGENT_IMAGE_ANNOTATION]: named,
-    [UPGRADED_AGENT_ANNOTATION]: containerStatusOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? "",
-    [UPGRADED_FROM_ANNOTATION]: agentContainerIdAndImage(pod),
+    [REPLACED_AGENT_ID_ANNOTATION]: containerStatusOf(pod, AGENT_CONTAINER_NAME)?.containerID ?? "",
+    [AGENT_BEFORE_UPGRADE_ANNOTATION]: agentContainerIdAndImage(pod),
   };
   const reason = `${pod.metadata.name}'s agent already runs ${named}`;
   const body = { metadata: { annotations } };
@@ -128,8 +129,9 @@ function isAgentRestarting(pod: Pod): boolean {
   const { annotations = {} } = pod.metadata;
   // Admission control may rewrite the new image name to the name that the container already has.
   // The kubelet then sees no change and does not restart the agent.
-  const isUnchanged = annotations[UPGRADED_FROM_ANNOTATION] === agentContainerIdAndImage(pod);
-  return agent.containerID === annotations[UPGRADED_AGENT_ANNOTATION] && !isUnchanged;
+  const isUnchanged =
+    annotations[AGENT_BEFORE_UPGRADE_ANNOTATION] === agentContainerIdAndImage(pod);
+  return agent.containerID === annotations[REPLACED_AGENT_ID_ANNOTATION] && !isUnchanged;
 }
 
 /**

@@ -10,10 +10,10 @@ import {
   type MysqlVersion,
   parseVersion,
   seriesOf,
-  SUPPORTED_SERIES,
+  SUPPORTED_MYSQL_SERIES,
 } from "../../../api/cluster/version.ts";
 
-const SERIES: readonly string[] = SUPPORTED_SERIES;
+const SERIES: readonly string[] = SUPPORTED_MYSQL_SERIES;
 /**
  * The start of the agent's message about accounts that use mysql_native_password. Such accounts do
  * not block an upgrade to 8.4, which can be configured to accept them. Agents of all versions write

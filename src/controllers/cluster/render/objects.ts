@@ -3,7 +3,7 @@
 // Secrets with generated passwords.
 
 import { toCidrBlock } from "../../../api/cluster/address-block.ts";
-import { clusters, GROUP } from "../../../api/group.ts";
+import { API_GROUP, clusters } from "../../../api/group.ts";
 import {
   type ConfigMap,
   configMaps,
@@ -22,8 +22,9 @@ import {
   serviceAccounts,
   services,
 } from "../../../api/kinds.ts";
-import { CLIENT_LABEL, ROLE_LABEL, selectorLabels } from "../../../api/labels.ts";
+import { ALLOWED_CLIENT_LABEL, ROLE_LABEL, selectorLabels } from "../../../api/labels.ts";
 import {
+  agentLeaseName,
   agentRoleBindingName,
   agentRoleName,
   agentServiceAccountName,
@@ -31,7 +32,6 @@ import {
   dataClaimName,
   disruptionBudgetName,
   headlessServiceName,
-  leaseName,
   networkPolicyName,
   PASSWORD_KEY,
   podName,
@@ -68,7 +68,10 @@ export function renderSupportingObjects(context: RenderContext): KubeObject[] {
     ...renderNetworkPolicy(context),
     // The agents use this Lease as a lock for creating the group, adding a member and rebooting the
     // group. The operator creates it empty, so that agents need no permission to create Leases.
-    renderObjectMetadata(context, { type: leases, name: leaseName(context.cluster.metadata.name) }),
+    renderObjectMetadata(context, {
+      type: leases,
+      name: agentLeaseName(context.cluster.metadata.name),
+    }),
   ];
 }
 
@@ -108,10 +111,10 @@ function renderRole(context: RenderContext): Role {
   const podNames = Array.from({ length: members }, (_, ordinal) => podName(name, ordinal));
   const template = spec.volumeClaimTemplate;
   const rules = [
-    ruleForNames([GROUP, clusters.plural, [name]], ["get", "list", "watch"]),
-    ruleForNames([GROUP, `${clusters.plural}/status`, [name]], ["patch"]),
+    ruleForNames([API_GROUP, clusters.plural, [name]], ["get", "list", "watch"]),
+    ruleForNames([API_GROUP, `${clusters.plural}/status`, [name]], ["patch"]),
     ruleForNames(["", "pods", podNames], ["get", "patch"]),
-    ruleForNames(["coordination.k8s.io", "leases", [leaseName(name)]], ["get", "update"]),
+    ruleForNames(["coordination.k8s.io", "leases", [agentLeaseName(name)]], ["get", "update"]),
     ruleForNames(["", "services", [primaryServiceName(name)]], ["get", "patch"]),
   ];
   if (template !== undefined) {
@@ -154,7 +157,7 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     mysqld: withSortedKeys(spec.mysqld ?? {}),
     dataClaim: spec.volumeClaimTemplate?.metadata.name ?? null,
     primaryService: spec.multiPrimary ? null : primaryServiceName(name),
-    leaseName: leaseName(name),
+    leaseName: agentLeaseName(name),
     tls: spec.sslSecret !== undefined,
     // Omit the "archive" key if `spec.archive` is not set, so that upgrading the operator does not
     // change the settings file.
@@ -279,7 +282,7 @@ function renderNetworkPolicy(context: RenderContext): NetworkPolicy[] {
   const members = { matchLabels: selectorLabels(name) };
   const from = [
     { podSelector: members },
-    { podSelector: { matchLabels: { [CLIENT_LABEL]: name } } },
+    { podSelector: { matchLabels: { [ALLOWED_CLIENT_LABEL]: name } } },
     ...ipAllowlist.map((address) => ({ ipBlock: { cidr: toCidrBlock(address) } })),
   ];
   return [{

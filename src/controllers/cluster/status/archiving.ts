@@ -8,7 +8,7 @@
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import { findCondition, type NewCondition } from "../../../api/conditions.ts";
-import { epochOf } from "../../../api/backup/log-archive.ts";
+import { transactionHistoryId } from "../../../api/backup/log-archive.ts";
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { Instance } from "../model/instances.ts";
@@ -128,7 +128,10 @@ function reportedWindow(
 }
 
 function currentEpoch({ status }: Cluster): string | undefined {
-  return epochOf({ bootstrap: status?.bootstrap, restarts: status?.recovery?.restarts });
+  return transactionHistoryId({
+    bootstrap: status?.bootstrap,
+    restarts: status?.recovery?.restarts,
+  });
 }
 
 function timeOf({ latest }: RecoveryWindow): number {

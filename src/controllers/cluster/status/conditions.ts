@@ -12,7 +12,7 @@
 //
 // Each message gives the blocking reason and the remedy, so that `kubectl describe` is enough.
 
-import type { NewCondition, Reason } from "../../../api/conditions.ts";
+import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
 import {
   type ClusterConditionInput,
   describeUnhealthyMembers,
@@ -126,7 +126,7 @@ function ready(facts: ClusterConditionInput): ConditionState {
 }
 
 /** The reason why fewer members than desired are ONLINE. */
-function reasonForMissingMembers(facts: ClusterConditionInput): Reason {
+function reasonForMissingMembers(facts: ClusterConditionInput): ConditionReason {
   const { plan: { verdict, outdated = [] }, absent, created } = facts;
   const severe = mostSevereAgentWaitReason(facts);
   if (severe !== undefined) return severe;
@@ -241,7 +241,7 @@ function applied(
   const ignored = describeIgnoredMysqldSettings(snapshot);
   const switchover = describeBlockedSwitchover(snapshot, instances);
   const withReason = (
-    reason: Reason,
+    reason: ConditionReason,
     messages: readonly string[],
   ): Omit<ConditionState, "status">[] => messages.map((message) => ({ reason, message }));
   const all = [
@@ -255,10 +255,10 @@ function applied(
   return no(all[0].reason, describeProblems(all));
 }
 
-function yes(reason: Reason, message: string): ConditionState {
+function yes(reason: ConditionReason, message: string): ConditionState {
   return { status: "True", reason, message };
 }
 
-function no(reason: Reason, message: string): ConditionState {
+function no(reason: ConditionReason, message: string): ConditionState {
   return { status: "False", reason, message };
 }

@@ -2,7 +2,11 @@
 // Events have expired. Only changes of state or role are recorded, not changes of messages or
 // counters.
 
-import type { ClusterStatus, InstanceStatus, StateChange } from "../../../api/cluster/cluster.ts";
+import type {
+  ClusterStatus,
+  InstanceStateChange,
+  InstanceStatus,
+} from "../../../api/cluster/cluster.ts";
 import { formatTime } from "../../../base/clock.ts";
 
 export const MAX_HISTORY_ENTRIES = 20;
@@ -15,9 +19,9 @@ export function deriveMemberStateHistory(
   before: ClusterStatus | undefined,
   instances: readonly InstanceStatus[],
   now: number,
-): StateChange[] {
+): InstanceStateChange[] {
   const at = formatTime(now);
-  const changes = instances.flatMap((instance): StateChange[] => {
+  const changes = instances.flatMap((instance): InstanceStateChange[] => {
     const { name, message } = instance;
     const was = before?.instances?.find((one) => one.name === name);
     const from = was && describe(was);

@@ -2,7 +2,7 @@
 // several conditions share.
 
 import { isFindingReason } from "../../../api/agent/findings.ts";
-import { findCondition, type Reason, type WaitReason } from "../../../api/conditions.ts";
+import { type ConditionReason, findCondition, type WaitReason } from "../../../api/conditions.ts";
 import type { Instance } from "../model/instances.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
@@ -114,7 +114,7 @@ export function hasFullOrStalledDisk({ report }: Instance): boolean {
 export function mostSevereAgentWaitReason(
   { instances, problems }: ClusterConditionInput,
   among = SEVERE_WAIT_REASONS,
-): Reason | undefined {
+): ConditionReason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
   // Missing InnoDB Cluster metadata makes the agents report ForeignData, which is only a symptom.

@@ -3,7 +3,7 @@
 // conditions instead.
 
 import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
-import type { Reason } from "../../../api/conditions.ts";
+import type { ConditionReason } from "../../../api/conditions.ts";
 import {
   CONDITION_IMPACT_BY_REASON,
   type ConditionImpact,
@@ -15,7 +15,7 @@ import type { Instance } from "../model/instances.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
 
 export type Problem = {
-  readonly reason: Reason;
+  readonly reason: ConditionReason;
   readonly message: string;
   readonly effect: ConditionImpact;
 };
@@ -26,7 +26,7 @@ type ProblemInput = {
   readonly instances: readonly Instance[];
   readonly members: number;
   /** The reason and message of the Cluster's Archiving condition. */
-  readonly archiving: { readonly reason: Reason; readonly message: string };
+  readonly archiving: { readonly reason: ConditionReason; readonly message: string };
   /** Milliseconds since 1970. */
   readonly now: number;
 };
@@ -148,7 +148,7 @@ function redundancyWarnings({ members, plan }: ProblemInput): Problem[] {
   return warnings;
 }
 
-function warning(reason: Reason, message: string): Problem {
+function warning(reason: ConditionReason, message: string): Problem {
   return { reason, message, effect: "warning" };
 }
 

@@ -3,7 +3,7 @@
 // Helm, Flux and other tools that follow the kstatus convention read the conditions Reconciling and
 // Stalled. At most one of them is True; if neither is, the tools use Ready.
 
-import type { NewCondition, Reason } from "../../../api/conditions.ts";
+import type { ConditionReason, NewCondition } from "../../../api/conditions.ts";
 import { POD_SPEC_HASH_ANNOTATION } from "../../../api/labels.ts";
 import { appliedHashOf } from "../../write/fingerprint.ts";
 import type { ClusterPlan } from "../operations/cluster-plan.ts";
@@ -15,7 +15,7 @@ export type ConditionState = Pick<NewCondition, "status" | "reason" | "message">
 /**
  * Reasons of the Ready condition that make Stalled True, because only the user can resolve them.
  */
-const STALLED_REASONS: readonly Reason[] = [
+const STALLED_REASONS: readonly ConditionReason[] = [
   "InvalidSpec",
   "InvalidConfig",
   "ChangeRefused",

@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
 import type { ClusterStatus, InstanceStatus } from "../../../../src/api/cluster/cluster.ts";
-import type { ConditionType, Reason } from "../../../../src/api/conditions.ts";
+import type { ConditionReason, ConditionType } from "../../../../src/api/conditions.ts";
 import type { KubeWriteResults } from "../../../../src/controllers/write/apply.ts";
 import type { ClusterClassification } from "../../../../src/controllers/cluster/model/verdict.ts";
 import {
@@ -15,7 +15,7 @@ import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import type { OperatorOwnedStatus } from "../../../../src/controllers/cluster/status/status.ts";
 import { aSnapshot, NO_PENDING_CHANGES, OPTIONS } from "./builders.ts";
 
-type Condition = readonly ["True" | "False", Reason, string?];
+type Condition = readonly ["True" | "False", ConditionReason, string?];
 
 function aStatus(
   conditions: Partial<Record<ConditionType, Condition>>,

@@ -3,12 +3,12 @@
 import t from "tap";
 import type { Pod } from "../../../../src/api/kinds.ts";
 import {
+  AGENT_BEFORE_UPGRADE_ANNOTATION,
   AGENT_IMAGE_ANNOTATION,
   HASH_WITHOUT_RESOURCES_ANNOTATION,
   POD_SPEC_HASH_ANNOTATION,
+  REPLACED_AGENT_ID_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
-  UPGRADED_AGENT_ANNOTATION,
-  UPGRADED_FROM_ANNOTATION,
 } from "../../../../src/api/labels.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import { podSpecHash } from "../../../../src/controllers/cluster/render/pod-spec-hash.ts";
@@ -39,9 +39,9 @@ function withAgent(
     ...pod.metadata.annotations,
     [POD_SPEC_HASH_ANNOTATION]: podSpecHash(parsed.spec),
     [HASH_WITHOUT_RESOURCES_ANNOTATION]: podSpecHash(parsed.spec, "resources"),
-    ...(exchanged && { [UPGRADED_AGENT_ANNOTATION]: exchanged }),
+    ...(exchanged && { [REPLACED_AGENT_ID_ANNOTATION]: exchanged }),
     ...(named && { [AGENT_IMAGE_ANNOTATION]: named }),
-    ...(from && { [UPGRADED_FROM_ANNOTATION]: from }),
+    ...(from && { [AGENT_BEFORE_UPGRADE_ANNOTATION]: from }),
   };
   const initContainers = [
     { name: "config", image },

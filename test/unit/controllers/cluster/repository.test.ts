@@ -4,11 +4,14 @@ import { readFileSync } from "node:fs";
 import t from "tap";
 import { type Cluster, parseClusterSpec } from "../../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../../src/api/kinds.ts";
-import { DEFAULT_REPOSITORY, ORACLE_REPOSITORY } from "../../../../src/api/cluster/repositories.ts";
+import {
+  DEFAULT_IMAGE_REPOSITORY,
+  ORACLE_IMAGE_REPOSITORY,
+} from "../../../../src/api/cluster/repositories.ts";
 import { computeEffectiveSpec } from "../../../../src/controllers/cluster/operations/effective-spec.ts";
 import { aCluster, aSnapshot, liveObjects, SETTINGS } from "./builders.ts";
 
-const [HUB, ORACLE] = [DEFAULT_REPOSITORY, ORACLE_REPOSITORY];
+const [HUB, ORACLE] = [DEFAULT_IMAGE_REPOSITORY, ORACLE_IMAGE_REPOSITORY];
 const MIRRORED = "mirror.example:5000/oracle/mysql/community-server";
 
 type Situation = {

@@ -4,18 +4,18 @@
 import t from "tap";
 import {
   hashConfigTexts,
-  PENDING_ROOT_PASSWORD,
+  ROOT_PASSWORD_SETTING_NAME,
 } from "../../../../src/api/agent/instance-report.ts";
 import { dropPendingSettingsOfOutdatedConfig } from "../../../../src/controllers/cluster/observe/observe.ts";
 import { aReport } from "./builders.ts";
 
 t.test("dropPendingSettingsOfOutdatedConfig()", async (t) => {
   const now = { settings: "{}", userText: "[mysqld]" };
-  const pending = ["max_connections", PENDING_ROOT_PASSWORD];
+  const pending = ["max_connections", ROOT_PASSWORD_SETTING_NAME];
   const rows: [string, string | undefined, string[]][] = [
     ["found by the texts of now", hashConfigTexts(now.settings, now.userText), pending],
-    ["by another my.cnf", hashConfigTexts(now.settings, ""), [PENDING_ROOT_PASSWORD]],
-    ["by other settings", hashConfigTexts("{ }", now.userText), [PENDING_ROOT_PASSWORD]],
+    ["by another my.cnf", hashConfigTexts(now.settings, ""), [ROOT_PASSWORD_SETTING_NAME]],
+    ["by other settings", hashConfigTexts("{ }", now.userText), [ROOT_PASSWORD_SETTING_NAME]],
     ["by an agent that does not say", undefined, pending],
   ];
   for (const [name, pendingBy, expected] of rows) {

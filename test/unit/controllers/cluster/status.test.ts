@@ -2,7 +2,10 @@
 
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
-import { CONDITION_TYPES, REASONS } from "../../../../src/api/conditions.ts";
+import {
+  CLUSTER_CONDITION_REASONS,
+  CLUSTER_CONDITION_TYPES,
+} from "../../../../src/api/conditions.ts";
 import { planCluster } from "../../../../src/controllers/cluster/plan.ts";
 import {
   deriveClusterStatus,
@@ -286,9 +289,9 @@ for (const { name, cluster = aCluster({}, bootstrapped()), pods, ...row } of row
       t.equal(status[field as keyof typeof status], expected, field);
     }
     if (row.message) t.match(status.conditions[0]?.message, row.message);
-    t.strictSame(status.conditions.map(({ type }) => type), Object.keys(CONDITION_TYPES));
+    t.strictSame(status.conditions.map(({ type }) => type), Object.keys(CLUSTER_CONDITION_TYPES));
     for (const { reason, observedGeneration } of status.conditions) {
-      t.ok(reason in REASONS, reason);
+      t.ok(reason in CLUSTER_CONDITION_REASONS, reason);
       t.equal(observedGeneration, 2);
     }
     const written = { ...cluster, status: { ...cluster.status, ...status } };

@@ -4,7 +4,7 @@
 import t from "tap";
 import type { Cluster } from "../../../../src/api/cluster/cluster.ts";
 import type { StatefulSet } from "../../../../src/api/kinds.ts";
-import { archiveRoot } from "../../../../src/api/backup/log-archive.ts";
+import { clusterStorageRoot } from "../../../../src/api/backup/log-archive.ts";
 import { POD_PATHS } from "../../../../src/api/agent/pod-paths.ts";
 import type { Restore } from "../../../../src/api/backup/restore.ts";
 import {
@@ -246,7 +246,7 @@ t.test("activeRestoreName(), and the end of it", async (t) => {
 t.test("latest is refused before members stop if the archive has moved", async (t) => {
   const archivingTo = (bucket: string) =>
     aClusterWith({}, {}, { archive: { storageProvider: { s3: { bucket } } } });
-  const own = `${archiveRoot("", waits.metadata)}/backups/x`;
+  const own = `${clusterStorageRoot("", waits.metadata)}/backups/x`;
   const rows: [string, string, string, object, string][] = [
     ["it has moved", "other", own, { latest: true }, "Refused"],
     ["a time is checked by the Job", "other", own, { time: MADE }, "Running"],

@@ -3,7 +3,7 @@
 import process from "node:process";
 import t from "tap";
 import type { Backup } from "../../../../src/api/backup/backup.ts";
-import { isTrue } from "../../../../src/api/conditions.ts";
+import { isConditionTrue } from "../../../../src/api/conditions.ts";
 import { formatTime } from "../../../../src/base/clock.ts";
 import { UNSCHEDULED_BACKUP_ANNOTATION } from "../../../../src/controllers/schedule/history.ts";
 import { findExpiredBackups } from "../../../../src/controllers/schedule/retention.ts";
@@ -88,7 +88,7 @@ t.test("whatever the history, the newest complete backups stay", async (t) => {
     const gone = new Set(
       expired(all, keepLast, chance.is(0.5) ? 1 + chance.below(30) : undefined, now),
     );
-    const complete = all.filter(({ status }) => isTrue(status?.conditions, "Complete"))
+    const complete = all.filter(({ status }) => isConditionTrue(status?.conditions, "Complete"))
       .sort((a, b) => (a.status?.timeCompleted ?? "") < (b.status?.timeCompleted ?? "") ? 1 : -1);
     const left = complete.filter(({ metadata }) => !gone.has(metadata.name));
     const newest = complete[0]?.status?.timeCompleted;

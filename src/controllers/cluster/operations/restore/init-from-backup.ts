@@ -6,7 +6,11 @@
 // group exists. Until then, correcting the spec starts a new Job. A Job that runs again after a
 // successful restore finds the work already done.
 
-import { findCondition, isTrue, type Reason } from "../../../../api/conditions.ts";
+import {
+  type ConditionReason,
+  findCondition,
+  isConditionTrue,
+} from "../../../../api/conditions.ts";
 import type { Backup } from "../../../../api/backup/backup.ts";
 import type { ClusterSpec } from "../../../../api/cluster/cluster.ts";
 import {
@@ -43,7 +47,7 @@ import type { ClusterSnapshot, InitFromBackupObjects } from "../../model/snapsho
 
 type RestorePlan = {
   readonly reason: Extract<
-    Reason,
+    ConditionReason,
     "Restoring" | "RestoreFailed" | "ReferenceMissing" | "BackupsDisabled"
   >;
   readonly message: string;
@@ -184,7 +188,7 @@ function describeUnusableBackup(
   }
   const { message = "the Backup has no status yet" } =
     findCondition(backup.status?.conditions, "Complete") ?? {};
-  if (isTrue(backup.status?.conditions, "Failed")) {
+  if (isConditionTrue(backup.status?.conditions, "Failed")) {
     const remedy = "Name another Backup";
     return { reason: "RestoreFailed", message: `${what} has failed: ${message}. ${remedy}` };
   }
