@@ -6,7 +6,7 @@ import type { Cluster } from "../../src/api/cluster/cluster.ts";
 import { clusters } from "../../src/api/group.ts";
 import { type InstanceReport, renderInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { type Pod, pods, type StatefulSet, statefulSets } from "../../src/api/kinds.ts";
-import { INSTANCE_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { keyOf } from "../../src/kube/store.ts";
@@ -117,7 +117,7 @@ export class Fleet {
       sent.set(`${namespace}/${name}`, waiting);
       waiting.push({ restarts, at: performance.now() });
       const annotations = {
-        [INSTANCE_REPORT_ANNOTATION]: reportOf(name, 1, { mysqldRestarts: restarts }),
+        [AGENT_REPORT_ANNOTATION]: reportOf(name, 1, { mysqldRestarts: restarts }),
       };
       const change = { body: { metadata: { annotations } } };
       sending.push(client.of(pods).patch({ namespace, name: `${name}-1` }, change, LIMIT));
@@ -187,7 +187,7 @@ export function podOf({ metadata, spec }: StatefulSet, ordinal: number): Pod {
       },
       annotations: {
         ...template.metadata?.annotations,
-        [INSTANCE_REPORT_ANNOTATION]: reportOf(cluster, ordinal),
+        [AGENT_REPORT_ANNOTATION]: reportOf(cluster, ordinal),
       },
       ownerReferences: [{
         apiVersion: "apps/v1",

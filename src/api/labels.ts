@@ -20,7 +20,7 @@ export const ALLOWED_CLIENT_LABEL = "mysql.oracle.com/client-of";
 export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
-export const INSTANCE_REPORT_ANNOTATION = "mysql.oracle.com/instance";
+export const AGENT_REPORT_ANNOTATION = "mysql.oracle.com/instance";
 /** On a Pod with an unready sidecar: a timestamp that the agent renews to show that it is alive. */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: hash of the Cluster spec fields that the Pod was created from. */

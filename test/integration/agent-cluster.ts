@@ -2,7 +2,7 @@
 // expected of it.
 
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
-import { INSTANCE_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { pods, services } from "../../src/api/kinds.ts";
 import { leases } from "../../src/kube/resource.ts";
@@ -53,7 +53,7 @@ export async function startInstances(
 export async function membersOf(world: World, namespace: string): Promise<Member[]> {
   const found = await world.list(pods, namespace);
   return found.map((pod) => {
-    const report = parseInstanceReport(pod.metadata.annotations?.[INSTANCE_REPORT_ANNOTATION]);
+    const report = parseInstanceReport(pod.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
     const waiting = report?.waiting === undefined
       ? ""
       : ` ${report.waiting.reason}: ${report.waiting.message}`;
@@ -109,7 +109,7 @@ export async function untilRestarted(
 export async function untilIdle(world: World, namespace: string): Promise<void> {
   await waitFor("no agent acts", HEAL_MS, async () => {
     const actions = (await world.list(pods, namespace)).flatMap(({ metadata }) =>
-      parseInstanceReport(metadata.annotations?.[INSTANCE_REPORT_ANNOTATION])?.action ?? []
+      parseInstanceReport(metadata.annotations?.[AGENT_REPORT_ANNOTATION])?.action ?? []
     );
     return actions.length === 0 || JSON.stringify(actions);
   });

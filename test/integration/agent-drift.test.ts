@@ -11,7 +11,7 @@ import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-roo
 import { clusters } from "../../src/api/group.ts";
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { pods } from "../../src/api/kinds.ts";
-import { INSTANCE_REPORT_ANNOTATION } from "../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { safety } from "../safety.ts";
 import {
   FORM_MS,
@@ -42,7 +42,7 @@ t.test("two members", async (t) => {
 
   const findings = async (): Promise<string[]> =>
     (await world.list(pods, namespace)).flatMap(({ metadata: { annotations, name } }) =>
-      (parseInstanceReport(annotations?.[INSTANCE_REPORT_ANNOTATION])?.findings ?? [])
+      (parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION])?.findings ?? [])
         .map(({ message, reason }) => `${name} ${reason}: ${message}`)
     );
   const untilFinding = (pattern: RegExp) =>

@@ -3,7 +3,7 @@
 import { clusters } from "../../src/api/group.ts";
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { pods } from "../../src/api/kinds.ts";
-import { APPROVE_PLAN_ANNOTATION, INSTANCE_REPORT_ANNOTATION } from "../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, APPROVE_PLAN_ANNOTATION } from "../../src/api/labels.ts";
 import type { RecoveryPlan } from "../../src/api/agent/recovery-plan.ts";
 import { HEAL_MS, membersOf } from "./agent-cluster.ts";
 import { LIMIT, waitFor, type World } from "./operator-world.ts";
@@ -12,7 +12,7 @@ import { LIMIT, waitFor, type World } from "./operator-world.ts";
 export async function planOf(world: World, namespace: string): Promise<RecoveryPlan | undefined> {
   const found = await world.list(pods, namespace);
   return found.map((pod) =>
-    parseInstanceReport(pod.metadata.annotations?.[INSTANCE_REPORT_ANNOTATION])?.plan
+    parseInstanceReport(pod.metadata.annotations?.[AGENT_REPORT_ANNOTATION])?.plan
   ).find((plan) => plan !== undefined);
 }
 

@@ -10,7 +10,7 @@ import { type Connection, createConnection } from "mysql2/promise";
 import { clusters } from "../../src/api/group.ts";
 import { parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { pods, services } from "../../src/api/kinds.ts";
-import { INSTANCE_REPORT_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
 import { FORM_MS, HEAL_MS, startInstances, untilHealthy, untilIdle } from "./agent-cluster.ts";
 import { drain, runDirectoryOf } from "./agent-drain.ts";
 import { type Instance, PASSWORDS } from "./agent-instance.ts";
@@ -228,7 +228,7 @@ export class SwitchoverStage {
 
   async reportOf({ pod: name }: Instance) {
     const pod = await this.world.client.of(pods).get({ namespace: NAMESPACE, name }, LIMIT);
-    return parseInstanceReport(pod?.metadata.annotations?.[INSTANCE_REPORT_ANNOTATION]);
+    return parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
   }
 
   /** The message of the member's finding, as soon as it has one that contains `text`. */

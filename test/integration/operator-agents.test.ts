@@ -7,8 +7,8 @@ import t from "tap";
 import { requestToken } from "../../fixtures/apiserver/tokens.ts";
 import { type Pod, pods, services } from "../../src/api/kinds.ts";
 import {
+  AGENT_REPORT_ANNOTATION,
   HEARTBEAT_ANNOTATION,
-  INSTANCE_REPORT_ANNOTATION,
   PRIMARY_VIEW_ID_ANNOTATION,
   ROLE_LABEL,
 } from "../../src/api/labels.ts";
@@ -83,7 +83,7 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
     {
       name: "another's report",
       pod: other,
-      body: metadata({ annotations: { [INSTANCE_REPORT_ANNOTATION]: "{}" } }),
+      body: metadata({ annotations: { [AGENT_REPORT_ANNOTATION]: "{}" } }),
       says: /only the instance and heartbeat annotations of its own Pod/,
     },
     {
@@ -95,13 +95,13 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
     {
       name: "its own report",
       pod: own,
-      body: metadata({ annotations: { [INSTANCE_REPORT_ANNOTATION]: "{}" } }),
+      body: metadata({ annotations: { [AGENT_REPORT_ANNOTATION]: "{}" } }),
       says: /^done$/,
     },
     {
       name: "its own report again",
       pod: own,
-      body: metadata({ annotations: { [INSTANCE_REPORT_ANNOTATION]: '{"a":1}' } }),
+      body: metadata({ annotations: { [AGENT_REPORT_ANNOTATION]: '{"a":1}' } }),
       says: /^done$/,
     },
     {

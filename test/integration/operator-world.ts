@@ -15,7 +15,7 @@ import type { Cluster } from "../../src/api/cluster/cluster.ts";
 import type { Condition } from "../../src/api/conditions.ts";
 import { clusters } from "../../src/api/group.ts";
 import { type InstanceReport, renderInstanceReport } from "../../src/api/agent/instance-report.ts";
-import { INSTANCE_REPORT_ANNOTATION } from "../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../src/api/labels.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { createAbortError } from "../../src/base/errors.ts";
 import { createLogger } from "../../src/base/log.ts";
@@ -212,7 +212,7 @@ export class World {
       serverVersion: "9.7.4",
       ...report,
     });
-    const body = { metadata: { annotations: { [INSTANCE_REPORT_ANNOTATION]: annotation } } };
+    const body = { metadata: { annotations: { [AGENT_REPORT_ANNOTATION]: annotation } } };
     await this.client.of(pods).patch(ref, { body }, LIMIT);
   }
 

@@ -2,7 +2,7 @@
 // replaced, volumes that are lost, the Cluster object that is made anew.
 
 import type { Logger } from "../../src/base/log.ts";
-import { INSTANCE_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../src/api/labels.ts";
 import { type InstanceReport, parseInstanceReport } from "../../src/api/agent/instance-report.ts";
 import { formatTime } from "../../src/base/clock.ts";
 import { Chance } from "../model/chance.ts";
@@ -252,7 +252,7 @@ export class World {
   /** What a member last said. */
   reportOf(ordinal: number): InstanceReport | undefined {
     const text = this.api.get(PATHS.pod(ordinal))?.metadata.annotations
-      ?.[INSTANCE_REPORT_ANNOTATION];
+      ?.[AGENT_REPORT_ANNOTATION];
     const known = this.#reports.get(ordinal);
     if (known?.text === text) return known?.report;
     const report = parseInstanceReport(text);

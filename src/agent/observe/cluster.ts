@@ -12,8 +12,8 @@ import { parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { clusters } from "../../api/group.ts";
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
+  AGENT_REPORT_ANNOTATION,
   APPROVE_PLAN_ANNOTATION,
-  INSTANCE_REPORT_ANNOTATION,
   SET_PRIMARY_ANNOTATION,
   UPGRADE_SWITCHOVER_ANNOTATION,
 } from "../../api/labels.ts";
@@ -117,7 +117,7 @@ export class ClusterResourceClient {
     const { namespace, clusterName } = identity;
     const name = podName(clusterName, ordinal);
     const pod = await client.of(pods).get({ namespace, name }, signal);
-    const report = parseInstanceReport(pod?.metadata.annotations?.[INSTANCE_REPORT_ANNOTATION]);
+    const report = parseInstanceReport(pod?.metadata.annotations?.[AGENT_REPORT_ANNOTATION]);
     if (report?.hasData === true) return true;
     if (dataClaim === null) return false;
     const ref = { namespace, name: dataClaimName(dataClaim, name) };

@@ -2,7 +2,7 @@
 // in the background, one at a time. A write is skipped if only the report's timestamp has changed.
 // The patch includes the Pod's UID, so it never changes a replacement Pod with the same name.
 
-import { INSTANCE_REPORT_ANNOTATION } from "../../api/labels.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../api/labels.ts";
 import {
   type InstanceReport,
   isSameInstanceReport,
@@ -62,7 +62,7 @@ export class InstanceReportPublisher {
   async #write(report: InstanceReport, signal: AbortSignal): Promise<void> {
     const { client, identity } = this.#options;
     const metadata = {
-      annotations: { [INSTANCE_REPORT_ANNOTATION]: renderInstanceReport(report) },
+      annotations: { [AGENT_REPORT_ANNOTATION]: renderInstanceReport(report) },
       ...(identity.podUid === "" ? {} : { uid: identity.podUid }),
     };
     const ref = { namespace: identity.namespace, name: identity.podName };

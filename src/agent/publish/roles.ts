@@ -15,7 +15,7 @@
 
 import { parseInstanceReport } from "../../api/agent/instance-report.ts";
 import {
-  INSTANCE_REPORT_ANNOTATION,
+  AGENT_REPORT_ANNOTATION,
   type MemberRole,
   PRIMARY_VIEW_ID_ANNOTATION,
   ROLE_LABEL,
@@ -202,7 +202,7 @@ export class RoleLabelWriter {
  * can stay in the group while the replacement Pod of the same name runs a different server.
  */
 function runsServer({ metadata: { annotations } }: Pod, server: string | undefined): boolean {
-  const { serverUuid = server } = parseInstanceReport(annotations?.[INSTANCE_REPORT_ANNOTATION]) ??
+  const { serverUuid = server } = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION]) ??
     {};
   return server === undefined || serverUuid === server;
 }

@@ -1,8 +1,8 @@
 // The instance report, through which an agent publishes its instance's state to the operator.
 //
-// The agent writes the report as JSON to INSTANCE_REPORT_ANNOTATION on its Pod, with a merge patch, and
-// only when the content changes (`isSameInstanceReport`). The agent never reads the report back. It writes
-// the Pod's role label in the same way. Nothing else writes the annotation or the label.
+// The agent writes the report as JSON to AGENT_REPORT_ANNOTATION on its Pod, with a merge patch,
+// and only when the content changes. The agent never reads the report back. It writes the Pod's
+// role label in the same way. Nothing else writes the annotation or the label.
 //
 // The operator reads the annotation through its Pod watch and derives the Cluster's status from it.
 // The operator never contacts an agent or mysqld. A report that does not parse is treated as

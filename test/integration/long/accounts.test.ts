@@ -3,7 +3,7 @@
 
 import t from "tap";
 import { pods } from "../../../src/api/kinds.ts";
-import { INSTANCE_REPORT_ANNOTATION } from "../../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../../src/api/labels.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { FORM_MS, startInstances, untilHealthy, untilIdle } from "../agent-cluster.ts";
 import { PASSWORDS } from "../agent-instance.ts";
@@ -31,7 +31,7 @@ t.test("agents that are locked out", { timeout: 880_000 }, async (t) => {
   const until = (what: string, isSo: (reports: string) => boolean) =>
     waitFor(what, REPAIR_MS, async () => {
       const reports = (await world.list(pods, namespace))
-        .map(({ metadata }) => metadata.annotations?.[INSTANCE_REPORT_ANNOTATION]).join("\n");
+        .map(({ metadata }) => metadata.annotations?.[AGENT_REPORT_ANNOTATION]).join("\n");
       return isSo(reports) || reports;
     });
   const isDamaged = (reports: string) => reports.includes("AccountsDamaged");

@@ -1,5 +1,5 @@
 import t from "tap";
-import { INSTANCE_REPORT_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, ROLE_LABEL } from "../../../src/api/labels.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { RoleLabelPlan } from "../../../src/agent/decide/role.ts";
 import { RoleLabelWriter, type RoleLabelWriterOptions } from "../../../src/agent/publish/roles.ts";
@@ -158,7 +158,7 @@ t.test("a label that another agent took away by an older view is soon back", asy
 
 t.test("a Pod gets no role for a member that still runs in the Pod before it", async (t) => {
   const report = (serverUuid?: string) => ({
-    [INSTANCE_REPORT_ANNOTATION]: JSON.stringify({
+    [AGENT_REPORT_ANNOTATION]: JSON.stringify({
       ...{ observedAt: "2026-01-01T00:00:00Z", state: "Offline", quorum: false, members: [] },
       ...{ hasData: false, mysqldRestarts: 0, serverUuid },
     }),

@@ -12,11 +12,7 @@ import {
   ROOT_PASSWORD_SETTING_NAME,
 } from "../../../api/agent/instance-report.ts";
 import { restores } from "../../../api/group.ts";
-import {
-  CLUSTER_LABEL,
-  INSTANCE_REPORT_ANNOTATION,
-  RESTORE_ANNOTATION,
-} from "../../../api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, CLUSTER_LABEL, RESTORE_ANNOTATION } from "../../../api/labels.ts";
 import { configMapName, preflightPodName, statefulSetName } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/owner.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -238,7 +234,7 @@ async function observeRestartInputs(
 /** The latest report of each Pod's agent, by Pod name. */
 export function agentReportsByPod(pods: readonly Pod[]): Map<string, InstanceReport> {
   return new Map(pods.flatMap(({ metadata: { name, annotations } }) => {
-    const report = parseInstanceReport(annotations?.[INSTANCE_REPORT_ANNOTATION]);
+    const report = parseInstanceReport(annotations?.[AGENT_REPORT_ANNOTATION]);
     return report === undefined ? [] : [[name, report] as const];
   }));
 }

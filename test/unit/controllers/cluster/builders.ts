@@ -11,7 +11,7 @@ import {
   type InstanceReport,
   renderInstanceReport,
 } from "../../../../src/api/agent/instance-report.ts";
-import { INSTANCE_REPORT_ANNOTATION, selectorLabels } from "../../../../src/api/labels.ts";
+import { AGENT_REPORT_ANNOTATION, selectorLabels } from "../../../../src/api/labels.ts";
 import { Secret } from "../../../../src/base/secret.ts";
 import {
   kindAndNameKey,
@@ -143,7 +143,7 @@ export function aPod(ordinal: number, options: PodOptions = {}): Pod {
       labels: selectorLabels("main"),
       ...(options.leaving && { deletionTimestamp: "2026-01-02T00:00:00Z" }),
       ...(report &&
-        { annotations: { [INSTANCE_REPORT_ANNOTATION]: renderInstanceReport(aReport(report)) } }),
+        { annotations: { [AGENT_REPORT_ANNOTATION]: renderInstanceReport(aReport(report)) } }),
     },
     spec: { containers: [] },
     status: {
