@@ -33,7 +33,7 @@ spec:
         - name: Size
           type: string
           jsonPath: .status.size
-          description: Size of the data.
+          description: Size of the backed-up data.
         - name: Completed
           type: date
           jsonPath: .status.timeCompleted
@@ -45,7 +45,7 @@ spec:
         - name: Location
           type: string
           jsonPath: .status.outcome.location
-          description: Path in the storage.
+          description: Path of the backup in its storage.
           priority: 1
       schema:
         openAPIV3Schema:
@@ -128,7 +128,7 @@ spec:
                                 description: Name of the database.
                                 x-kubernetes-validations:
                                   - rule: "!(self in ['mysql', 'sys', 'information_schema', 'performance_schema'])"
-                                    message: system databases cannot be dumped; remove it, or take a physical backup, which includes accounts
+                                    message: system databases cannot be dumped; remove the database from the list, or take a physical backup, which includes accounts
                                 minLength: 1
                                 maxLength: 64
                           x-kubernetes-list-type: atomic
@@ -145,7 +145,7 @@ spec:
                       description: An S3 or S3-compatible bucket.
                       x-kubernetes-validations:
                         - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                          message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
+                          message: keyId applies only to aws:kms; set the encryption type to aws:kms, or remove keyId
                           fieldPath: .serverSideEncryption
                       required:
                         - bucket
@@ -303,7 +303,7 @@ spec:
                     - type
                 outcome:
                   type: object
-                  description: The result; absent until the backup is complete.
+                  description: The result of the backup; absent until it is complete.
                   required:
                     - location
                   properties:

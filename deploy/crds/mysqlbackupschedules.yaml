@@ -152,7 +152,7 @@ spec:
                                     description: Name of the database.
                                     x-kubernetes-validations:
                                       - rule: "!(self in ['mysql', 'sys', 'information_schema', 'performance_schema'])"
-                                        message: system databases cannot be dumped; remove it, or take a physical backup, which includes accounts
+                                        message: system databases cannot be dumped; remove the database from the list, or take a physical backup, which includes accounts
                                     minLength: 1
                                     maxLength: 64
                               x-kubernetes-list-type: atomic
@@ -169,7 +169,7 @@ spec:
                           description: An S3 or S3-compatible bucket.
                           x-kubernetes-validations:
                             - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                              message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
+                              message: keyId applies only to aws:kms; set the encryption type to aws:kms, or remove keyId
                               fieldPath: .serverSideEncryption
                           required:
                             - bucket
@@ -376,6 +376,6 @@ spec:
                     - Oldest
                 outOfTurnFor:
                   type: string
-                  description: Set when the operator takes an extra Backup because point-in-time recovery has no backup to start from. The value is the ID of the Cluster's transaction history. No second extra Backup is taken until that ID changes or the Cluster's condition Archiving is True.
+                  description: The operator takes an extra Backup when point-in-time recovery has no backup to start from. This field then records the ID of the Cluster's transaction history. No second extra Backup is taken until that ID changes or the Cluster's condition Archiving is True.
               default:
                 observedGeneration: -1

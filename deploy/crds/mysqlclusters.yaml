@@ -54,7 +54,7 @@ spec:
         - name: Group
           type: string
           jsonPath: .status.bootstrap.groupName
-          description: The name of the group.
+          description: The name of the replication group.
           priority: 1
         - name: Archive
           type: string
@@ -77,7 +77,7 @@ spec:
           description: "A MySQL InnoDB Cluster: a group of MySQL servers that replicate from each other."
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 52
-              message: metadata.name has more than 52 characters, so the Pods' controller-revision-hash label would exceed 63; choose a shorter name
+              message: metadata.name has more than 52 characters, so the Pods' controller-revision-hash label would exceed 63 characters; choose a shorter name
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name is also the name of a Service and must be a DNS-1035 label; start with a letter and use only a-z, 0-9 and -
             - rule: "!has(self.spec) || !has(self.spec.initFrom) || !has(oldSelf.spec) || !has(oldSelf.spec.initFrom) || self.spec.initFrom == oldSelf.spec.initFrom || !has(oldSelf.status) || !(has(oldSelf.status.restoredTo) || has(oldSelf.status.bootstrap))"
@@ -102,7 +102,7 @@ spec:
                   message: multiMaster and multiPrimary are two names of one field and contradict each other; set only multiPrimary
                   fieldPath: .multiMaster
                 - rule: "!has(self.backupVolumeClaimTemplate) || self.backupVolumeClaimTemplate.metadata.name != (has(self.volumeClaimTemplate) ? self.volumeClaimTemplate.metadata.name : 'data')"
-                  message: the data volume and the backup volume have the same name; give backupVolumeClaimTemplate another metadata.name, such as backup
+                  message: the data volume and the backup volume have the same name; give backupVolumeClaimTemplate another metadata.name, such as "backup"
                   fieldPath: .backupVolumeClaimTemplate
                 - rule: "!has(self.initFrom) || has(self.volumeClaimTemplate)"
                   message: restoring a backup needs a persistent volume, and this Cluster has none; set volumeClaimTemplate
@@ -165,7 +165,7 @@ spec:
                   maximum: 9
                 baseServerId:
                   type: integer
-                  description: "server_id of the first member, 1 to 4294967286; each further member adds its ordinal. Clusters that replicate from each other need disjoint ranges. Immutable. Default: 1000."
+                  description: "server_id of the first member, 1 to 4294967286. Each member uses this value plus its ordinal. Clusters that replicate from each other need disjoint ranges. Immutable. Default: 1000."
                   default: 1000
                   x-kubernetes-validations:
                     - rule: self == oldSelf
@@ -225,11 +225,11 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: "Name of the volume; the claims are NAME-CLUSTER-ORDINAL. At most 63 characters. Default: data."
+                          description: "Name of the volume. Claims are named NAME-CLUSTER-ORDINAL. At most 63 characters. Default: data."
                           default: data
                           x-kubernetes-validations:
                             - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
-                              message: the Pods already have a volume of this name; use another one, such as data
+                              message: this volume name is reserved for one of the operator's own volumes; use another name, such as data
                             - rule: self == oldSelf
                               message: the name of existing claims cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           minLength: 1
@@ -274,7 +274,7 @@ spec:
                             - ReadWriteOnce
                           x-kubernetes-validations:
                             - rule: self.exists(m, m != 'ReadOnlyMany')
-                              message: mysqld must write to its volume; use ReadWriteOnce
+                              message: the access modes are read-only, but mysqld must write to its volume; use ReadWriteOnce
                           minItems: 1
                           maxItems: 4
                           items:
@@ -358,11 +358,11 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: "Name of the volume; the claims are NAME-CLUSTER-ORDINAL. At most 63 characters. Default: backup."
+                          description: "Name of the volume. Claims are named NAME-CLUSTER-ORDINAL. At most 63 characters. Default: backup."
                           default: backup
                           x-kubernetes-validations:
                             - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
-                              message: the Pods already have a volume of this name; use another one, such as backup
+                              message: this volume name is reserved for one of the operator's own volumes; use another name, such as backup
                             - rule: self == oldSelf
                               message: the name of existing claims cannot change; revert the change; to move the data, create a new Cluster and copy or restore it there
                           minLength: 1
@@ -407,7 +407,7 @@ spec:
                             - ReadWriteOnce
                           x-kubernetes-validations:
                             - rule: self.exists(m, m != 'ReadOnlyMany')
-                              message: mysqld must write to its volume; use ReadWriteOnce
+                              message: the access modes are read-only, but mysqld must write to its volume; use ReadWriteOnce
                           minItems: 1
                           maxItems: 4
                           items:
@@ -533,14 +533,14 @@ spec:
                       properties:
                         type:
                           type: string
-                          description: Kind of profile; never Unconfined.
+                          description: Type of seccomp profile. Unconfined is not allowed.
                           enum:
                             - RuntimeDefault
                             - Localhost
                       x-kubernetes-preserve-unknown-fields: true
                     runAsNonRoot:
                       type: boolean
-                      description: May only be true, which is the default.
+                      description: Containers must run as non-root, so only true is allowed.
                       enum:
                         - true
                   x-kubernetes-preserve-unknown-fields: true
@@ -554,10 +554,10 @@ spec:
                     description: One tolerated taint, as in a Pod.
                     x-kubernetes-validations:
                       - rule: has(self.key) && self.key != '' || has(self.operator) && self.operator == 'Exists'
-                        message: "a toleration without a key tolerates everything and needs operator Exists; set key, or operator: Exists"
+                        message: "a toleration without a key must have operator: Exists, which matches every taint; set a key, or set operator: Exists"
                         fieldPath: .key
                       - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
-                        message: "operator Exists does not take a value; remove value, or use operator: Equal"
+                        message: "a toleration with operator: Exists must not have a value; remove value, or use operator: Equal"
                         fieldPath: .value
                     properties:
                       key:
@@ -598,12 +598,12 @@ spec:
                       description: "Resources of mysqld. Default: requests of 100m CPU and 640Mi memory, no limits. With a memory limit below 640Mi, even an idle server is OOM-killed."
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
-                          message: a request is larger than its limit; lower the request or raise the limit
+                          message: a resource request is larger than its limit; lower the request or raise the limit
                           fieldPath: .requests
                       properties:
                         requests:
                           type: object
-                          description: Reserved amounts, by resource name.
+                          description: Resource requests, as in a container.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -615,7 +615,7 @@ spec:
                           nullable: true
                         limits:
                           type: object
-                          description: Maximum amounts, by resource name.
+                          description: Resource limits, as in a container.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -631,12 +631,12 @@ spec:
                       description: "Resources of the agent. Default: requests of 20m CPU and 128Mi memory, no limits."
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
-                          message: a request is larger than its limit; lower the request or raise the limit
+                          message: a resource request is larger than its limit; lower the request or raise the limit
                           fieldPath: .requests
                       properties:
                         requests:
                           type: object
-                          description: Reserved amounts, by resource name.
+                          description: Resource requests, as in a container.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -648,7 +648,7 @@ spec:
                           nullable: true
                         limits:
                           type: object
-                          description: Maximum amounts, by resource name.
+                          description: Resource limits, as in a container.
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -689,11 +689,11 @@ spec:
                     - rule: self.all(k, k.matches('^[a-z][a-z0-9_]*([.][a-z0-9_]+)?$'))
                       message: a variable name is not in the form that SHOW VARIABLES prints; use lower case, digits and underscores, such as max_connections
                     - rule: "self.all(k, !((k.startsWith('loose_') ? k.substring(6) : k) in ['auto_increment_increment', 'auto_increment_offset', 'bind_address', 'binlog_do_db', 'binlog_format', 'binlog_ignore_db', 'daemonize', 'datadir', 'disable_log_bin', 'enforce_gtid_consistency', 'gtid_mode', 'host_cache_size', 'init_file', 'log_bin', 'log_error', 'log_replica_updates', 'max_connect_errors', 'mysqlx', 'offline_mode', 'performance_schema', 'persisted_globals_load', 'pid_file', 'plugin_load', 'port', 'read_only', 'relay_log', 'relay_log_recovery', 'replica_preserve_commit_order', 'report_host', 'report_port', 'server_id', 'skip_grant_tables', 'skip_log_bin', 'skip_name_resolve', 'skip_networking', 'skip_replica_start', 'socket', 'ssl_ca', 'ssl_cert', 'ssl_key', 'super_read_only', 'tmpdir', 'user']))"
-                      message: a variable is managed by the operator; remove it; deploy/docs/reference/api.md lists these variables
+                      message: spec.mysqld sets a variable that the operator manages; remove the variable; deploy/docs/reference/api.md lists the managed variables
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('group_replication_'))"
                       message: Group Replication is configured by the operator and MySQL Shell; remove the variable; spec.groupReplication has only autoRejoinTries, consistency, expelTimeoutSeconds, messageCacheSize, transactionSizeLimit and unreachableMajorityTimeoutSeconds
                     - rule: "self.all(k, !(k.startsWith('loose_') ? k.substring(6) : k).startsWith('replicate_'))"
-                      message: replication filters would make a member lose transactions; remove the variable
+                      message: replication filters are not allowed, because a member would miss transactions; remove the variable
                   maxProperties: 200
                   additionalProperties:
                     x-kubernetes-int-or-string: true
@@ -712,7 +712,7 @@ spec:
                       description: Extra Pod labels. Keys that the operator or Kubernetes uses are rejected.
                       x-kubernetes-validations:
                         - rule: self.all(k, !(k.startsWith('v1alpha1.mysql.oracle.com/') || k.startsWith('mysql.oracle.com/') || k.startsWith('app.kubernetes.io/') || k.startsWith('apps.kubernetes.io/') || k.startsWith('statefulset.kubernetes.io/') || k.startsWith('controller-revision-hash') || k.startsWith('pod-template-hash')))
-                          message: one label key is reserved for the operator or Kubernetes; use a key with a prefix of your own
+                          message: a Pod label uses a key that is reserved for the operator or Kubernetes; use a key with a prefix of your own
                       maxProperties: 32
                       additionalProperties:
                         type: string
@@ -724,7 +724,7 @@ spec:
                       description: Extra Pod annotations. Keys that the operator or Kubernetes uses are rejected.
                       x-kubernetes-validations:
                         - rule: self.all(k, !(k.startsWith('v1alpha1.mysql.oracle.com/') || k.startsWith('mysql.oracle.com/') || k.startsWith('app.kubernetes.io/') || k.startsWith('apps.kubernetes.io/') || k.startsWith('statefulset.kubernetes.io/') || k.startsWith('controller-revision-hash') || k.startsWith('pod-template-hash')))
-                          message: one annotation key is reserved for the operator or Kubernetes; use a key with a prefix of your own
+                          message: a Pod annotation uses a key that is reserved for the operator or Kubernetes; use a key with a prefix of your own
                       maxProperties: 32
                       additionalProperties:
                         type: string
@@ -737,7 +737,7 @@ spec:
                   maxItems: 8
                   items:
                     type: object
-                    description: One constraint, as in a Pod.
+                    description: One topology spread constraint, as in a Pod.
                     required:
                       - maxSkew
                       - topologyKey
@@ -773,7 +773,7 @@ spec:
                   maxLength: 253
                 terminationGracePeriodSeconds:
                   type: integer
-                  description: "Seconds for a member to switch over and shut down before it is killed. Default: 120."
+                  description: "Seconds that a terminating Pod gets for a switchover and a clean shutdown. Default: 120."
                   default: 120
                   format: int64
                   minimum: 10
@@ -907,7 +907,7 @@ spec:
                       maximum: 3600
                     consistency:
                       type: string
-                      description: "Sets group_replication_consistency. AFTER and BEFORE_AND_AFTER make every write wait for all members, even an unreachable one until it is expelled. Default: BEFORE_ON_PRIMARY_FAILOVER (a new primary first applies its backlog)."
+                      description: "Sets group_replication_consistency. With AFTER or BEFORE_AND_AFTER, every write waits for all members, so an unreachable member blocks writes until it is expelled. Default: BEFORE_ON_PRIMARY_FAILOVER (a new primary first applies its backlog)."
                       default: BEFORE_ON_PRIMARY_FAILOVER
                       enum:
                         - EVENTUAL
@@ -927,13 +927,13 @@ spec:
                       description: "Largest transaction in bytes (group_replication_transaction_size_limit); larger ones fail with error 3100. At least 1000000, or 0 for no limit. Needs no restart. Members hold several copies of a transaction in memory, so raise the memory limit too. Default: MySQL's 150000000."
                       x-kubernetes-validations:
                         - rule: self == 0 || self >= 1000000
-                          message: the limit is in bytes, and ordinary writes would fail below 1000000; write 150000000 for 150 MB, or 0 for no limit
+                          message: the limit is in bytes, and a limit below 1000000 would make ordinary writes fail; write 150000000 for 150 MB, or 0 for no limit
                       format: int64
                       minimum: 0
                       maximum: 2147483647
                     messageCacheSize:
                       type: integer
-                      description: "Bytes of recent messages cached for briefly unreachable members (group_replication_message_cache_size). Needs no restart. Default: 128 MiB to 1 GiB, depending on the server container's memory."
+                      description: "Size in bytes of the message cache from which a briefly unreachable member catches up (group_replication_message_cache_size). Needs no restart. Default: 128 MiB to 1 GiB, depending on the server container's memory."
                       format: int64
                       minimum: 134217728
                 deletionPolicy:
@@ -953,7 +953,7 @@ spec:
                   default: false
                 initFrom:
                   type: object
-                  description: "The backup that a new Cluster starts from. The Cluster uses its own passwords and settings, not those in the backup. This field can be changed until the data is restored, and removed at any time. A Cluster that is recreated with the same value reuses its retained volumes. Default: no data."
+                  description: "The backup that a new Cluster starts from. The Cluster uses its own passwords and settings, not those in the backup. This field can be changed until the data is restored. It can be removed at any time. A Cluster recreated with the same initFrom reuses its retained volumes. Default: no data."
                   x-kubernetes-validations:
                     - rule: "[has(self.backup), has(self.location), has(self.clone)].filter(x, x).size() == 1"
                       message: exactly one data source is required; set either backup or location
@@ -972,7 +972,7 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     location:
                       type: object
-                      description: A backup given by its storage path, without a Backup object.
+                      description: Selects a backup by its storage path, so that no Backup object is needed.
                       required:
                         - storageProvider
                         - path
@@ -989,7 +989,7 @@ spec:
                               description: An S3 or S3-compatible bucket.
                               x-kubernetes-validations:
                                 - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                                  message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
+                                  message: keyId applies only to aws:kms; set the encryption type to aws:kms, or remove keyId
                                   fieldPath: .serverSideEncryption
                               required:
                                 - bucket
@@ -1099,9 +1099,9 @@ spec:
                       description: "Point-in-time recovery: replays archived binary logs up to this target. Default: no replay."
                       x-kubernetes-validations:
                         - rule: "[has(self.time), has(self.gtid), has(self.latest) && self.latest].filter(x, x).size() == 1"
-                          message: "exactly one recovery target is required; set one of time, gtid and latest: true"
+                          message: "exactly one recovery target is required; set either time, gtid or latest: true"
                         - rule: "!has(self.time) || self.time.matches('^([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')"
-                          message: this date or time does not exist; use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00
+                          message: this date or time does not exist; use a valid calendar date, a time from 00:00:00 to 23:59:59 and a UTC offset below 24:00
                           fieldPath: .time
                       properties:
                         time:
@@ -1161,7 +1161,7 @@ spec:
                           description: An S3 or S3-compatible bucket.
                           x-kubernetes-validations:
                             - rule: "!has(self.serverSideEncryption) || !has(self.serverSideEncryption.keyId) || self.serverSideEncryption.type == 'aws:kms'"
-                              message: "keyId applies only to aws:kms; set type: aws:kms, or remove keyId"
+                              message: keyId applies only to aws:kms; set the encryption type to aws:kms, or remove keyId
                               fieldPath: .serverSideEncryption
                           required:
                             - bucket
@@ -1327,14 +1327,14 @@ spec:
                       description: server_uuid of the instance that created the group.
                     intentAt:
                       type: string
-                      description: When the instance recorded that it was about to create the group.
+                      description: When the first member announced that it would create the group.
                       format: date-time
                     groupName:
                       type: string
                       description: Name (UUID) of the group.
                     at:
                       type: string
-                      description: When the group was created. While set, no second group is created.
+                      description: When the group was created. While this is set, no agent creates a group.
                       format: date-time
                     restore:
                       type: object
@@ -1365,7 +1365,7 @@ spec:
                   properties:
                     plan:
                       type: string
-                      description: Hash of the plan.
+                      description: Hash of the recovery plan.
                     instance:
                       type: string
                       description: The Pod whose agent executes the plan.
@@ -1383,7 +1383,7 @@ spec:
                       maxItems: 32
                       items:
                         type: object
-                        description: One reboot of the group under an approved plan.
+                        description: One reboot of the group under an approved recovery plan.
                         required:
                           - at
                           - serverUuid
@@ -1392,7 +1392,7 @@ spec:
                         properties:
                           at:
                             type: string
-                            description: When the reboot started.
+                            description: When the reboot of the group started.
                             format: date-time
                           serverUuid:
                             type: string
@@ -1410,7 +1410,7 @@ spec:
                       x-kubernetes-list-type: atomic
                 recoveryWindow:
                   type: object
-                  description: The times that point-in-time recovery can restore.
+                  description: The time range available for point-in-time recovery.
                   required:
                     - epoch
                     - latest
@@ -1420,7 +1420,7 @@ spec:
                       description: ID of the transaction history that the recovery window belongs to. A Restore or an approved recovery plan starts a new history.
                     earliest:
                       type: string
-                      description: "The earliest restorable time: that of the oldest backup after which the archived binary logs have no gap. Absent if there is no such backup."
+                      description: The earliest restorable time. It is the time of the oldest backup that is followed by gapless archived binary logs. Absent if there is no such backup.
                       format: date-time
                     latest:
                       type: string
@@ -1454,7 +1454,7 @@ spec:
                     properties:
                       hash:
                         type: string
-                        description: Identifies this plan for approval.
+                        description: The plan's ID, which is needed to approve it.
                       action:
                         type: string
                         description: "The proposed action: RestartGroup, reboot the group from the data of one member (the seed); Reclone, save the member's errant transactions on its volume, then clone it from the group."
@@ -1480,7 +1480,7 @@ spec:
                               description: Name of the Pod.
                             fate:
                               type: string
-                              description: "Effect on the member: Seed, the group restarts from this member's data; if the member received transactions that it cannot apply, they are saved on its volume and then dropped; Rejoin, the member rejoins automatically, because the seed member has all of its transactions; Diverges, the member has transactions that the group will lack, so it stays out of the group and keeps its data; Reclone, the member's errant transactions are saved to a file on its volume, then discarded; Differs, the member has the group's transactions but different rows; its logs are saved on its volume before it is cloned again; Absent, the member is unreachable and may hold acknowledged transactions that no other member has."
+                              description: "Effect on the member: Seed, the group restarts from this member's data; any received transactions that the member cannot apply are saved on its volume and then discarded; Rejoin, the member rejoins automatically, because the seed member has all of its transactions; Diverges, the member has transactions that the group will lack, so it stays out of the group and keeps its data; Reclone, the member's errant transactions are saved to a file on its volume, then discarded; Differs, the member's rows differ from the group's despite the same transactions; the member's logs are saved on its volume, and then the member is recloned; Absent, the member is unreachable and may hold acknowledged transactions that no other member has."
                               enum:
                                 - Seed
                                 - Rejoin
@@ -1600,18 +1600,18 @@ spec:
                   x-kubernetes-list-type: atomic
                 stopped:
                   type: string
-                  description: When spec.stopped finished stopping the members. Cleared once all members are ONLINE again.
+                  description: When the last member stopped because of spec.stopped. Cleared once all members are ONLINE again.
                   format: date-time
                 trial:
                   type: object
-                  description: The preflight check before a rolling restart; absent when no change is in progress.
+                  description: The preflight check, which tests a spec change in a temporary Pod before the rolling restart. Absent when no change is in progress.
                   required:
                     - of
                     - state
                   properties:
                     of:
                       type: string
-                      description: Hash of the Pod spec, operator settings and my.cnf being checked.
+                      description: "Hash of the configuration under test: Pod spec, operator settings and my.cnf."
                     state:
                       type: string
                       description: State of the check. The rolling restart starts once it is "Passed".
@@ -1621,7 +1621,7 @@ spec:
                         - Failed
                     message:
                       type: string
-                      description: Why the check has not passed.
+                      description: Why the preflight check has not passed.
                 history:
                   type: array
                   description: The last 20 changes of the instances' states, oldest first.
@@ -1649,7 +1649,7 @@ spec:
                         description: New state and role.
                       message:
                         type: string
-                        description: The instance's message at that time.
+                        description: The instance's status message at the time of the change.
                   x-kubernetes-list-type: atomic
                 conditions:
                   type: array

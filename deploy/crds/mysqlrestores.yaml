@@ -93,9 +93,9 @@ spec:
                   description: "Point-in-time recovery: replays archived binary logs up to this target. Default: no replay."
                   x-kubernetes-validations:
                     - rule: "[has(self.time), has(self.gtid), has(self.latest) && self.latest].filter(x, x).size() == 1"
-                      message: "exactly one recovery target is required; set one of time, gtid and latest: true"
+                      message: "exactly one recovery target is required; set either time, gtid or latest: true"
                     - rule: "!has(self.time) || self.time.matches('^([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]+)?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')"
-                      message: this date or time does not exist; use a day that the month has, a time from 00:00:00 to 23:59:59 and an offset below 24:00
+                      message: this date or time does not exist; use a valid calendar date, a time from 00:00:00 to 23:59:59 and a UTC offset below 24:00
                       fieldPath: .time
                   properties:
                     time:
@@ -126,7 +126,7 @@ spec:
                   nullable: true
                 previousData:
                   type: string
-                  description: "For a physical backup: whether the members' volumes keep the previous data. \"Delete\" removes the previous data once a server has run on the restored data. If the first member's volume is too small for both copies, \"Delete\" frees it before the download. The backup, the server settings and the recovery target are checked first. Default: Keep."
+                  description: "For a physical backup: whether the members' volumes keep the previous data. \"Delete\" removes the previous data once a server has run on the restored data. If the first member's volume is too small for both copies, \"Delete\" removes the previous data before the download. The backup, the server settings and the recovery target are checked first. Default: Keep."
                   default: Keep
                   enum:
                     - Keep

@@ -46,7 +46,7 @@ export async function pruneArchivedLogs(
   const { entries, unknown } = await syncBackupCatalog(location, signal);
   if (unknown.length > 0) {
     log.warn(
-      "no archived logs are removed, because some backups cannot be read without their encryption key",
+      "no archived logs are removed, because some manifests are damaged or need another encryption key",
       { backups: unknown },
     );
     return 0;

@@ -20,7 +20,7 @@ async function* parts(lengths: readonly number[], error?: Error): AsyncGenerator
   if (error !== undefined) throw error;
 }
 
-async function credentialsProvider(store: ObjectStore): Promise<string[]> {
+async function listKeys(store: ObjectStore): Promise<string[]> {
   const keys: string[] = [];
   for await (const { key } of store.list("", signal)) keys.push(key);
   return keys;
@@ -51,11 +51,11 @@ t.test("a long object is stored whole or not at all", async (t) => {
       await t.rejects(cut, { message: "it died" });
       t.equal(await store.getPart(KEY, 0, signal), undefined);
       await store.discardParts(KEY, signal);
-      t.strictSame(await credentialsProvider(store), []);
+      t.strictSame(await listKeys(store), []);
 
       const lengths = [MULTIPART_PART_BYTES, MULTIPART_PART_BYTES, 5];
       await store.putParts(KEY, parts(lengths), signal);
-      t.strictSame(await credentialsProvider(store), [KEY]);
+      t.strictSame(await listKeys(store), [KEY]);
       for (const [index, length] of [...lengths, 0].entries()) {
         const part = await store.getPart(KEY, index * MULTIPART_PART_BYTES, signal);
         t.ok(part?.equals(Buffer.alloc(length, index + 1)), `part ${index + 1}: ${part?.length}`);
