@@ -1,4 +1,5 @@
-// Condition types and reasons of every kind, and the helpers that set and read conditions. Pure.
+// The condition types and reasons of all four custom resources, and helpers that set and read
+// conditions. The helpers do no I/O.
 //
 // Reasons appear in `kubectl get` and in alerts, so they are part of the API. Never rename one, and
 // use only those listed here. The reference pages are generated from the lists in this file.
@@ -40,8 +41,8 @@ export type BackupConditionType = keyof typeof BACKUP_CONDITION_TYPES;
 
 /** The condition types of a BackupSchedule. */
 export const SCHEDULE_CONDITION_TYPES = {
-  Healthy: "the last due backup is complete, and expired backups can be deleted; False if the " +
-    "binary log archive is in a different storage and has no backup there",
+  Healthy: "the last due backup is complete, and expired backups can be deleted; the condition " +
+    "is False if binary logs are archived to a different storage that holds no backup",
   Verified: "the last restore test (drill) passed, including any binary log replay",
   Pruned: "expired backups are being deleted without failures or delays",
   MatchesArchive:
@@ -150,7 +151,8 @@ const OPERATOR_REASONS = {
   ArchiveLate: "archiving is lagging or failing, so recent writes cannot be restored",
   RestartObstacle: "after a complete outage, MySQL Shell would be unable to reboot the group",
   UpgradeObstacle: "the next MySQL release series drops a feature that is in use",
-  EvenMembers: "the number of members is even, which adds no fault tolerance over one member fewer",
+  EvenMembers:
+    "the number of members is even; a group with one member fewer would tolerate as many failures",
   SingleMember: "a single member tolerates no failure",
   EphemeralStorage: "without a volumeClaimTemplate the data is lost with the Pod",
   MixedVersions: "the members run different versions",
@@ -182,7 +184,7 @@ export type BackupConditionReason = keyof typeof BACKUP_CONDITION_REASONS;
 /** Every reason that a condition of a Restore can have, with its meaning. */
 export const RESTORE_CONDITION_REASONS = {
   ClusterNotReady:
-    "the Cluster is missing or paused, no member is ONLINE to load a dump, or the members " +
+    "the Cluster is missing or paused; or no member is ONLINE to load a dump; or the members " +
     "fail to start on the restored data",
   BackupsDisabled: "the operator is installed without its Backup CRD",
   BackupNotReady: "the Backup does not exist, or is not complete yet",
@@ -208,14 +210,14 @@ export const SCHEDULE_CONDITION_REASONS = {
   Suspended: "spec.suspend is set",
   InvalidSpec: "the spec is invalid",
   DrillPassed:
-    "the restore test passed; if it replayed binary logs, the message gives the time that " +
-    "it reached",
+    "the restore test passed; if binary logs were replayed, the message gives the point in " +
+    "time that was restored",
   DrillFailed: "the restore test or its binary log replay failed",
   NoDrill: "spec.drill is not set, or no restore test has been due yet",
   AsExpected: "nothing to report",
   HistoryKept:
-    "expired backups are kept for 30 days, because they were taken before the Cluster was " +
-    "restored, recovered by a plan or recreated",
+    "expired backups are kept for 30 days, because they predate a Restore, an approved " +
+    "recovery plan or the re-creation of the Cluster",
   RemovalDeferred: "the deletion of expired backups is postponed",
   RemovalFailed: "deleting an expired backup failed and is retried",
   NoArchive: "the Cluster has no spec.archive, or the backups are dumps",

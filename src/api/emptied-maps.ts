@@ -1,4 +1,5 @@
-// Makes null and {} equivalent for the maps in a Cluster's spec that are copied to its Pods.
+// A Cluster's spec has maps, such as `nodeSelector`, that are copied to its Pods. This file makes
+// null and {} equivalent for those maps.
 //
 // When a server-side apply removes a map's last entry, the API server stores null. When the same
 // manifest is applied again, it stores {}. If the two values were parsed differently, the second

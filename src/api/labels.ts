@@ -21,13 +21,16 @@ export const SCHEDULE_LABEL = "backup-schedule";
 
 /** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
 export const AGENT_REPORT_ANNOTATION = "mysql.oracle.com/instance";
-/** On a Pod with an unready sidecar: a timestamp that the agent renews to show that it is alive. */
+/**
+ * On a Pod with an unready sidecar: a timestamp. The agent keeps updating the timestamp to show
+ * that the agent is still running.
+ */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: hash of the Cluster spec fields that the Pod was created from. */
 export const POD_SPEC_HASH_ANNOTATION = "mysql.oracle.com/asked";
 /**
- * On a Pod: like POD_SPEC_HASH_ANNOTATION, but the hash leaves out CPU and memory. It shows whether
- * a spec change can be applied by an in-place resize.
+ * On a Pod: hash of the Cluster spec fields that the Pod was created from, except CPU and memory.
+ * If a spec change leaves this hash unchanged, the Pod can be resized in place.
  */
 export const HASH_WITHOUT_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
 /** On a Pod: the ID of the old agent container, recorded when the agent is upgraded in place. */
@@ -47,7 +50,10 @@ export const APPROVE_PLAN_ANNOTATION = "mysql.oracle.com/approve-plan";
  * On the temporary Pod that tests a spec change before a rolling restart: the hash of the change.
  */
 export const PREFLIGHT_HASH_ANNOTATION = "mysql.oracle.com/tried";
-/** On a Cluster, set by the user: requests a switchover to this Pod. Removed on completion. */
+/**
+ * On a Cluster, set by the user: requests a switchover to the named Pod. The annotation is removed
+ * when the switchover is complete.
+ */
 export const SET_PRIMARY_ANNOTATION = "mysql.oracle.com/set-primary";
 /**
  * On a Cluster, set by the operator: requests a switchover to the named Pod. The operator sets it
@@ -60,13 +66,17 @@ export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
  */
 export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
 /**
- * On a Cluster, set by the operator during a rolling restart: names the primary's Pod when it is
- * next to restart. That Pod's agent then reports whether a switchover is possible.
+ * On a Cluster, set by the operator during a rolling restart: the name of the primary's Pod, once
+ * that Pod is the next one to be restarted. The Pod's agent then reports whether a switchover is
+ * possible.
  */
 export const NEXT_POD_TO_RESTART_ANNOTATION = "mysql.oracle.com/restart-next";
 /** On a Cluster, set by the operator: the Restore that requires all members to be stopped. */
 export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
-/** On the first member's volume claim: hash of the `spec.initFrom` that was restored to it. */
+/**
+ * On the first member's volume claim: hash of `spec.initFrom`. It identifies the backup that was
+ * restored to the volume.
+ */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
 /** On the primary Service: the Group Replication view ID at the last change of its selector. */
 export const PRIMARY_VIEW_ID_ANNOTATION = "mysql.oracle.com/primary-view";

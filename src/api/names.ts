@@ -25,7 +25,7 @@ export const AGENT_USER = "mysqlagent";
 export const EXPORTER_USER = "mysqlexporter";
 /** Key of the password in the root-password, agent and exporter Secrets. */
 export const PASSWORD_KEY = "password";
-/** Key of the option file in the exporter's Secret. */
+/** Key of the MySQL option file in the metrics exporter's Secret. */
 export const OPTION_FILE_KEY = "my.cnf";
 /** Name of the data volume when no volumeClaimTemplate names it. */
 export const DEFAULT_DATA_VOLUME = "data";

@@ -1,5 +1,5 @@
-// Creates and checks controller owner references. The operator uses them to recognise the objects
-// that it may change. Pure.
+// Creates and checks owner references that have `controller: true`. The operator uses them to
+// recognise the objects that it may change. No I/O.
 
 import type { KubeObject, OwnerReference } from "../kube/object.ts";
 

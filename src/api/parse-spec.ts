@@ -1,5 +1,6 @@
-// Validates the stored spec of any kind and applies its defaults. An object may have been stored
-// under an older, looser schema, so an invalid spec must become a condition, never a crash.
+// Validates the stored spec of a custom resource and applies its defaults. The spec may be invalid,
+// because the object may have been stored under an older, looser schema. The operator must then
+// report a condition instead of crashing.
 
 import type { z } from "zod";
 
@@ -44,7 +45,10 @@ function messageOf(issue: z.core.$ZodIssue): string {
   return issue.errors.flat().at(-1)?.message ?? issue.message;
 }
 
-/** Formats a path segment as the API server does: `.tolerations[0].key`. */
+/**
+ * Formats one segment of a field path as the API server does: `[0]` for an index, `.key` for a
+ * name.
+ */
 function renderStep(step: PropertyKey): string {
   return typeof step === "number" ? `[${step}]` : `.${String(step)}`;
 }

@@ -1,5 +1,6 @@
-// Kubernetes quantities ("500m", "10Gi", 2): their schema, and their numeric value for comparisons.
-// Rendered objects always use the user's text, never the number.
+// The schema of Kubernetes quantities ("500m", "10Gi", 2), and their conversion to numbers. The
+// numbers are only for comparisons. Objects that the operator creates keep the quantity as the user
+// wrote it.
 
 import { z } from "zod";
 

@@ -9,7 +9,7 @@ import {
   backupCatalogFolder,
   backupCatalogKey,
   binlogArchiveFolder,
-  parseCatalogEntry,
+  parseBackupCatalogEntry,
   storageRootOfBackup,
 } from "../api/backup/log-archive.ts";
 import { listObjectKeys, type ObjectStore } from "../objectstore/object-store.ts";
@@ -68,7 +68,9 @@ export async function syncBackupCatalog(
     const folder = found.key.slice(0, found.key.lastIndexOf("/"));
     if (found.key !== manifestObjectKey(folder)) continue;
     stale.delete(backupCatalogKey(folder));
-    const listed = parseCatalogEntry(await getObjectText(store, backupCatalogKey(folder), signal));
+    const listed = parseBackupCatalogEntry(
+      await getObjectText(store, backupCatalogKey(folder), signal),
+    );
     if (listed !== undefined) {
       entries.push(listed);
       continue;

@@ -62,8 +62,8 @@ export const agentFlagDefinitions = {
     env: "MYSQL_ENDED_GROUP",
     default: "",
     description:
-      "For `init`: name of the replication group whose data a Restore replaces. Data of that " +
-      "group is moved aside.",
+      "For `init`: name of the replication group that ran before a Restore. If the volume " +
+      "still holds that group's data, the data is moved aside.",
     schema: anyStringSchema,
   },
   previousData: {

@@ -32,8 +32,8 @@ export const backupFlagDefinitions = {
     name: "path",
     type: "path",
     description:
-      "A path in the backup storage. For `create` and `remove`: the common path of all upload " +
-      "attempts. For `restore`: the backup's folder. For `dump` and `load`: the dump file.",
+      "A path in the backup storage. For `create` and `remove`: the path to which each upload " +
+      "attempt adds a suffix. For `restore`: the backup's folder. For `dump` and `load`: the dump file.",
     schema: nonEmptyStringSchema,
   },
   databases: {
@@ -90,8 +90,8 @@ export const backupFlagDefinitions = {
     type: "Member|Replay",
     default: "Member",
     description:
-      "For `restore`: the step after the download. Member: mysqld starts on the restored data. " +
-      "Replay: `backup replay` first applies archived binary logs. --until implies Replay.",
+      "For `restore`: what follows the download. With Member, mysqld starts on the restored " +
+      "data. With Replay, `backup replay` first applies archived binary logs. --until implies Replay.",
     schema: enumFlagSchema(["Member", "Replay"]),
   },
   verify: {

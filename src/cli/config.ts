@@ -58,7 +58,8 @@ export type CommandLine = {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
-   * Returns a file's content, or undefined if it is missing. Used only by the command `operator`.
+   * Returns a file's content, or undefined if the file is missing. Only the `operator` command
+   * calls it.
    */
   readonly readFile: (path: string) => string | undefined;
 };
@@ -197,7 +198,10 @@ type SubcommandOptions<T> = {
   readonly flags: readonly Flag[];
   /** The arguments after `agent` or `backup`: the subcommand and its flags. */
   readonly given: readonly string[];
-  /** Further valid subcommands. Another function parses them, because they have their own flags. */
+  /**
+   * Subcommands that are valid but are not in `verbs`. They have their own flags and are parsed
+   * elsewhere. They are listed here for help and error messages.
+   */
   readonly others?: readonly string[];
 };
 

@@ -58,7 +58,7 @@ export const PLUGIN_COMMANDS: Readonly<Record<string, Command>> = {
         "logs",
         pod,
         "--all-containers",
-        "--ignore-errors", // otherwise kubectl stops at the first unstarted container
+        "--ignore-errors", // otherwise kubectl fails if a container has not started yet
         "--prefix",
         `--follow=${follow}`,
       ]),
@@ -105,9 +105,9 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): PluginCommand
 }
 
 /**
- * A shell script that writes the MySQL credentials to a private file in the Pod. They are not
- * passed as command-line arguments, which every process can read. PROMPT_SCRIPT opens the file and
- * deletes it before starting the mysql client.
+ * A shell script that writes the MySQL credentials to a private file in the Pod. A file is used
+ * because every process can read command-line arguments. PROMPT_SCRIPT, below, opens the file,
+ * deletes it, and passes the open file descriptor to the mysql client.
  */
 const STORE_LOGIN_SCRIPT =
   "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";

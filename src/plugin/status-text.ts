@@ -1,4 +1,4 @@
-// Renders the output of `kubectl mysql status`. Pure.
+// Renders the output of `kubectl mysql status`. No I/O.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
 import type { ConditionType } from "../api/conditions.ts";

@@ -9,7 +9,7 @@ import {
   groupObjectKeysByBinlog,
   parseArchiveCheckpoint,
   parseArchivePosition,
-  parseBinlogEndRecord,
+  parseBinlogFileEndRecord,
 } from "../../src/api/backup/log-archive.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
@@ -132,8 +132,9 @@ t.test("an archive of the primary's logs has every byte, whoever the primary is"
       if (age < 0 || age > 250_000) t.fail(`committed ${age} ms ago`);
     }
     if (!isClosed) continue;
-    const { after } = parseBinlogEndRecord(String(await store.get(`${folder}/end.json`, signal))) ??
-      {};
+    const { after } =
+      parseBinlogFileEndRecord(String(await store.get(`${folder}/end.json`, signal))) ??
+        {};
     t.equal(after, await withSession(server, (session) => readPreviousGtids(session, number + 1)));
   }
 

@@ -12,7 +12,7 @@ import {
   PRIMARY_VIEW_ID_ANNOTATION,
   ROLE_LABEL,
 } from "../../src/api/labels.ts";
-import { publishNotReadyPatch } from "../../src/api/cluster/sidecars.ts";
+import { buildPublishNotReadyAddressesPatch } from "../../src/api/cluster/sidecars.ts";
 import { mutate } from "./admission.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
@@ -154,9 +154,13 @@ t.test("an agent changes no more of a Pod than it needs", async (t) => {
   });
   const serviceRows: [name: string, body: object, says: RegExp][] = [
     ["the first primary", pointTo("main-0"), /^done$/],
-    ["the readiness override", { spec: publishNotReadyPatch(true, false) }, /^done$/],
+    ["the readiness override", { spec: buildPublishNotReadyAddressesPatch(true, false) }, /^done$/],
     ["the next primary", pointTo("main-1"), /^done$/],
-    ["the end of the override", { spec: publishNotReadyPatch(false, false) }, /^done$/],
+    [
+      "the end of the override",
+      { spec: buildPublishNotReadyAddressesPatch(false, false) },
+      /^done$/,
+    ],
     ["a Pod of another Cluster", pointTo("main-1-0"), /one member of its own Cluster/],
     ["no selector", { spec: { selector: null } }, /one member of its own Cluster/],
     ["externalIPs", { spec: { externalIPs: ["192.0.2.1"] } }, /nothing in the spec/],

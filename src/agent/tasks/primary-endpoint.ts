@@ -10,10 +10,10 @@ import { type Pod, pods, type Service, services } from "../../api/kinds.ts";
 import { HEARTBEAT_ANNOTATION } from "../../api/labels.ts";
 import { podName, primaryServiceName } from "../../api/names.ts";
 import {
+  buildPublishNotReadyAddressesPatch,
   hasSidecars,
   primaryPodsBehindService,
   publishesNotReadyAddresses,
-  publishNotReadyPatch,
   reasonToStopRoutingToUnready,
   unreadySidecars,
 } from "../../api/cluster/sidecars.ts";
@@ -179,7 +179,7 @@ export class PrimaryServiceReadinessTask implements Task {
     const { client, log, multiPrimary } = this.#options;
     const body = {
       metadata: { resourceVersion },
-      spec: publishNotReadyPatch(isOn, multiPrimary),
+      spec: buildPublishNotReadyAddressesPatch(isOn, multiPrimary),
     };
     await client.of(services).patch({ namespace, name }, { body }, signal);
     this.#isOverrideOn = isOn;

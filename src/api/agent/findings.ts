@@ -24,8 +24,8 @@ export const FINDING_REASONS = {
     "binary logs were purged to keep the volume from filling up, although the archive or " +
     "an absent member still needed them",
   BinaryLogsRetained:
-    "binary logs exceed their share of the data volume, because they are not archived yet " +
-    "or an absent member needs them",
+    "binary logs use too much of the data volume; they are not purged, because they are not " +
+    "archived yet or an absent member needs them",
   OutOfMemory: "mysqld was killed because its container reached the memory limit",
   RootAccountUnusable:
     "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
@@ -42,9 +42,11 @@ export type FindingReason = keyof typeof FINDING_REASONS;
  *   unapplied  Applied=False
  *   warning    no status changes; the problem is listed in the message of Degraded
  */
-export type ConditionImpact = "unready" | "degraded" | "unapplied" | "warning";
+export type ProblemImpactOnConditions = "unready" | "degraded" | "unapplied" | "warning";
 
-export const CONDITION_IMPACT_BY_REASON: Readonly<Record<FindingReason, ConditionImpact>> = {
+export const CONDITION_IMPACT_BY_REASON: Readonly<
+  Record<FindingReason, ProblemImpactOnConditions>
+> = {
   SchemasDiffer: "unready",
   ErrantTransactions: "unready",
   AccountsDamaged: "unready",
@@ -73,7 +75,7 @@ export type Finding = { readonly reason: FindingReason; readonly message: string
  */
 export const findingSchema = z.object({ reason: z.string(), message: z.string() });
 
-export function isKnownFinding(finding: z.infer<typeof findingSchema>): finding is Finding {
+export function hasKnownFindingReason(finding: z.infer<typeof findingSchema>): finding is Finding {
   return isFindingReason(finding.reason);
 }
 

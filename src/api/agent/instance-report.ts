@@ -41,20 +41,20 @@ export const INSTANCE_STATES = [
 export const waitReasonNames = Object.keys(WAIT_REASONS) as [WaitReason, ...WaitReason[]];
 
 /**
- * An agent's report lists the settings that are not in effect yet (`pending`). This entry means
- * that root's password on the server differs from the one in the Secret.
+ * The name under which root's password appears in `pending`, the report's list of settings that are
+ * not in effect yet. It is listed while the server's password differs from the one in the Secret.
  */
 export const ROOT_PASSWORD_SETTING_NAME = "the password of root";
 
 const memberSchema = z.object({
   host: z.string(),
   serverUuid: z.string(),
-  state: z.string(), // MEMBER_STATE, verbatim
-  role: z.string(), // MEMBER_ROLE, verbatim
+  state: z.string(), // MEMBER_STATE in performance_schema.replication_group_members
+  role: z.string(), // MEMBER_ROLE in performance_schema.replication_group_members
 });
 
 const instanceReportSchema = z.object({
-  observedAt: z.string(), // RFC 3339
+  observedAt: z.string(), // when the report last changed, in RFC 3339 format
   serverUuid: z.string().optional(),
   serverVersion: z.string().optional(),
   state: z.enum(INSTANCE_STATES),
@@ -68,7 +68,7 @@ const instanceReportSchema = z.object({
   // The Pods that are registered in the AdminAPI metadata. Only the primary that performs the
   // group's administrative operations reports this list.
   registered: z.array(z.string()).optional(),
-  hasData: z.boolean(), // true if this server has ever stored a transaction of a group
+  hasData: z.boolean(), // true if this server has ever stored a replication group's transaction
   // Restarts of mysqld inside its container since the Pod started.
   mysqldRestarts: z.number().int().min(0),
   action: z.object({ type: z.string(), since: z.string(), attempt: z.number().int() }).optional(),
@@ -77,7 +77,8 @@ const instanceReportSchema = z.object({
   // Settings that are not in effect yet, because they changed after mysqld's configuration files
   // were written.
   pending: z.array(z.string()).optional(),
-  // Hash of the configuration that the agent saw when it computed `pending`; see hashConfigTexts().
+  // Hash of the configuration from which the agent computed `pending`. The operator uses the hash
+  // to detect that `pending` is out of date; see hashConfigTexts().
   pendingBy: z.string().optional(),
   // Problems that would make dba.rebootClusterFromCompleteOutage() fail after a future outage. Each
   // entry includes the remedy.
@@ -85,14 +86,16 @@ const instanceReportSchema = z.object({
   // Features that this server uses and the next MySQL release series no longer supports. Each entry
   // includes the remedy.
   upgradeObstacles: z.array(z.string()).optional(),
-  // True if the primary found all members' schemas equal. This clears the warning SchemasDiffer.
+  // True if the primary compared all members' schemas and found them equal. The operator then
+  // removes the warning SchemasDiffer from the Cluster's status.
   schemasEqual: z.boolean().optional(),
-  // "clear" means that a switchover away from this primary is possible. The agent checks this only
-  // when its Pod is next in a rolling restart. In all other cases the value is "unchecked".
+  // "clear" means that nothing blocks a switchover away from this primary. The agent checks this
+  // only when a rolling restart is about to restart its Pod. In all other cases the value is
+  // "unchecked".
   switchover: z.enum(["unchecked", "clear"]).optional(),
   findings: z.array(findingSchema).optional(), // problems of a running server, each with its remedy
   archive: z.string().optional(), // why the binary logs are not archived
-  lacksBackup: z.boolean().optional(), // no backup exists to replay the archived binary logs on
+  lacksBackup: z.boolean().optional(), // true if point-in-time recovery has no backup to start from
   archived: recoveryWindowSchema.optional(), // the restorable time range (primary only)
   progress: z.string().optional(), // approximate progress of the clone or incremental recovery
   waiting: z.object({ reason: z.enum(waitReasonNames), message: z.string(), since: z.string() })

@@ -11,14 +11,14 @@ export const RECOVERY_PLAN_ACTIONS = {
 } as const;
 
 export const PLANNED_MEMBER_OUTCOMES = {
-  Seed: "the group restarts from this member's data; any received transactions that the member " +
-    "cannot apply are saved on its volume and then discarded",
+  Seed: "the group restarts from this member's data; if the member has received transactions " +
+    "that it cannot apply, they are saved to a file on its volume and left out of the data",
   Rejoin: "the member rejoins automatically, because the seed member has all of its transactions",
   Diverges: "the member has transactions that the group will lack, so it stays out of the group " +
     "and keeps its data",
-  Reclone: "the member's errant transactions are saved to a file on its volume, then discarded",
-  Differs:
-    "the member's rows differ from the group's despite the same transactions; the member's " +
+  Reclone:
+    "the member's errant transactions are saved to a file on its volume, and then the member is recloned",
+  Differs: "the member has the same transactions as the group but different rows; the member's " +
     "logs are saved on its volume, and then the member is recloned",
   Absent: "the member is unreachable and may hold acknowledged transactions that no other " +
     "member has",

@@ -51,8 +51,8 @@ const schedule = z.object({
     keepDays: z.int().min(1).max(36_500)
       .describe("Also keep all backups younger than this many days. Default: none.").optional(),
   }).describe(
-    "Which Backups to keep; the others are deleted with their data. Backups from before a " +
-      "Restore, a recovery plan or the Cluster's re-creation stay for 30 days. Default: " +
+    "Which Backups to keep; the others are deleted with their data. A Backup is kept for 30 " +
+      "days if it predates a Restore, a recovery plan or the Cluster's re-creation. Default: " +
       "keep all.",
   ).optional(),
   drill: cron(
@@ -80,10 +80,10 @@ export const scheduleStatusSchema = z.object({
     )
     .optional(),
   outOfTurnFor: z.string().describe(
-    "The operator takes an extra Backup when point-in-time recovery has no backup " +
-      "to start from. This field then records the ID of the Cluster's transaction history. " +
-      "No second extra Backup is taken until that ID changes or the Cluster's condition " +
-      "Archiving is True.",
+    "Prevents repeated unscheduled Backups. The operator takes an unscheduled Backup when " +
+      "point-in-time recovery has no backup to start from. It then records the ID of the " +
+      "Cluster's transaction history here. It takes no further unscheduled Backup until that " +
+      "ID changes or the Cluster's condition Archiving is True.",
   ).optional(),
 }).describe("Observed state. Read-only.");
 

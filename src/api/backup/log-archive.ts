@@ -35,7 +35,7 @@ export function clusterStorageRoot(
 }
 
 /** The fields of Cluster.status from which transactionHistoryId() is computed. */
-export type HistoryIdInputs = {
+export type TransactionHistoryIdInputs = {
   readonly bootstrap?:
     | { readonly at?: string | undefined; readonly groupName?: string | undefined }
     | undefined;
@@ -48,16 +48,16 @@ export type HistoryIdInputs = {
  * undefined until the group exists.
  */
 export function transactionHistoryId(
-  { bootstrap, restarts = [] }: HistoryIdInputs = {},
+  { bootstrap, restarts = [] }: TransactionHistoryIdInputs = {},
 ): string | undefined {
   const group = bootstrap?.at && bootstrap.groupName?.slice(0, 8);
   return group ? `${group}-${restarts.length}` : undefined;
 }
 
 /**
- * Returns the Cluster's folder in the backup storage, given the path of one of its physical
- * backups. Only the final "/backups/NAME" is removed, because the user's prefix may also contain
- * "backups".
+ * Returns the Cluster's folder in the backup storage. `path` is the path of a physical backup, in
+ * the form FOLDER/backups/NAME. Only the last "/backups/NAME" is removed, because FOLDER itself may
+ * contain "backups".
  */
 export const storageRootOfBackup = (path: string): string => path.replace(/\/backups\/[^/]*$/, "");
 
@@ -102,30 +102,33 @@ const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
 const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 
 /**
- * A position in the binary log archive: a time and an optional GTID set. The archive's files "gap",
- * "pruned" and "backup" each store one. In older archives, the file "alive" does too.
+ * A position in the binary log archive: a time and an optional GTID set. It is the content of the
+ * archive's files "gap", "pruned" and "backup", which the top of this file describes. Older
+ * archives also use this format for the file "alive".
  */
 export type ArchivePosition = z.infer<typeof markerSchema>;
 /**
- * Records how far the binary log archive is complete. `gtids` is the server's gtid_executed, and
- * includes every transaction acknowledged up to the time `until`. `log` and `bytes` are the binary
- * log position at which `gtids` was read. The agent stores a checkpoint only after it has uploaded
- * the log up to that position.
+ * A checkpoint records the point up to which the binary log archive is complete. `gtids` is the
+ * server's gtid_executed. That set includes every transaction acknowledged up to the time `until`.
+ * `log` and `bytes` are the binary log position at which `gtids` was read. The agent stores a
+ * checkpoint only after it has uploaded the log up to that position.
  */
 export type ArchiveCheckpoint = z.infer<typeof checkpointSchema>;
-export type BinlogStartRecord = z.infer<typeof beginSchema>;
-export type BinlogEndRecord = z.infer<typeof endSchema>;
+/** The content of begin.json, which holds the GTID set before one archived binary log file. */
+export type BinlogFileStartRecord = z.infer<typeof beginSchema>;
+/** The content of end.json: the GTID set after one archived binary log file, and the file's size. */
+export type BinlogFileEndRecord = z.infer<typeof endSchema>;
 export type BackupCatalogEntry = z.infer<typeof catalogSchema>;
-export type ArchiveRecord =
+export type BinlogArchiveJsonRecord =
   | ArchivePosition
   | ArchiveCheckpoint
-  | BinlogStartRecord
-  | BinlogEndRecord
+  | BinlogFileStartRecord
+  | BinlogFileEndRecord
   | BackupCatalogEntry;
 
-export const buildBinlogStartRecord = (
-  fields: Omit<BinlogStartRecord, "format">,
-): BinlogStartRecord => (
+export const buildBinlogFileStartRecord = (
+  fields: Omit<BinlogFileStartRecord, "format">,
+): BinlogFileStartRecord => (
   { format: FORMAT, ...fields }
 );
 
@@ -138,11 +141,13 @@ const parser = <T>(schema: z.ZodType<T>) => (text: string | undefined): T | unde
 
 export const parseArchivePosition = parser(markerSchema);
 export const parseArchiveCheckpoint = parser(checkpointSchema);
-export const parseBinlogEndRecord = parser(endSchema);
-export const parseCatalogEntry = parser(catalogSchema);
+export const parseBinlogFileEndRecord = parser(endSchema);
+export const parseBackupCatalogEntry = parser(catalogSchema);
 
 /** Parses the file begin.json of an archived log. @throws if it has a newer format */
-export function parseBinlogStartRecord(text: string | undefined): BinlogStartRecord | undefined {
+export function parseBinlogFileStartRecord(
+  text: string | undefined,
+): BinlogFileStartRecord | undefined {
   const { format = FORMAT } = parser(z.object({ format: z.int() }))(text) ?? {};
   if (format <= FORMAT) return parser(beginSchema)(text);
   throw new Error(

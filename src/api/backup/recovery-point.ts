@@ -24,8 +24,8 @@ export const recoveryWindowSchema = z.object({
       "approved recovery plan starts a new history.",
   ),
   earliest: timestampSchema(
-    "The earliest restorable time. It is the time of the oldest backup that is followed by " +
-      "gapless archived binary logs. Absent if there is no such backup.",
+    "The earliest restorable time: the time of the oldest backup after which the binary log " +
+      "archive has no gap. Absent if there is no such backup.",
   ).optional(),
   latest: timestampSchema(
     "The time up to which binary logs are archived. Updated about once a minute.",

@@ -18,7 +18,7 @@ export function toCidrBlock(text: string): string {
     return group >> dropped << dropped;
   });
   if (!isV6) return `${masked.join(".")}/${length}`;
-  // Kubernetes refuses IPv4-mapped IPv6 addresses.
+  // Kubernetes refuses IPv4-mapped IPv6 addresses (::ffff:10.1.2.3), so convert them to IPv4.
   const [high = 0, low = 0] = masked.slice(6);
   if (masked.slice(0, 6).join() === "0,0,0,0,0,65535") {
     return `${[high >> 8, high & 255, low >> 8, low & 255].join(".")}/${length - 96}`;

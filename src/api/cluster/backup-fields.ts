@@ -23,7 +23,7 @@ export const binlogArchiveSchema = z.object({
 export const initFromSchema = withValidationRules(
   z.object({
     backup: localObjectReferenceSchema(
-      "The Backup to restore. If it is still running, the Cluster waits for it.",
+      "The Backup to restore. The Cluster waits until this Backup is complete.",
     ).optional(),
     location: z.object({
       storageProvider: storageProviderSchema,

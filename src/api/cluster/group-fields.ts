@@ -6,8 +6,8 @@ import { withValidationRules } from "../rule.ts";
 export const recoveryPolicySchema = z.object({
   completeOutage: z.enum(["Automatic", "Manual"]).describe(
     'How to recover when all members are out of the group. With "Automatic", the most ' +
-      "up-to-date member reboots the group once all members are up. If that could lose a " +
-      'transaction, the plan in status.plans must be approved first. With "Manual", a ' +
+      "up-to-date member reboots the group once all members are up. If the reboot could lose a " +
+      'transaction, you must first approve the recovery plan in status.plans. With "Manual", a ' +
       "reboot after an outage always needs that approval. Default: Automatic.",
   ).default("Automatic"),
   diverged: z.enum(["Report", "Reclone"]).describe(
@@ -19,7 +19,7 @@ export const recoveryPolicySchema = z.object({
 
 export const groupReplicationSchema = z.object({
   expelTimeoutSeconds: z.int().min(0).max(3600).describe(
-    "Seconds before an unreachable member is expelled; until then it blocks writes. Any " +
+    "Seconds before an unreachable member is expelled. Writes are blocked until then. Any " +
       "value above 0 makes failover take 20 s or more, because MySQL checks suspected " +
       "members only every 15 s. Raise it only if networks or disks often stall; expelled " +
       "members rejoin automatically. Default: 0.",
@@ -42,8 +42,8 @@ export const groupReplicationSchema = z.object({
   ).default("BEFORE_ON_PRIMARY_FAILOVER"),
   autoRejoinTries: z.int().min(0).max(2016).describe(
     "Number of MySQL's own auto-rejoin attempts, five minutes apart. With 0, the agent " +
-      "rejoins an expelled member immediately. Each attempt by MySQL can delay the agent by " +
-      "a minute. Default: 0.",
+      "rejoins an expelled member immediately. With a higher value, each of MySQL's attempts " +
+      "can delay the agent's rejoin by a minute. Default: 0.",
   ).default(0),
   transactionSizeLimit: withValidationRules(z.int().min(0).max(2_147_483_647), [{
     cel: "self == 0 || self >= 1000000",

@@ -82,7 +82,9 @@ export const tolerationsSchema = z.array(
 export const topologySpreadSchema = z.array(
   z.looseObject({
     maxSkew: z.int().min(1).max(9).describe("Largest allowed difference in Pod count."),
-    topologyKey: z.string().min(1).max(316).describe("Node label whose values are the zones."),
+    topologyKey: z.string().min(1).max(316).describe(
+      "Key of the node label that identifies a node's zone.",
+    ),
     whenUnsatisfiable: z.enum(["DoNotSchedule", "ScheduleAnyway"])
       .describe("What to do if the constraint cannot be met."),
     labelSelector: passedThrough("The Pods to count. Default: the members of this Cluster.")
@@ -102,8 +104,9 @@ type Resources = {
 };
 
 /**
- * Validation compares request and limit only for these resources, because the API server limits the
- * cost of a CEL rule. Kubernetes checks the other resources when it creates the Pods.
+ * Validation checks that a request does not exceed its limit, but only for these resources. A CEL
+ * rule for all resources would exceed the API server's cost limit. Kubernetes checks the other
+ * resources when it creates the Pods.
  */
 const COMPARED_RESOURCES = ["cpu", "memory", "ephemeral-storage"];
 

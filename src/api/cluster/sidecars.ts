@@ -13,15 +13,16 @@ import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../labels.ts";
 const ESSENTIAL_CONTAINERS = ["mysql", "agent"];
 
 /**
- * An agent counts as dead if the heartbeat annotation on its Pod is older than this. The heartbeat
- * reveals a node failure while a sidecar keeps the Pod unready. Kubernetes itself takes 40 s or
- * more to report a failed node.
+ * An agent counts as dead if the heartbeat annotation on its Pod is older than this. Normally a
+ * node failure shows as the Pod turning unready. If a sidecar has already made the Pod unready, the
+ * missing heartbeat shows the failure instead. Kubernetes itself takes 40 s or more to report a
+ * failed node.
  */
 const HEARTBEAT_TIMEOUT_MS = 30_000;
 /**
  * How long the primary's Pod must stay Ready before `publishNotReadyAddresses` is removed from the
- * primary Service. A crash-looping sidecar is briefly ready after each restart, so this time is
- * longer than the kubelet's longest restart backoff.
+ * primary Service. A crash-looping sidecar is briefly ready after each restart, and that must not
+ * count as a recovery. So this time exceeds the kubelet's longest restart backoff.
  */
 const MIN_READY_DURATION_MS = 600_000;
 
@@ -34,7 +35,8 @@ export function hasSidecars({ spec: { containers, initContainers = [] } }: Pod):
 
 /** The sidecars that are not ready. Empty unless both mysqld and the agent are ready. */
 export function unreadySidecars({ status }: Pod): string[] {
-  // An init container that has succeeded is reported as ready.
+  // Init containers are included because a sidecar can be one. An ordinary init container counts as
+  // ready once it has succeeded, so it does not affect the result.
   const all = [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []];
   const isServing = ESSENTIAL_CONTAINERS.every((name) =>
     all.some((one) => one.name === name && one.ready)
@@ -91,7 +93,7 @@ export function reasonToStopRoutingToUnready(
  * `publishNotReadyAddresses` and adds the role label to the selector. Otherwise it removes both. In
  * multi-primary mode the selector always has the role label and is left unchanged.
  */
-export function publishNotReadyPatch(isOn: boolean, multiPrimary: boolean): object {
+export function buildPublishNotReadyAddressesPatch(isOn: boolean, multiPrimary: boolean): object {
   const selector = { [ROLE_LABEL]: isOn ? "primary" : null };
   return { publishNotReadyAddresses: isOn || null, ...(!multiPrimary && { selector }) };
 }

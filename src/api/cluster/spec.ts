@@ -1,9 +1,9 @@
 // The schema of Cluster.spec: every field with its default, limits and rules.
 //
 // The types, the run-time validation and deploy/crds/mysqlclusters.yaml are all derived from this
-// schema. `kubectl explain` shows the descriptions, so each states the default, unit and trade-off.
-// Fields that also exist in oracle/mysql-operator have the same names, defaults and limits here.
-// Leaving a field unset selects the safe behaviour.
+// schema. `kubectl explain` shows the field descriptions, so each description states the default,
+// unit and trade-off. Fields that also exist in oracle/mysql-operator have the same names, defaults
+// and limits here. Leaving a field unset selects the safe behaviour.
 
 import { z } from "zod";
 import { mysqldVariablesSchema } from "./mysqld-field.ts";
@@ -67,9 +67,9 @@ const fields = {
   repository: z.string().min(1).max(255).regex(new RegExp(REPOSITORY_PATTERN), {
     error: "must be an image repository without a tag: [HOST[:PORT]/]PATH[@sha256:DIGEST]",
   }).describe(
-    "Repository of the server image REPOSITORY:VERSION. It may have a port and a digest, " +
-      "but no tag. Default: the operator's --mysql-server-image, otherwise " +
-      "docker.io/library/mysql; a Cluster that already runs Oracle's community-server image " +
+    "Repository of the MySQL server image. It may have a port and a digest, but no tag: " +
+      "spec.version is the tag. Default: the operator's --mysql-server-image, otherwise " +
+      "docker.io/library/mysql. A Cluster that already runs Oracle's community-server image " +
       "keeps that repository.",
   ).optional(),
   imagePullSecret: pod.pullSecretsSchema(
@@ -132,7 +132,8 @@ const fields = {
     .optional(),
   multiPrimary: z.boolean().describe(
     "Whether all members accept writes. Conflicting transactions on different members fail " +
-      "at commit, and a Service cannot route clients to avoid that. Immutable. Default: false.",
+      "at commit. Routing through a Service does not prevent such conflicts. Immutable. " +
+      "Default: false.",
   ).optional(),
   mysqld: mysqldVariablesSchema.optional(),
   podMetadata: pod.podMetadataSchema.optional(),

@@ -37,8 +37,8 @@ const bootstrapSchema = z.object({
       "Name (UUID) of the replication group that ran before the Restore.",
     ).optional(),
   }).describe(
-    "The Restore that supplied this group's data. Once this field is set, starting members " +
-      "no longer use the data that they had before the Restore.",
+    "The Restore that supplied this group's data. Once this field is set, a member that " +
+      "starts does not use its old data.",
   ).optional(),
 }).describe(
   "Record of the group's creation, written once by the first member's agent.",
@@ -84,7 +84,7 @@ const instanceSchema = z.object({
   waiting: z.enum(waitReasonNames).describe("Why the instance is blocked; absent if it is not.")
     .optional(),
   stopped: z.string().describe(
-    "How the operator knows that this unreachable mysqld has stopped. A recovery plan can " +
+    "The operator's evidence that this unreachable mysqld has stopped. A recovery plan can " +
       "leave the member out only if this is set.",
   ).optional(),
   restarts: z.int().describe("Restarts of mysqld within the Pod.").optional(),

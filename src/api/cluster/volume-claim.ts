@@ -100,7 +100,7 @@ const nameSchema = (defaultName: string) =>
       `revert the change; ${NEW_CLUSTER_REMEDY}`,
     )],
   ).describe(
-    "Name of the volume. Claims are named NAME-CLUSTER-ORDINAL. At most 63 characters. " +
+    "Name of the volume, at most 63 characters. Its claims are named VOLUME-CLUSTER-ORDINAL. " +
       `Default: ${defaultName}.`,
   ).default(defaultName);
 

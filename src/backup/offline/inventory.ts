@@ -3,7 +3,7 @@
 
 import {
   backupCatalogKey,
-  parseCatalogEntry,
+  parseBackupCatalogEntry,
   storageRootOfBackup,
 } from "../../api/backup/log-archive.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -174,7 +174,9 @@ async function readBackup(
   if (opened.state === "locked") {
     const problem = "the backup's encryption key was not given: add the key's file to --key-file";
     const locked = { ...listed, state: "locked", problem, encrypted: true } as const;
-    const entry = parseCatalogEntry(await getObjectText(store, backupCatalogKey(location), signal));
+    const entry = parseBackupCatalogEntry(
+      await getObjectText(store, backupCatalogKey(location), signal),
+    );
     if (entry === undefined) return locked;
     const { epoch, gtids: gtidExecuted, until: copiedAt } = entry;
     const window = await findWindow(location, { epoch, gtidExecuted, copiedAt });

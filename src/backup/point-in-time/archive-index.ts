@@ -7,13 +7,13 @@ import {
   type ArchivedLog,
   archivedLogId,
   binlogArchiveFolder,
-  type BinlogEndRecord,
-  type BinlogStartRecord,
+  type BinlogFileEndRecord,
+  type BinlogFileStartRecord,
   groupObjectKeysByBinlog,
   parseArchiveCheckpoint,
   parseArchivePosition,
-  parseBinlogEndRecord,
-  parseBinlogStartRecord,
+  parseBinlogFileEndRecord,
+  parseBinlogFileStartRecord,
 } from "../../api/backup/log-archive.ts";
 import { prefetch } from "../../base/prefetch.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -24,8 +24,8 @@ import { getObjectText } from "../../objectstore/records.ts";
  * if its file is missing, is damaged or belongs to another log.
  */
 export type ArchivedLogWithMetadata = ArchivedLog & {
-  readonly begin: BinlogStartRecord | undefined;
-  readonly end: BinlogEndRecord | undefined;
+  readonly begin: BinlogFileStartRecord | undefined;
+  readonly end: BinlogFileEndRecord | undefined;
 };
 
 export type BinaryLogArchiveIndex = {
@@ -121,14 +121,14 @@ export async function readArchivedLogMetadata(
   signal: AbortSignal,
 ): Promise<ArchivedLogWithMetadata[]> {
   const read = async (log: ArchivedLog): Promise<ArchivedLogWithMetadata> => {
-    const begin = parseBinlogStartRecord(
+    const begin = parseBinlogFileStartRecord(
       await getObjectText(store, `${log.folder}/begin.json`, signal),
     );
     const end = log.isClosed
       ? await getObjectText(store, `${log.folder}/end.json`, signal)
       : undefined;
     const belongsToLog = begin?.log === undefined || begin.log === archivedLogId(log.folder);
-    return { ...log, begin: belongsToLog ? begin : undefined, end: parseBinlogEndRecord(end) };
+    return { ...log, begin: belongsToLog ? begin : undefined, end: parseBinlogFileEndRecord(end) };
   };
   const indexed: ArchivedLogWithMetadata[] = [];
   for await (const log of prefetch(logs, read, { limit: PARALLEL_READS })) indexed.push(log);

@@ -8,7 +8,7 @@ import {
   backupFolderOfCatalogKey,
   binlogArchiveFolder,
   parseArchivePosition,
-  parseCatalogEntry,
+  parseBackupCatalogEntry,
 } from "../../../api/backup/log-archive.ts";
 import { GtidSet } from "../../../mysql/replication/gtid-set.ts";
 import { listObjectKeys } from "../../../objectstore/object-store.ts";
@@ -76,7 +76,7 @@ export class OldestUsableBackupFinder {
     const entries = new Map<string, BackupCatalogEntry>();
     for (const key of await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal)) {
       const entry = this.#entries.get(key) ??
-        parseCatalogEntry(await getObjectText(store, key, signal));
+        parseBackupCatalogEntry(await getObjectText(store, key, signal));
       if (entry !== undefined) entries.set(key, entry);
     }
     this.#entries = entries;

@@ -11,15 +11,15 @@ import {
   type ArchivedLog,
   archivedLogFolderName,
   archivedLogId,
-  type ArchiveRecord,
   binlogArchiveFolder,
+  type BinlogArchiveJsonRecord,
   binlogChunkName,
-  buildBinlogStartRecord,
+  buildBinlogFileStartRecord,
   groupObjectKeysByBinlog,
   parseArchiveCheckpoint,
   parseArchivePosition,
-  parseBinlogEndRecord,
-  parseBinlogStartRecord,
+  parseBinlogFileEndRecord,
+  parseBinlogFileStartRecord,
 } from "../../../api/backup/log-archive.ts";
 import { formatTime } from "../../../base/clock.ts";
 import {
@@ -113,7 +113,7 @@ export class BinlogArchiveWriter {
     const archived = groupObjectKeysByBinlog(this.#epochFolder, keys);
     const { number: current, numbers, server } = await readBinlogPosition(session);
     const last = archived.at(-1);
-    const begin = last && parseBinlogStartRecord(await this.#read(`${last.folder}/begin.json`));
+    const begin = last && parseBinlogFileStartRecord(await this.#read(`${last.folder}/begin.json`));
     const isOwn = last?.isClosed === false && server.startsWith(last.server) &&
       numbers.includes(last.number);
     // Compare Previous_gtids to confirm that the archived log and the local log are the same file.
@@ -124,7 +124,7 @@ export class BinlogArchiveWriter {
       return;
     }
     const closed = archived.findLast(({ isClosed }) => isClosed);
-    const end = closed && parseBinlogEndRecord(await this.#read(`${closed.folder}/end.json`));
+    const end = closed && parseBinlogFileEndRecord(await this.#read(`${closed.folder}/end.json`));
     const known = [this.#checkpoint?.gtids, begin?.previous, end?.after]
       .filter((set) => set !== undefined);
     const covered = new GtidSet(known.join(","));
@@ -197,7 +197,7 @@ export class BinlogArchiveWriter {
     const name = archivedLogFolderName({ time: formatTime(clock.now()), server, number });
     const folder = `${this.#epochFolder}/${name}`;
     const previous = await readPreviousGtids(session, number);
-    const begin = buildBinlogStartRecord({
+    const begin = buildBinlogFileStartRecord({
       previous,
       log: archivedLogId(folder),
       checkpoint: this.#checkpoint,
@@ -257,7 +257,7 @@ export class BinlogArchiveWriter {
     return getObjectText(this.#options.location.store, key, this.#options.signal);
   }
 
-  #write(key: string, record: ArchiveRecord): Promise<void> {
+  #write(key: string, record: BinlogArchiveJsonRecord): Promise<void> {
     return putJsonObject(this.#options.location.store, { key, record }, this.#options.signal);
   }
 }

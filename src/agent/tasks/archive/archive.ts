@@ -6,9 +6,9 @@
 
 import {
   binlogArchiveFolder,
-  type HistoryIdInputs,
   parseArchiveCheckpoint,
   transactionHistoryId,
+  type TransactionHistoryIdInputs,
 } from "../../../api/backup/log-archive.ts";
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { formatTime, startDeadline } from "../../../base/clock.ts";
@@ -123,7 +123,7 @@ export class BinlogArchiver implements Task {
    * in the archive.
    * @throws if the storage cannot be read
    */
-  async readArchived(history: HistoryIdInputs | undefined): Promise<string | undefined> {
+  async readArchived(history: TransactionHistoryIdInputs | undefined): Promise<string | undefined> {
     if (this.#writer !== undefined && !this.#isWriterStale) {
       return this.#writer.gtidsBeforeCurrentLog;
     }
@@ -210,7 +210,7 @@ export class BinlogArchiver implements Task {
     return IDLE_POLL_INTERVAL_MS;
   }
 
-  async #round(history: HistoryIdInputs | undefined): Promise<number> {
+  async #round(history: TransactionHistoryIdInputs | undefined): Promise<number> {
     const { clock, log, openSession, place: openLocation } = this.#options;
     const epoch = transactionHistoryId(history);
     if (epoch === undefined) return RETRY_DELAY_MS;

@@ -3,9 +3,9 @@
 import { type Pod, type Service, services } from "../../../api/kinds.ts";
 import { primaryServiceName } from "../../../api/names.ts";
 import {
+  buildPublishNotReadyAddressesPatch,
   primaryPodsBehindService,
   publishesNotReadyAddresses,
-  publishNotReadyPatch,
   reasonToStopRoutingToUnready,
   unreadySidecars,
 } from "../../../api/cluster/sidecars.ts";
@@ -52,7 +52,7 @@ export function planDisablingPublishNotReadyAddresses(
   if (object === undefined || !publishesNotReadyAddresses(object)) return [];
   const why = reasonToStopRoutingToUnready(primaryPodsBehindService(object, pods), now);
   if (why === undefined) return [];
-  const body = { spec: publishNotReadyPatch(false, multiPrimary) };
+  const body = { spec: buildPublishNotReadyAddressesPatch(false, multiPrimary) };
   const reason = `publishNotReadyAddresses is turned off: ${why}`;
   return [{ type: "patch", resource: services, object, body, reason }];
 }

@@ -6,8 +6,8 @@ import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
 import {
   CONDITION_IMPACT_BY_REASON,
-  type ConditionImpact,
-  isKnownFinding,
+  hasKnownFindingReason,
+  type ProblemImpactOnConditions,
 } from "../../../api/agent/findings.ts";
 import { parseTime } from "../../../base/clock.ts";
 import { containerStatusOf } from "../../pod-problem.ts";
@@ -17,7 +17,7 @@ import type { ClusterPlan } from "../operations/cluster-plan.ts";
 export type Problem = {
   readonly reason: ConditionReason;
   readonly message: string;
-  readonly effect: ConditionImpact;
+  readonly effect: ProblemImpactOnConditions;
 };
 
 type ProblemInput = {
@@ -31,7 +31,7 @@ type ProblemInput = {
   readonly now: number;
 };
 
-const EFFECTS_BY_SEVERITY: readonly ConditionImpact[] = [
+const EFFECTS_BY_SEVERITY: readonly ProblemImpactOnConditions[] = [
   "unready",
   "degraded",
   "unapplied",
@@ -77,7 +77,7 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
   // Skip instances in the state Unknown. Their agents may have stopped, so their reports may be out
   // of date.
   const found = instances.filter(({ state }) => state !== "Unknown").flatMap(({ name, report }) =>
-    (report?.findings ?? []).filter(isKnownFinding).map((finding) => ({ name, ...finding }))
+    (report?.findings ?? []).filter(hasKnownFindingReason).map((finding) => ({ name, ...finding }))
   );
   const alike = Map.groupBy(found, ({ reason, message }) => `${reason} ${message}`);
   return [...alike.values()].flatMap((group) => {
@@ -154,7 +154,7 @@ function warning(reason: ConditionReason, message: string): Problem {
 
 export function filterByConditionImpact(
   problems: readonly Problem[],
-  ...effects: ConditionImpact[]
+  ...effects: ProblemImpactOnConditions[]
 ): Problem[] {
   return problems.filter(({ effect }) => effects.includes(effect));
 }
