@@ -18,7 +18,7 @@ import { parseRecoveryPoint, renderRecoveryPoint } from "./api/backup/recovery-p
 import { PREVIOUS_DATA_DELETED_MESSAGE } from "./api/backup/restore.ts";
 import { checkBackupStorageAccess, createBackup } from "./backup/create/create.ts";
 import { dumpDatabases, loadDump } from "./backup/dump.ts";
-import type { Group } from "./backup/group.ts";
+import type { GroupConnectionOptions } from "./backup/group.ts";
 import type { RestoreTargetServer } from "./backup/preflight.ts";
 import { replayLogs } from "./backup/point-in-time/replay.ts";
 import { removeBackup } from "./backup/remove.ts";
@@ -163,7 +163,9 @@ async function withClientOptionFile(options: BackupOptions & Deps) {
   return { ...options, ...group, optionFile };
 }
 
-async function readGroupAccess(options: BackupOptions): Promise<Pick<Group, "login" | "members">> {
+async function readGroupAccess(
+  options: BackupOptions,
+): Promise<Pick<GroupConnectionOptions, "login" | "members">> {
   const { clusterDomain: domain, clusterName, podNamespace: namespace, port } = options;
   return {
     login: await rootLogin(options),

@@ -22,11 +22,11 @@ import {
   GtidPurgedLineFilter,
   MYSQLDUMP_FLAGS,
 } from "./dump-text.ts";
-import { findMember, type Group, withMemberSession } from "./group.ts";
+import { findMember, type GroupConnectionOptions, withMemberSession } from "./group.ts";
 import { describeUploadSizeProblem } from "./create/read-back.ts";
 import { openBackupStore, type StorageOptions } from "./storage.ts";
 
-export type DumpOptions = StorageOptions & Group & {
+export type DumpOptions = StorageOptions & GroupConnectionOptions & {
   /** The object key of the dump. */
   readonly path: string;
   readonly databases: readonly string[];
@@ -45,8 +45,8 @@ const BROKEN_VIEWS_SQL =
   `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name FROM information_schema.TABLES
   WHERE TABLE_TYPE = 'VIEW' AND TABLE_COMMENT <> 'VIEW' AND TABLE_SCHEMA IN `;
 /**
- * How many bytes at the end of the dump are buffered until mysqldump exits. They must include its
- * "Dump completed" line.
+ * How many bytes at the end of the dump are held back until mysqldump exits. The number must be
+ * large enough to cover mysqldump's final "Dump completed" line.
  */
 const DUMP_TAIL_BYTES = 200;
 const PROGRESS_SLICE_BYTES = 64 * 1024;
@@ -108,8 +108,8 @@ export async function dumpDatabases(
   }
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
-    // Ignore errors in this callback. The stream also delivers them to putParts(), which must abort
-    // its upload before the store is closed.
+    // The pipeline's callback ignores errors, because putParts() receives the same errors when it
+    // reads the stream. putParts() can then abort its upload before the store is closed.
     const packed = connect(Readable.from(text()), createGzip({ level: 1 }), () => {});
     const count = (part: Buffer): void => {
       storedBytes += part.length;
@@ -173,7 +173,8 @@ async function* splitIntoParts(
 
 type LoadOptions = Omit<DumpOptions, "databases"> & {
   /**
-   * The dump's SHA-256 as recorded in its Backup. "" if an earlier operator release made the dump.
+   * The dump's SHA-256, as recorded in its Backup. It is empty if the dump was made by an earlier
+   * operator release, which recorded no hash.
    */
   readonly sha256?: string | undefined;
 };

@@ -8,7 +8,7 @@ import type { Endpoint } from "../mysql/shell/request.ts";
 import type { GroupMemberRow } from "./create/donor.ts";
 import { SESSION_TIMEOUTS } from "./scratch-server.ts";
 
-export type Group = {
+export type GroupConnectionOptions = {
   /** The addresses of the servers that are asked, in order, for the list of group members. */
   readonly members: readonly Endpoint[];
   readonly login: Login;
@@ -27,7 +27,7 @@ const GROUP_MEMBERS_SQL = `
  * @throws if no member is chosen; the error lists the reason for each server
  */
 export async function findMember(
-  group: Group,
+  group: GroupConnectionOptions,
   choose: (rows: readonly GroupMemberRow[]) => GroupMemberRow | string,
 ): Promise<{ member: GroupMemberRow; primary: GroupMemberRow }> {
   const reasons: string[] = [];
@@ -55,9 +55,9 @@ export async function findMember(
   throw new Error(`no suitable member is available. ${reasons.join("; ")}`);
 }
 
-/** @throws SqlError */
+/** Opens an SQL session to a member, runs the callback and closes the session. @throws SqlError */
 export async function withMemberSession<T>(
-  { clock, login }: Group,
+  { clock, login }: GroupConnectionOptions,
   server: Endpoint,
   work: (session: Session) => Promise<T>,
 ): Promise<T> {

@@ -78,8 +78,8 @@ const encryptedManifestSchema = z.object({
 export const manifestObjectKey = (folder: string): string => `${folder}/manifest.json`;
 
 /**
- * A chunk's object key, relative to the backup's folder. It is also an input to the chunk's
- * encryption.
+ * A chunk's object key, relative to the backup's folder. This name is also an input when the chunk
+ * is encrypted, so the format must not change.
  */
 export const chunkName = (number: number): string => `data/${String(number).padStart(6, "0")}`;
 
@@ -103,7 +103,7 @@ export async function decodeManifest(data: Buffer, key?: EncryptionKey): Promise
   if (!sealed.success) return manifestSchema.parse(outer);
   if (key === undefined) {
     throw new Error(
-      "the backup is encrypted: name the Secret with the encryption key as encryptionKeySecret",
+      "the backup is encrypted: in encryptionKeySecret, name the Secret that holds the encryption key",
     );
   }
   if (key.id !== sealed.data.key) {

@@ -32,9 +32,9 @@ export type UploadedFileIndex = Pick<Manifest, "chunkBytes" | "folders" | "files
 const CHUNK_BYTES = 8 << 20;
 const PARALLEL_CHUNKS = 2;
 /**
- * Files that are left out of a backup. A server either recreates them, or must not share them with
- * another server (its identity, certificates and logs). A tablespace file is never left out, even
- * if it is named like a log.
+ * Files that are left out of a backup. Some are recreated by the server at startup. The others
+ * belong to one server only: its UUID, certificates and logs. A tablespace file is never left out,
+ * even if its name starts like that of a log.
  */
 const EXCLUDED_FILES =
   /^(auto\.cnf|mysqld-auto\.cnf|[^/]*\.pem|ib_buffer_pool|(binlog\.|relay-bin)[^/]*(?<!\.ib[du])|#innodb_temp\/.*|#clone(\/.*)?)$/;
@@ -69,7 +69,7 @@ export async function uploadDataDirectory(
 }
 
 /** Recreates `directory`, downloads all files of the backup into it, and syncs them to disk. */
-export async function unpack(
+export async function downloadDataDirectory(
   directory: string,
   manifest: Manifest,
   location: BackupLocation,

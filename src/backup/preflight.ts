@@ -33,7 +33,7 @@ const DEFAULT_INNODB_PAGE_SIZE = 16_384;
  * Pure: returns why the target server cannot open the backup, with the remedy, or undefined if it
  * can. Values that the manifest does not record are not checked.
  */
-export function describeIncompatibility(
+export function describeWhyServerCannotOpenBackup(
   source: SourceServer,
   target: RestoreTargetServer,
 ): string | undefined {

@@ -70,9 +70,10 @@ export async function pruneArchivedLogs(
     const unneeded = findUnneededArchivedLogs(candidates);
     const gtids = unneeded.at(-1)?.end?.after;
     if (gtids !== undefined) {
-      // Record which GTIDs are being deleted from the archive. A backup that is still running may
-      // need them. The agent reads this record, and does not offer point-in-time recovery from such
-      // a backup.
+      // Write the GTIDs that are about to be deleted to the archive's file `pruned`. A backup that
+      // is still running may lack some of these transactions, and will then have a gap before the
+      // remaining logs. The agent reads the file, and does not offer point-in-time recovery from
+      // such a backup.
       const record = { until: formatTime(clock.now()), gtids };
       await putJsonObject(
         store,
@@ -81,9 +82,9 @@ export async function pruneArchivedLogs(
       );
     }
     for (const { chunks, folder } of unneeded) {
-      // Delete the log's `end.json` last, because it records which GTIDs the log had. If this Job
-      // is interrupted, a restore or a retry learns from that file that the partly deleted log is
-      // not needed.
+      // Delete the log's `end.json` last. That file lists the log's GTIDs, which show that the log
+      // is not needed. If this Job is interrupted, a restore can thus skip the partly deleted log,
+      // and a retry can finish deleting it.
       const logKeys = [
         `${folder}/begin.json`,
         ...chunks.map(({ key }) => key),

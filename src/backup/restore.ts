@@ -29,9 +29,9 @@ import {
   type Manifest,
   manifestObjectKey,
 } from "./manifest.ts";
-import { type BackupLocation, readFreeBytes, unpack } from "./pack.ts";
+import { type BackupLocation, downloadDataDirectory, readFreeBytes } from "./pack.ts";
 import {
-  describeIncompatibility,
+  describeWhyServerCannotOpenBackup,
   diskUsage,
   type RestoreTargetServer,
   verifyBackupChunks,
@@ -54,8 +54,8 @@ export type RestoreOptions = StorageOptions & {
   readonly volumeDirectory: string;
   readonly archiveKeyDirectory?: string;
   /**
-   * The UID of the Restore if it replaces an existing Cluster's data. The backup is then downloaded
-   * next to that data. "" in all other cases.
+   * For an in-place restore, the UID of the Restore object; otherwise "". An in-place restore
+   * downloads the backup into a separate directory, next to the Cluster's existing data.
    */
   readonly beside?: string;
   readonly previousData?: PreviousDataPolicy;
@@ -106,7 +106,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   const { key, manifest } = await fetchManifest(options, signal);
   const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
   log.info("restoring", { backup, cluster, completedAt, serverVersion });
-  const mismatch = target && describeIncompatibility(manifest, target);
+  const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
   if (mismatch !== undefined) throw new TerminalError(mismatch);
 
   // Remove the leftovers of earlier attempts, so that they do not count as used space.
@@ -124,7 +124,7 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   };
   try {
     if (mayDelete && hasData) await deletePreviousDataIfNeeded(options, manifest, location, signal);
-    await unpack(unpacking, manifest, location, signal);
+    await downloadDataDirectory(unpacking, manifest, location, signal);
   } finally {
     await location.store.close();
   }
@@ -198,11 +198,11 @@ async function deletePreviousDataIfNeeded(
     "deleting the previous data, because the volume cannot hold both that data and the backup",
   );
   await options.reportDeletion?.();
-  // Move the previous data into the download directory. unpack() empties that directory, which
-  // deletes the data.
+  // Move the previous data into the download directory. The data is deleted when
+  // downloadDataDirectory() empties that directory.
   //
-  // This is safe even if the member's Pod has started in the meantime. That Pod removes the
-  // download directory when it starts. The move then fails, and the member keeps its data.
+  // If the member's Pod has started in the meantime, its data is safe: the Pod removes the download
+  // directory when it starts, so this move fails.
   await rename(data, `${backupDownloadDirectory(volume)}/previous`).catch((error: unknown) => {
     throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
   });

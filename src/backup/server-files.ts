@@ -154,7 +154,8 @@ export function assertAllFilesInBackup(
 }
 
 /**
- * The maximum number of names in an error, which must fit into a container's termination message.
+ * The maximum number of file or table names that an error message lists. The message must fit into
+ * a container's termination message.
  */
 const MAX_LISTED_NAMES = 6;
 

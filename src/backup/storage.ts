@@ -17,9 +17,11 @@ import {
 
 export type StorageOptions = {
   readonly storage: StorageProvider;
-  /** The mount paths of the credentials Secret, the backup volume and the encryption Secret. */
+  /** The mount path of the Secret with the storage credentials. */
   readonly keysDirectory: string;
+  /** The mount path of the backup volume, if the storage is a PersistentVolumeClaim. */
   readonly backupsDirectory: string;
+  /** The mount path of the Secret with the encryption key. */
   readonly encryptionDirectory: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;

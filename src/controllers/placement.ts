@@ -102,8 +102,8 @@ function keysOf({ matchExpressions = [], matchLabels = {} }: Selector = {}): str
 }
 
 /**
- * True unless the selector requires a label value that is missing from `labels`. Other kinds of
- * requirement are assumed to match.
+ * True if the selector may match `labels`. Only `matchLabels` and expressions with the operator
+ * `In` are checked. All other expressions are assumed to match.
  */
 function maySelect(selector: Selector, labels: Record<string, string>): boolean {
   const { matchExpressions = [], matchLabels = {} } = selector ?? {};

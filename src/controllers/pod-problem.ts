@@ -79,8 +79,8 @@ export function podReadyCondition(pod: Pod) {
 
 /**
  * True if the kubelet last reported every container as ready, including sidecars. An init container
- * that has succeeded counts as ready. Callers use this to rule out a failed probe as the reason why
- * a Pod is unready.
+ * that has succeeded counts as ready. If this is true for an unready Pod, then the cause is not a
+ * failed probe.
  */
 export function areAllContainersReady(pod: Pod): boolean {
   const statuses = containersOf(pod);

@@ -77,7 +77,10 @@ export function archiveKeySecretReferences(
   return [{ field: `${at}.encryptionKeySecret`, type: secrets, name, keys: [] }];
 }
 
-/** The Secrets and claim that a backup storage references. `at` is the parent field's path. */
+/**
+ * Lists the Secrets and the PersistentVolumeClaim that the backup storage settings refer to. `at`
+ * is the path of the spec field that holds these settings, for use in messages.
+ */
 export function backupStorageReferences(
   { encryptionKeySecret, storageProvider: { persistentVolumeClaim, s3 } }: BackupStorageSettings,
   at: string,

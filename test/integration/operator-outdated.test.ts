@@ -7,7 +7,7 @@ import { configMaps, events } from "../../src/api/kinds.ts";
 import { clusters } from "../../src/api/group.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { perform } from "../../src/controllers/write/apply.ts";
+import { performWrites } from "../../src/controllers/write/apply.ts";
 import { WebhookMutationCache } from "../../src/controllers/write/overruled.ts";
 import { WriteResponseCache } from "../../src/controllers/write/recent-writes.ts";
 import { isConflict } from "../../src/kube/api-error.ts";
@@ -112,7 +112,7 @@ t.test("Pods that do not start", async (t) => {
         log,
       };
       const remove = (object: Pod) =>
-        perform([{ type, resource: pods, object, reason: "test" }], performer, LIMIT);
+        performWrites([{ type, resource: pods, object, reason: "test" }], performer, LIMIT);
 
       const { failure } = await remove(seen);
       t.ok(isConflict(failure?.error), `${failure?.error}`);

@@ -6,7 +6,7 @@ import { clusters } from "../../src/api/group.ts";
 import { events, pods, secrets, statefulSets } from "../../src/api/kinds.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { perform } from "../../src/controllers/write/apply.ts";
+import { performWrites } from "../../src/controllers/write/apply.ts";
 import { WebhookMutationCache } from "../../src/controllers/write/overruled.ts";
 import { WriteResponseCache } from "../../src/controllers/write/recent-writes.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
@@ -119,6 +119,6 @@ t.test("members are restarted for a change", async (t) => {
   };
   const restart = { type: "evict", resource: pods, reason: "test", anyVersion: true } as const;
   const actions = seenPod === undefined ? [] : [{ ...restart, object: seenPod }];
-  const { done } = await perform(actions, performer, LIMIT);
+  const { done } = await performWrites(actions, performer, LIMIT);
   t.equal(done.length, 1, "also one whose Pod has changed since it was looked at");
 });

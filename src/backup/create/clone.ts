@@ -17,7 +17,7 @@ import {
   selectScheduledEventsToEnable,
 } from "./copied-events.ts";
 import { chooseDonor, choosePrimary, type GroupMemberRow } from "./donor.ts";
-import { findMember, type Group, withMemberSession } from "../group.ts";
+import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import {
   removeGroupReplicationState,
   stopTemporaryServer,
@@ -26,8 +26,11 @@ import {
 } from "../scratch-server.ts";
 import { assertClonableTables, listInnodbFiles, pathsInDataDirectory } from "../server-files.ts";
 
-/** `login` holds root's credentials, which are valid on the members and on the temporary mysqld. */
-export type CloneOptions = TemporaryServer & Pick<Group, "members"> & {
+/**
+ * The options for cloning a member into the temporary mysqld. The inherited field `login` holds
+ * root's credentials, which are valid on the members and on the temporary mysqld.
+ */
+export type CloneOptions = TemporaryServer & Pick<GroupConnectionOptions, "members"> & {
   /** Whether to run CHECK TABLE on every table of the copy. */
   readonly checkTables: boolean;
   readonly log: Logger;
@@ -96,7 +99,7 @@ export async function cloneMember(
     finished.abort();
     session.close();
   }
-  const at = formatTime(clock.now() + 1000); // rounded up to a second
+  const at = formatTime(clock.now() + 1000); // formatTime() drops the fraction, so round up
   const after = await readScheduledEventsFromPrimary(options, primary, signal);
   session = await waitForTemporaryServer(options, signal);
   const [result] = await session.query(CLONE_STATUS_SQL);
@@ -125,7 +128,10 @@ export async function cloneMember(
   };
 }
 
-/** Throws if a clone would miss files or rows. Call it ahead of the clone, which can take hours. */
+/**
+ * Throws if a clone would miss files or rows. This runs before the clone, so that the backup fails
+ * at once and not after hours of copying.
+ */
 async function assertCopyable(
   options: CloneOptions,
   scratch: Session,
@@ -134,7 +140,8 @@ async function assertCopyable(
   pathsInDataDirectory(await listInnodbFiles(scratch));
   const { dataDirectory, files } = await withMemberSession(options, donor, listInnodbFiles);
   pathsInDataDirectory({ dataDirectory, files: files.filter(({ kind }) => kind === "tablespace") });
-  // The group replicates only InnoDB rows, so the primary may have rows that the donor lacks.
+  // Check the primary as well as the donor. The group replicates only InnoDB rows, so a table with
+  // another storage engine may have rows on the primary only.
   for (const member of new Set([primary, donor])) {
     await withMemberSession(
       options,
@@ -145,9 +152,10 @@ async function assertCopyable(
 }
 
 /**
- * Reads the scheduled events from the current primary. `earlier` is the primary from before the
- * clone, and is preferred if it still has that role. If the group has no primary, waits for an
- * election, because a failure here would repeat the entire clone.
+ * Reads the scheduled events from the current primary. `earlier` is the member that was the primary
+ * before the clone; it is preferred if it is still a primary. If the group has no primary, this
+ * function waits for an election instead of failing, because after a failure the entire clone would
+ * have to be repeated.
  */
 async function readScheduledEventsFromPrimary(
   options: CloneOptions,
@@ -235,7 +243,7 @@ async function watchDonor(
         `the clone of ${donor.host}:${donor.port} was interrupted: the donor stopped responding`,
       );
     }
-    await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {}); // aborted: the clone has ended
+    await clock.sleep(POLL_INTERVAL_MS, signal).catch(() => {}); // an abort means that the clone ended
   }
 }
 

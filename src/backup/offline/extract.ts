@@ -20,7 +20,7 @@ import { relayLogName } from "../point-in-time/apply-logs.ts";
 import { DumpTailBuffer } from "../dump-text.ts";
 import { downloadArchivedLogs, type DownloadedLogs } from "../point-in-time/download-logs.ts";
 import { backupRecoveryPointTime, type Manifest, manifestObjectKey } from "../manifest.ts";
-import { unpack } from "../pack.ts";
+import { downloadDataDirectory } from "../pack.ts";
 import { formatExactTime, parseRecoveryTargetText } from "../point-in-time/target.ts";
 import { type CliBackupStorage, resolveLocalPath } from "./access.ts";
 import {
@@ -60,7 +60,11 @@ const STAGING_FOLDER = "incomplete";
 /** Entries that a file system or a file manager creates in an otherwise empty folder. */
 const IGNORED_ENTRIES = ["lost+found", ".DS_Store"];
 
-/** @throws on any failure; for an unreachable target the error names the last restorable time */
+/**
+ * Runs the command `backup extract`.
+ * @throws on any failure. If the recovery target cannot be reached, the error names the last
+ * restorable time.
+ */
 export async function extractBackup(
   options: ExtractBackupOptions,
   signal: AbortSignal,
@@ -131,7 +135,7 @@ async function extractPhysical(
   const plan = job.until === "" ? undefined : await extractLogs(job, manifest, signal);
   log.info("downloading the backup", { location, chunks: manifest.chunks.length });
   const place = { store, folder: location, key, clock, log };
-  await unpack(join(staging, DATA_FOLDER), manifest, place, signal);
+  await downloadDataDirectory(join(staging, DATA_FOLDER), manifest, place, signal);
   await chmod(join(staging, DATA_FOLDER), 0o700);
   const logs = plan?.count ?? 0;
   const extraction: BackupExtractionResult = {

@@ -11,7 +11,7 @@ const WINDOW_LIMIT_NOTES: Readonly<
   noArchive: undefined,
   gap: "the archive has a gap or a missing object after the time in the column RESTORABLE UNTIL",
   superseded:
-    "log archiving for this backup ended with a Restore, a recovery plan or the re-creation of the Cluster; to restore later writes, use a later backup",
+    "log archiving for this backup was ended by a Restore, a recovery plan or the re-creation of the Cluster; to restore later writes, use a later backup",
 };
 
 export function formatBackupInventory({ clusters, dumps }: BackupInventory): string {

@@ -29,7 +29,8 @@ export type ListedBackup = {
   /** The value for `backup extract --location` and for `initFrom.location.path`. */
   readonly location: string;
   /**
-   * "locked" means that the backup's encryption key was not given, so its completeness is unknown.
+   * Whether the backup can be restored. "locked" means that the backup is encrypted and its key was
+   * not given, so the backup cannot be checked.
    */
   readonly state: "complete" | "locked" | "incomplete" | "unusable";
   readonly problem?: string;

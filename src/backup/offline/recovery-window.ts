@@ -96,12 +96,14 @@ function contiguousBytes({ chunks }: ArchivedLogWithMetadata): number {
 }
 
 /**
- * True if no transaction can be missing between the GTID set `recovered` and this log.
+ * True if there is certainly no gap between the transactions in `recovered` and this log.
  *
- * Earlier operator releases recorded an empty `previous` GTID set even for a cloned server. That
- * can hide a gap, so a restore accepts such a log only if its first transaction is already
- * recovered. The metadata does not say which transaction is the first. So this function checks
- * every candidate: the first GTID of each interval in `covered`.
+ * Each log's metadata has `previous`, the GTID set that precedes the log. Earlier operator releases
+ * left `previous` empty even for a cloned server, which can hide a gap. A restore accepts such a
+ * log only if the log's first transaction is already recovered.
+ *
+ * This function cannot read the log, so it does not know which transaction is the first. It
+ * therefore checks every candidate: the first GTID of each interval in `covered`.
  */
 function isKnownGapFree(
   { begin, end }: ArchivedLogWithMetadata,

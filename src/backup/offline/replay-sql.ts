@@ -8,7 +8,7 @@ import type {
   ScheduledEventName,
 } from "../../mysql/binlog/logged-statements.ts";
 import { relayLogName } from "../point-in-time/apply-logs.ts";
-import type { RecoveryPlan } from "../point-in-time/recovery-chain.ts";
+import type { PointInTimeRecoveryPlan } from "../point-in-time/recovery-chain.ts";
 
 export const REPLAY_SQL_FILE = "replay.sql";
 export const SCHEDULED_EVENTS_SQL_FILE = "events.sql";
@@ -35,11 +35,11 @@ const utf8 = (column: string): string => `CONVERT(${column} USING utf8mb4)`;
 const quoted = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`;
 
 /** Renders the two SQL files of a replay, keyed by file name. */
-export function renderLogReplaySqlFiles(plan: RecoveryPlan): Record<string, string> {
+export function renderLogReplaySqlFiles(plan: PointInTimeRecoveryPlan): Record<string, string> {
   return { [REPLAY_SQL_FILE]: renderReplay(plan), [SCHEDULED_EVENTS_SQL_FILE]: renderEvents(plan) };
 }
 
-function renderReplay({ skipped, target }: RecoveryPlan): string {
+function renderReplay({ skipped, target }: PointInTimeRecoveryPlan): string {
   const skips = skipped.map((gtid) => `SET gtid_next = '${formatGtid(gtid)}'; BEGIN; COMMIT;\n`);
   return `-- Applies the binary logs and verifies the GTID set. Run it once, on freshly extracted data.
 CREATE SCHEMA ${WORK_SCHEMA};
@@ -89,7 +89,7 @@ CALL verify();
 `;
 }
 
-function renderEvents({ eventChanges, time }: RecoveryPlan): string {
+function renderEvents({ eventChanges, time }: PointInTimeRecoveryPlan): string {
   const host = "SUBSTRING_INDEX(DEFINER, '@', -1)";
   const user = `LEFT(DEFINER, CHAR_LENGTH(DEFINER) - CHAR_LENGTH(${host}) - 1)`;
   const executeAt = "IFNULL(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, '+00:00'), EXECUTE_AT)";

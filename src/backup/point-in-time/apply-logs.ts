@@ -14,11 +14,11 @@ import type { DownloadedLogs } from "./download-logs.ts";
 
 const CHANNEL = "restore";
 const POLL_INTERVAL_MS = 250;
-/** How long the replay may make no progress while a transaction is being applied. */
+/** The replay fails if the applier is busy but commits no transaction for this long. */
 const BUSY_APPLIER_TIMEOUT_MS = 3_600_000;
 /**
- * How long the replay may make no progress while no transaction is being applied. The server needs
- * this time to read past the transactions that it already has.
+ * The replay fails if the applier is idle and commits no transaction for this long. The applier can
+ * look idle for a while, because it first reads past the transactions that the server already has.
  */
 const IDLE_APPLIER_TIMEOUT_MS = 600_000;
 
@@ -113,6 +113,6 @@ function applierError(errno: number, text: string): Error {
   const gtid = /executing transaction '([^']+)'/.exec(text)?.[1];
   if (gtid === undefined || !PERMANENT_ERRORS.includes(errno)) return new Error(message);
   return new TerminalError(
-    `${message}. Setting until.gtid ${gtid} restores everything before it (the failing transaction). To restore later writes, use a later backup`,
+    `${message}. The failing transaction is ${gtid}. Setting until.gtid ${gtid} restores everything before it. To restore later writes, use a later backup`,
   );
 }

@@ -19,18 +19,18 @@ import {
   readArchivesOfSameNameClusters,
 } from "./recreated-clusters.ts";
 import {
+  type PointInTimeRecoveryPlan,
   PointInTimeRecoveryPlanner,
   type RecoveryBaseBackup,
-  type RecoveryPlan,
 } from "./recovery-chain.ts";
-import type { Until } from "./target.ts";
+import type { ParsedRecoveryTarget } from "./target.ts";
 
 export type LogDownloadOptions = {
   readonly store: ObjectStore;
   readonly root: string;
   readonly keys: readonly EncryptionKey[];
   readonly backup: RecoveryBaseBackup & { readonly epoch?: string | undefined };
-  readonly until: Until;
+  readonly until: ParsedRecoveryTarget;
   /**
    * Returns the local path for the n-th downloaded log (n starts at 1). If this function is not
    * given, the logs are read but not saved.
@@ -40,7 +40,7 @@ export type LogDownloadOptions = {
   readonly log: Logger;
 };
 
-export type DownloadedLogs = RecoveryPlan & {
+export type DownloadedLogs = PointInTimeRecoveryPlan & {
   readonly count: number;
   readonly bytes: number;
 };
@@ -82,8 +82,8 @@ export async function downloadArchivedLogs(
     const file = path === undefined ? undefined : await open(path, "w", 0o640);
     let needed: number;
     try {
-      // Read the log to its end even after the recovery target, because only the entire log can be
-      // checked against the GTID sets in the archive's metadata.
+      // Keep reading past the recovery target, to the end of the log. The archive's metadata lists
+      // the GTIDs of the entire log, so a partly read log could not be verified.
       for await (const { data, key } of readChunks(log, content, options, signal)) {
         if (!content.isCut) await file?.writeFile(data);
         content.push(data, key);

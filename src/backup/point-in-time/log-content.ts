@@ -7,7 +7,7 @@ import {
   classifyStatementForReplay,
   type ScheduledEventChange,
 } from "../../mysql/binlog/logged-statements.ts";
-import { isPastRecoveryTarget, type Until } from "./target.ts";
+import { isPastRecoveryTarget, type ParsedRecoveryTarget } from "./target.ts";
 
 export class BinaryLogTransactionCollector {
   /** Every complete transaction that was read, including those after the recovery target. */
@@ -36,9 +36,9 @@ export class BinaryLogTransactionCollector {
 
   readonly #scanner = new BinlogScanner((transaction) => this.#take(transaction));
   readonly #recovered: GtidSet;
-  readonly #until: Until;
+  readonly #until: ParsedRecoveryTarget;
 
-  constructor(recovered: GtidSet, until: Until) {
+  constructor(recovered: GtidSet, until: ParsedRecoveryTarget) {
     this.#recovered = recovered;
     this.#until = until;
   }

@@ -1,12 +1,13 @@
 // Pure: computes the GTID set that a point-in-time recovery must reach, or rejects the target.
 //
-// The set of recovered transactions starts as the backup's GTID set, and archived logs are added to
-// it one by one. A log is added only if every transaction that its server had executed before the
-// log is already recovered. The log's content must also agree with the archive's metadata.
+// The planner keeps a set of recovered transactions. The set starts as the backup's GTID set, and
+// the archived logs are added to it one by one. A log is added only if there is no gap before it:
+// the set must already contain every transaction that precedes the log on its server. The log's
+// content must also agree with the archive's metadata.
 //
-// A target time is reached once a recovered transaction was committed at or after that time. It is
-// also reached once the recovered set contains the GTID set of a checkpoint taken at or after that
-// time.
+// A target time counts as reached in either of two cases:
+//   - A recovered transaction was committed at or after that time.
+//   - The set contains all GTIDs of a checkpoint that was taken at or after that time.
 
 import { type ArchiveCheckpoint, archivedLogId } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
@@ -16,11 +17,11 @@ import type { ScheduledEventChange } from "../../mysql/binlog/logged-statements.
 import type { ArchivedLogWithMetadata, BinaryLogArchiveIndex } from "./archive-index.ts";
 import { BinaryLogTransactionCollector } from "./log-content.ts";
 import { backupRecoveryPointTime, type Manifest } from "../manifest.ts";
-import { formatExactTime, type Until } from "./target.ts";
+import { formatExactTime, type ParsedRecoveryTarget } from "./target.ts";
 
 export type RecoveryBaseBackup = Pick<Manifest, "completeUntil" | "copiedAt" | "gtidExecuted">;
 
-export type RecoveryPlan = {
+export type PointInTimeRecoveryPlan = {
   /** The exact GTID set that the server must have afterwards. */
   readonly target: GtidSet;
   /** The point in time that the recovery reaches, in milliseconds since 1970. */
@@ -32,7 +33,7 @@ export type RecoveryPlan = {
 
 export class PointInTimeRecoveryPlanner {
   readonly #index: BinaryLogArchiveIndex;
-  readonly #until: Until;
+  readonly #until: ParsedRecoveryTarget;
   readonly #backup: RecoveryBaseBackup;
   readonly #recovered: GtidSet;
   readonly #unread: Set<ArchivedLogWithMetadata>;
@@ -40,7 +41,11 @@ export class PointInTimeRecoveryPlanner {
   readonly #contents: BinaryLogTransactionCollector[] = [];
 
   /** @throws if the target lies before the backup */
-  constructor(index: BinaryLogArchiveIndex, backup: RecoveryBaseBackup, until: Until) {
+  constructor(
+    index: BinaryLogArchiveIndex,
+    backup: RecoveryBaseBackup,
+    until: ParsedRecoveryTarget,
+  ) {
     this.#index = index;
     this.#until = until;
     this.#backup = backup;
@@ -66,8 +71,9 @@ export class PointInTimeRecoveryPlanner {
   /** Returns the next log to read and a parser for its content, or undefined if no log is left. */
   next(): { log: ArchivedLogWithMetadata; content: BinaryLogTransactionCollector } | undefined {
     if (this.#isCut) return undefined;
-    // Order the logs by their GTID sets, not only by the timestamps in their names. Two primaries
-    // may start uploads in the same second.
+    // Pick a log whose preceding transactions have all been recovered. The timestamps in the logs'
+    // names are not enough to order them, because two primaries may start uploads in the same
+    // second.
     for (const log of this.#unread) {
       if (log.begin === undefined || !this.#holds(log.begin.previous)) continue;
       this.#unread.delete(log);
@@ -91,7 +97,7 @@ export class PointInTimeRecoveryPlanner {
   }
 
   /** @throws TerminalError if the target was not reached, naming the last restorable time */
-  finish(): RecoveryPlan {
+  finish(): PointInTimeRecoveryPlan {
     const until = this.#until;
     const obstacle = this.#isCut ? undefined : this.#findObstacle();
     const reached = this.#provenTime(obstacle === undefined);
@@ -129,15 +135,19 @@ export class PointInTimeRecoveryPlanner {
     return end === undefined ? own : [...own, { gtids: end.after, bytes: end.bytes }];
   }
 
-  /** Returns why the entire log must be rejected, or undefined. */
+  /**
+   * Checks a downloaded log for missing transactions, both before the log and within it. Returns an
+   * error message if the log must not be used, and undefined otherwise.
+   */
   #findContradiction(
     { begin, folder }: ArchivedLogWithMetadata,
     { all, first, readBytes }: BinaryLogTransactionCollector,
     records: readonly Pick<ArchiveCheckpoint, "bytes" | "gtids">[],
   ): string | undefined {
-    // A cloned server has transactions that are not in its binary logs. Earlier operator releases
-    // did not record them, so a gap before this log would go unnoticed. Accept such a log only if
-    // its first transaction is already recovered.
+    // A cloned server got its first transactions through the clone, so they are not in its binary
+    // logs. Earlier operator releases did not record these transactions in the archive's metadata,
+    // which can hide a gap before the server's first log. So accept such a log only if the backup
+    // or an earlier log already contains this log's first transaction.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
     if (isUnanchored && first !== undefined && !this.#recovered.has(first)) {
       return `the archive may have a gap before ${folder}: that log is from a cloned server, whose earlier transactions were not recorded`;

@@ -9,14 +9,14 @@ import { getObjectText } from "../../objectstore/records.ts";
 import type { BinaryLogArchiveIndex } from "./archive-index.ts";
 
 /**
- * One folder of archived binary logs. It belongs to any Cluster with the same namespace and name as
- * the backed-up Cluster, whatever its UID.
+ * One folder (epoch) of archived binary logs. The Cluster that wrote it has the same namespace and
+ * name as the backed-up Cluster, but may have a different UID.
  */
 export type SameNameClusterArchiveFolder = {
   readonly root: string;
-  /** When the upload of the epoch's oldest log began, as YYYYMMDDhhmmss. */
+  /** When the upload of the oldest log in this folder began, as YYYYMMDDhhmmss. */
   readonly startedAt: string;
-  /** The GTID set of the epoch's newest checkpoint. */
+  /** The GTID set of the newest checkpoint in this folder. */
   readonly gtids: GtidSet;
 };
 

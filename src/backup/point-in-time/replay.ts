@@ -30,8 +30,8 @@ import { formatExactTime } from "./target.ts";
 
 export type ReplayOptions = RecoveryTargetOptions & TemporaryServer & {
   /**
-   * The UID of the Restore if it replaces an existing Cluster's data. The backup is then downloaded
-   * next to that data. "" in all other cases.
+   * For an in-place restore, the UID of the Restore object; otherwise "". An in-place restore
+   * downloads the backup into a separate directory, next to the Cluster's existing data.
    */
   readonly beside?: string;
   readonly volumeDirectory: string;

@@ -10,12 +10,12 @@ import { formatGtid } from "../../mysql/replication/gtid-set.ts";
  * A recovery target: either the last time to include, or the GTID of the first transaction to
  * exclude. The time Infinity means the entire archive.
  */
-export type Until = { readonly time: number } | { readonly gtid: string };
+export type ParsedRecoveryTarget = { readonly time: number } | { readonly gtid: string };
 
 const GTID_PATTERN = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(:[a-z_]\w{0,31})?:[1-9]\d*$/i;
 
 /** @throws when the text is neither a time nor a GTID */
-export function parseRecoveryTargetText(text: string): Until {
+export function parseRecoveryTargetText(text: string): ParsedRecoveryTarget {
   if (GTID_PATTERN.test(text)) return { gtid: text.toLowerCase() };
   if (text === LATEST_RECOVERY_TARGET) return { time: Infinity };
   const time = parseTime(text);
@@ -26,7 +26,10 @@ export function parseRecoveryTargetText(text: string): Until {
 }
 
 /** Whether the recovery stops before this transaction. */
-export function isPastRecoveryTarget(until: Until, { committedAt, gtid }: GtidEvent): boolean {
+export function isPastRecoveryTarget(
+  until: ParsedRecoveryTarget,
+  { committedAt, gtid }: GtidEvent,
+): boolean {
   return "time" in until ? committedAt > until.time : formatGtid(gtid) === until.gtid;
 }
 

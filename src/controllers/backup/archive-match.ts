@@ -54,9 +54,9 @@ export function isBackupOfCluster({ status }: Backup, { metadata }: Cluster): bo
 }
 
 /**
- * Returns an error message if the Cluster's binary log archive has moved to a different storage
- * than the one that holds the backup. A restore to the latest time would then miss the newest
- * writes.
+ * Returns an error message if the Cluster now archives its binary logs to one storage while the
+ * backup is in another. A restore reads logs only from the backup's storage, so a restore to the
+ * latest time would miss the newest writes.
  */
 export function describeArchiveStorageChange(
   backup: Backup | undefined,

@@ -10,9 +10,9 @@ import { keyOf } from "../../kube/store.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import {
-  createJobController,
+  createBackupOrRestoreController,
   JOBS_BY_OWNER_INDEX,
-  lookUpClusterObjects,
+  lookUpClusterAndStatefulSet,
   ownerIndexKeysOf,
 } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
@@ -43,7 +43,7 @@ export function kindsWatchedForBackups(
 }
 
 export function createBackupController(options: ControllerOptions): Controller {
-  return createJobController({
+  return createBackupOrRestoreController({
     name: "backup",
     type: backups,
     verdicts: {
@@ -73,7 +73,7 @@ export function createBackupController(options: ControllerOptions): Controller {
         : [];
       const { namespace } = backup.metadata;
       return {
-        ...lookUpClusterObjects(reconciler, backup, clusterName),
+        ...lookUpClusterAndStatefulSet(reconciler, backup, clusterName),
         backup,
         parsed,
         jobs: own,

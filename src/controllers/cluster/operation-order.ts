@@ -81,7 +81,7 @@ const OPERATIONS: readonly Operation[] = [
     plan: ({ prerequisites }) => stepForAppliedObjects(prerequisites),
   },
   {
-    name: "apply the StatefulSet, which also scales and stops the Cluster",
+    name: "apply the StatefulSet (this is also how the Cluster is scaled or stopped)",
     plan: ({ snapshot, effective }) => {
       const actions = planApplyIfDifferent(snapshot, effective.statefulSet);
       const step = stepForAppliedObjects(
@@ -170,8 +170,8 @@ const OPERATIONS: readonly Operation[] = [
 
 /**
  * Wraps server-side apply requests in an OperationStep. The step counts as in progress while it has
- * any request to send. That postpones member restarts, so that a recreated Pod sees the updated
- * objects.
+ * any request to send, which postpones member restarts. A Pod is thus recreated only after the
+ * objects that it uses have been updated.
  */
 function stepForAppliedObjects(actions: readonly KubeWrite[]): OperationStep {
   // Poll after updating an existing object. If admission control reverts the update, the object

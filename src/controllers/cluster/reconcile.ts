@@ -11,7 +11,7 @@ import type { Logger } from "../../base/log.ts";
 import { isAlreadyExists, isConflict } from "../../kube/api-error.ts";
 import type { EventRecorder } from "../write/recorder.ts";
 import type { ReconcileResult } from "../../runtime/controller.ts";
-import { type KubeWriteResults, perform } from "../write/apply.ts";
+import { type KubeWriteResults, performWrites } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
 import { eventsForStatusChange } from "./status/events.ts";
 import { findPendingChanges } from "./status/pending-changes.ts";
@@ -72,14 +72,15 @@ export async function reconcileCluster(
     return { snapshot: admitted, plan: planCluster(admitted, { ...options, passwords }) };
   };
   const first = await observeAndPlan(true);
-  // The first plan may have used cached Secrets. Unless it found nothing to do, read the Secrets
-  // from the API server and plan again. Otherwise the operator could restart a member whose Secret
-  // was just deleted, and that member could not start.
+  // The first plan may be based on cached Secrets. That is acceptable only if the Cluster is in its
+  // desired state. In all other cases, read the Secrets from the API server and plan again. With a
+  // stale cache, the operator could restart a member whose Secret was just deleted, and that member
+  // could not start.
   const isSteady = first.plan.verdict.state === "free" && first.plan.actions.length === 0;
   const { plan, snapshot } = first.snapshot.usedSecretCache && !isSteady
     ? await observeAndPlan(false)
     : first;
-  const performed = await perform(plan.actions, { ...reconciler, log }, signal);
+  const performed = await performWrites(plan.actions, { ...reconciler, log }, signal);
   const failure = describeFailure(performed);
   const status = deriveClusterStatus({
     snapshot,
@@ -100,8 +101,8 @@ export async function reconcileCluster(
   });
   for (const event of events) reconciler.recorder.emit(cluster, event);
   if (performed.failure !== undefined) {
-    // Retry the failed write no later than the next planned reconcile. The retry delay grows with
-    // each failure. Without this limit, it would also slow down the polling of unwatched objects.
+    // The retry delay grows with each failure, so cap it at the plan's polling interval. Otherwise
+    // a failing write would also delay the polling of unwatched objects.
     retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, MAX_RETRY_DELAY_MS));
     throw performed.failure.error;
   }

@@ -20,7 +20,7 @@ import type { KubeObject } from "../../kube/object.ts";
 import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
-import { type KubeWrite, perform, type WriteContext } from "../write/apply.ts";
+import { type KubeWrite, performWrites, type WriteContext } from "../write/apply.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
 import type { ControllerOptions } from "../options.ts";
 import { WriteResponseCache } from "../write/recent-writes.ts";
@@ -30,9 +30,9 @@ type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
 
 /**
- * What a status reason of a Backup or Restore leads to. The first item is the condition that
- * becomes True, or "waits" if the operation has not started. The second item is the type of the
- * Event to emit.
+ * The effect that one status reason has on a Backup or Restore, as a pair:
+ * 1. The condition that becomes True, or "waits" if the operation has not started.
+ * 2. The type of the Event to emit.
  */
 export type ConditionAndEventForReason = readonly [
   "Running" | "Complete" | "Failed" | "waits",
@@ -49,21 +49,25 @@ export type JobPlan<R extends string> = {
   readonly recheckAfterMs?: number;
 };
 
-export type JobControllerDefinition<T extends JobOwner, S, P extends JobPlan<R>, R extends string> =
-  {
-    readonly name: string;
-    readonly type: ResourceType<T>;
-    readonly verdicts: Readonly<Record<R | "ReconcileFailed", ConditionAndEventForReason>>;
-    readonly observe: (
-      reconciler: JobReconcileContext,
-      object: T,
-      signal: AbortSignal,
-    ) => Promise<S>;
-    /** Decides what this reconcile does. Pure. */
-    readonly plan: (snapshot: S, now: number) => P;
-    /** Derives the status without its conditions. Pure. */
-    readonly deriveStatus: (snapshot: S, plan: P | JobPlan<R>) => object;
-  };
+export type BackupOrRestoreControllerDefinition<
+  T extends JobOwner,
+  S,
+  P extends JobPlan<R>,
+  R extends string,
+> = {
+  readonly name: string;
+  readonly type: ResourceType<T>;
+  readonly verdicts: Readonly<Record<R | "ReconcileFailed", ConditionAndEventForReason>>;
+  readonly observe: (
+    reconciler: JobReconcileContext,
+    object: T,
+    signal: AbortSignal,
+  ) => Promise<S>;
+  /** Decides what this reconcile does. Pure. */
+  readonly plan: (snapshot: S, now: number) => P;
+  /** Derives the status without its conditions. Pure. */
+  readonly deriveStatus: (snapshot: S, plan: P | JobPlan<R>) => object;
+};
 
 export type JobReconcileContext = ControllerOptions & WriteContext;
 
@@ -91,12 +95,12 @@ export function ownerIndexKeysOf(
     .map(({ kind, name }) => `${kind} ${namespace}/${name}`);
 }
 
-export function createJobController<
+export function createBackupOrRestoreController<
   T extends JobOwner,
   S,
   P extends JobPlan<R>,
   R extends string,
->(kind: JobControllerDefinition<T, S, P, R>, options: ControllerOptions): Controller {
+>(kind: BackupOrRestoreControllerDefinition<T, S, P, R>, options: ControllerOptions): Controller {
   const caches = {
     recent: new WriteResponseCache(options.clock),
     overruled: new WebhookMutationCache(options.clock),
@@ -136,7 +140,12 @@ export function isFinishedOrDeleting({ metadata, status }: JobOwner): boolean {
 }
 
 async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R extends string>(
-  { deriveStatus, observe, plan: decide, type, verdicts }: JobControllerDefinition<T, S, P, R>,
+  { deriveStatus, observe, plan: decide, type, verdicts }: BackupOrRestoreControllerDefinition<
+    T,
+    S,
+    P,
+    R
+  >,
   reconciler: JobReconcileContext,
   object: T,
   signal: AbortSignal,
@@ -149,7 +158,7 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
   const planned = decide(snapshot, clock.now());
   const { create, patch } = planned;
   const how = { type: "create", resource: jobs, mayExist: true, reason: `a ${type.kind}` } as const;
-  const { failure } = await perform(
+  const { failure } = await performWrites(
     [
       ...create === undefined ? [] : [{ ...how, object: create }],
       ...patch === undefined ? [] : [patch],
@@ -211,7 +220,7 @@ function conditionStatuses(
 type ClusterFacts = Pick<ObservedClusterAndJobs, "cluster" | "statefulSet">;
 
 /** Looks up the named Cluster and its StatefulSet in the namespace of the given object. */
-export function lookUpClusterObjects(
+export function lookUpClusterAndStatefulSet(
   { stores }: JobReconcileContext,
   { metadata: { namespace } }: KubeObject,
   name: string,

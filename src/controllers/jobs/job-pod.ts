@@ -57,9 +57,9 @@ export function containerInTemplate({ spec }: PodTemplateSpec, name: string): Co
 }
 
 /**
- * The data volume of a temporary server: an ephemeral volume with the same name and size as a
- * member's data volume. Returns an empty list if the Cluster has no claim template, because the Pod
- * template then already has an emptyDir.
+ * Returns the data volume of a temporary server: an ephemeral volume with the same name and size as
+ * a member's data volume. Returns an empty list if the Cluster has no volumeClaimTemplate. In that
+ * case, the Pod template already has an emptyDir for the data.
  */
 export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster): Volume[] {
   const parsed = parseClusterSpec(cluster.spec);
@@ -113,12 +113,16 @@ function renderScratchScript(more: readonly string[]): string {
   const options = [`--defaults-file=${POD_PATHS.run}/my.cnf`, ...SCRATCH_OPTIONS, ...more].join(
     " ",
   );
+  // Run mysqld again for as long as it exits with code 16. Then write its exit code to a file.
   const serve = "code=16; while [ $code -eq 16 ]; do " +
     `/bin/sh -c 'export MYSQLD_PARENT_PID=$PPID; exec mysqld "$@"' mysqld ${options}; code=$?; ` +
     `done; echo $code > ${ended}.new`;
+  // Pass mysqld's output on to the container's log, and copy the first 20 error lines to a file.
   const copyErrors = `set --; while IFS= read -r line; do printf '%s\\n' "$line" >&2; ` +
     `case $line in *'[ERROR]'*) [ $# -lt 20 ] && set -- "$@" x && ` +
     `printf '%s\\n' "$line" >> ${POD_PATHS.run}/${TEMP_SERVER_ERRORS_FILE};; esac; done`;
+  // Run mysqld (`serve`) and pipe its output into the error filter (`copyErrors`). When both have
+  // finished, publish the file with mysqld's exit code (`ended`), and sleep until SIGTERM.
   return `{ ${serve}; } 2>&1 | { ${copyErrors}; }; mv ${ended}.new ${ended}; ` +
     "trap 'exit 0' TERM; while :; do sleep 5; done";
 }

@@ -82,9 +82,10 @@ export function renderRestoreJob(
     ...REPLAY_MYSQLD_OPTIONS,
   ]);
   const job = renderJob(metadata, template, source, {
-    // The members' affinity is needed only if this Pod's node decides where a member's new volume
-    // is provisioned. A restore test does not need it, because its volume is temporary. An in-place
-    // restore does not need it, because its volume already exists.
+    // A new volume is provisioned where its first Pod runs. So if this Job is the first to mount a
+    // member's volume, it must be scheduled with the members' affinity. That is not the case for a
+    // restore test, whose volume is temporary, or for an in-place restore, whose volume already
+    // exists.
     ...(claimName !== "" && inPlace === undefined &&
       { affinity: affinityForVolumeProvisioning(template) }),
     initContainers: [

@@ -117,7 +117,7 @@ export type JobOutcome =
     /** Why the current Pod is blocked. */
     readonly obstacle?: string | undefined;
   }
-  /** `message` is the termination message; undefined if the Pod is gone. */
+  /** `message` is the main container's termination message, or undefined if the Pod is gone. */
   | { readonly state: "succeeded"; readonly message: string | undefined }
   | { readonly state: "failed"; readonly failure: string };
 
@@ -177,7 +177,10 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   return { state: "running", failure, obstacle };
 }
 
-/** Detects an injected regular container that never exits and so keeps the Job running. */
+/**
+ * Returns a message if the Job cannot finish because an injected container, such as a service mesh
+ * proxy, is still running after the main container has exited.
+ */
 function describeBlockingSidecar({ status }: Pod, container: string): string | undefined {
   const statuses = status?.containerStatuses ?? [];
   const other = statuses.find(({ name, state }) => name !== container && state?.running);

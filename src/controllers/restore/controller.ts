@@ -12,7 +12,10 @@ import type { KubeClient } from "../../kube/client.ts";
 import type { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { findBackup } from "../backup/availability.ts";
-import { createJobController, lookUpClusterObjects } from "../jobs/job-controller.ts";
+import {
+  createBackupOrRestoreController,
+  lookUpClusterAndStatefulSet,
+} from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import {
   archiveKeySecretReferences,
@@ -32,7 +35,7 @@ export function kindsWatchedForRestores(namespaces: readonly string[]): WatchedK
 }
 
 export function createRestoreController(options: ControllerOptions): Controller {
-  return createJobController({
+  return createBackupOrRestoreController({
     name: "restore",
     type: restores,
     verdicts: {
@@ -78,8 +81,12 @@ export function createRestoreController(options: ControllerOptions): Controller 
           ...archiveKeySecretReferences(recoveryTargetWithDefaults(spec, cluster), keyField),
         ]
         : [];
-      const { statefulSet } = lookUpClusterObjects(reconciler, restore, spec.cluster.name);
-      const source = lookUpClusterObjects(reconciler, restore, backup?.spec?.cluster.name ?? "");
+      const { statefulSet } = lookUpClusterAndStatefulSet(reconciler, restore, spec.cluster.name);
+      const source = lookUpClusterAndStatefulSet(
+        reconciler,
+        restore,
+        backup?.spec?.cluster.name ?? "",
+      );
       return {
         areBackupsDisabled,
         sourceCluster: source.cluster,

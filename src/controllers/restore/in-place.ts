@@ -1,13 +1,14 @@
 // Plans the in-place restore of a physical backup. Pure. The Cluster keeps its name and passwords.
 //
-//   1. An annotation makes the Cluster controller stop all members.
-//   2. A Job restores the data to the first member's volume and runs a server on it.
-//   3. The Cluster's status marks the old group as ended, so starting members set its data aside.
-//   4. The members start, and the first one creates a group on the restored data.
+//   1. An annotation on the Cluster makes the Cluster controller stop all members.
+//   2. A Job restores the data to the first member's volume, and tests it with a temporary server.
+//   3. The old group is marked as ended in the Cluster's status. From then on, a member that starts
+//     does not use the old group's data.
+//   4. The members start, and the first one creates a new group on the restored data.
 //
-// The previous data is kept until a server has run on the restored data, so after a failure the
-// Cluster restarts on its old data. The one exception is `previousData: Delete` on a volume that
-// cannot hold both the previous and the restored data.
+// The previous data is kept until a server has run on the restored data. So if the restore fails,
+// the Cluster restarts on its previous data. There is one exception: with `previousData: Delete`,
+// the previous data is deleted earlier if the volume cannot also hold the restored data.
 
 import { type Cluster, parseClusterSpec } from "../../api/cluster/cluster.ts";
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
@@ -38,8 +39,11 @@ const running = (message: string, more: Partial<RestorePlan> = {}): RestorePlan 
   { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS, ...more }
 );
 
-/** True once the Cluster's status tells its members to start on this Restore's data. */
-export function isClusterToldToStartOnRestore(
+/**
+ * True once the Cluster's `status.bootstrap.restore` names this Restore. That field tells the
+ * members to start on the restored data.
+ */
+export function isRestoreRecordedInClusterStatus(
   { cluster, restore }: RestoreReconcileInput,
 ): boolean {
   const requested = cluster?.status?.bootstrap?.restore;
@@ -72,8 +76,8 @@ export function planStartupAfterRestore(
   const { bootstrap, conditions, instances = [], restoredTo } = cluster?.status ?? {};
   if (bootstrap?.groupName !== undefined && bootstrap.groupName === bootstrap.restore?.endedGroup) {
     const message =
-      "The members have restarted the group from before the Restore, so the Cluster runs on its " +
-      `previous data and not on the backup: ${RETRY_RESTORE_ADVICE}`;
+      "The members have restarted the old replication group, which the Restore was meant to " +
+      `replace. The Cluster runs on its previous data and not on the backup: ${RETRY_RESTORE_ADVICE}`;
     return { reason: "JobFailed", message };
   }
   // Wait for the first member, because only its volume has the restored data.

@@ -29,8 +29,8 @@ import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import {
-  isClusterToldToStartOnRestore,
   isPhysicalRestoreJob,
+  isRestoreRecordedInClusterStatus,
   planPhysicalRestoreProgress,
   planPhysicalRestoreStart,
   planStartupAfterRestore,
@@ -50,7 +50,7 @@ export function planRestore(snapshot: RestoreReconcileInput, now: number): Resto
   const refuse = (message: string): RestorePlan => ({ reason: "Refused", message });
   if (!parsed.ok) return refuse(`${describeIssues(parsed.issues)}. Then ${RETRY_RESTORE_ADVICE}`);
   const { spec } = parsed;
-  if (isClusterToldToStartOnRestore(snapshot)) return planStartupAfterRestore(snapshot, spec);
+  if (isRestoreRecordedInClusterStatus(snapshot)) return planStartupAfterRestore(snapshot, spec);
   if (status?.restoredTo !== undefined) {
     const message =
       "The data was restored, but the Cluster never ran on it: a later Restore replaced the " +

@@ -12,8 +12,9 @@ const OTHER_MEMBERS =
   "the Cluster's conditions say whether the Cluster can start from those copies";
 
 /**
- * Returns a sentence for a failed Restore's message that says whether the Cluster's previous data
- * still exists. It claims that the data is kept only if that is certain.
+ * Returns a sentence that tells the user whether the Cluster's previous data still exists. The
+ * sentence is added to the message of a failed Restore. It says that the data is kept only when
+ * that is certain.
  */
 export function describeWhetherOldDataSurvived(
   previousData: PreviousDataPolicy,
@@ -28,7 +29,7 @@ export function describeWhetherOldDataSurvived(
   const tries = (job.status?.failed ?? 0) + (job.status?.succeeded ?? 0);
   const isKnown = pods.length >= Math.max(1, tries) && states.every(isConclusive);
   if (previousData === "Keep" || isKnown) {
-    return "The Cluster keeps the data of its members from before the Restore";
+    return "The Cluster keeps the data of its members unchanged, as it was before the Restore";
   }
   return "The first member's previous data may be gone: it is deleted if the volume cannot hold " +
     "both the previous and the restored data. The Job's Pods do not report whether that " +
@@ -40,8 +41,9 @@ function unpackState({ status }: Pod): ContainerStatus["state"] {
 }
 
 /**
- * True if the container's state shows whether the container deleted the previous data. That is
- * known if it never started, or if the kubelet has read its termination message.
+ * True if the download container's state shows whether it deleted the previous data. A container
+ * that never started has deleted nothing. A container that has exited reports a deletion in its
+ * termination message, unless the kubelet has lost the container's status.
  */
 function isConclusive(state: ContainerStatus["state"]): boolean {
   if (state?.terminated === undefined) return state?.waiting !== undefined;

@@ -19,7 +19,7 @@ import type { KubeObject } from "../../kube/object.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
-import { perform, type WriteContext } from "../write/apply.ts";
+import { performWrites, type WriteContext } from "../write/apply.ts";
 import { JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
 import type { ControllerOptions } from "../options.ts";
 import { WebhookMutationCache } from "../write/overruled.ts";
@@ -57,9 +57,9 @@ export function createScheduleController(options: ControllerOptions): Controller
     sources: [
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
       { type: jobs, keys: schedulesOf },
-      // A change to a Cluster or StatefulSet triggers no reconcile. These two entries only make the
-      // controller wait until both caches are filled. It reads them before it deletes expired
-      // backups.
+      // These two sources map to no BackupSchedule, so their changes trigger no reconcile. They are
+      // listed so that the controller waits for their caches to fill. The controller needs the
+      // Cluster and its StatefulSet to decide whether expired backups may be deleted.
       { type: clusters, keys: () => [] },
       { type: statefulSets, keys: () => [] },
     ],
@@ -118,9 +118,9 @@ async function reconcileSchedule(
   const now = reconciler.clock.now();
   const snapshot = await observe(reconciler, schedule, signal);
   const planned = planSchedule(snapshot, now);
-  const { failure } = await perform(planned.actions, reconciler, signal);
-  // After a failed write, keep the times of the last backup and restore test unchanged in the
-  // status. Both then stay due, and the next reconcile retries them.
+  const { failure } = await performWrites(planned.actions, reconciler, signal);
+  // If a write failed, do not advance `lastBackup` and `lastDrill` in the status. The backup and
+  // the restore test then still count as due, so the next reconcile tries them again.
   const plan = failure === undefined ? planned : {
     ...planned,
     handled: lastScheduledTimesFromStatus(schedule),

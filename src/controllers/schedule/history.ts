@@ -1,9 +1,9 @@
 // Assigns each Backup to a transaction history of its Cluster. Pure.
 //
-// A transaction history is a period in which no committed transaction was discarded. A new one
-// starts when the Cluster is created, restored, or rebooted by an approved recovery plan. Backups
-// are assigned by their start time, because dumps and Backups of older releases do not record a
-// history ID.
+// A transaction history is a period in which no committed transaction was discarded. A new history
+// starts when the Cluster is created, restored, or rebooted by an approved recovery plan. A Backup
+// belongs to the history in which it started. The start time is used because no history ID is
+// recorded for dumps, or for Backups made by older operator releases.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";

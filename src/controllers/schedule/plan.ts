@@ -35,8 +35,8 @@ import type { ScheduleCondition } from "./verdict.ts";
 export type SchedulePlan = {
   readonly actions: readonly KubeWrite[];
   /**
-   * When the last backup and the last restore test were due. Only those count that were started or
-   * skipped, by this plan or an earlier one.
+   * The due times of the last backup and the last restore test that have been handled. A due time
+   * is handled once this plan or an earlier one has started or skipped the backup or test.
    */
   readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
@@ -68,8 +68,8 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
   const handled = lastScheduledTimesFromStatus(schedule);
-  // Archiving works again. Clear the record of the last unscheduled backup, so that another can be
-  // taken if the binary log archive lacks a backup again.
+  // If archiving works, forget the last unscheduled backup (`outOfTurnFor`). That allows another
+  // unscheduled backup the next time that point-in-time recovery has no backup to start from.
   if (isConditionTrue(snapshot.cluster?.status?.conditions, "Archiving")) {
     delete handled.outOfTurnFor;
   }
@@ -143,8 +143,9 @@ function planUnscheduledBackup(
   }
   if (archive === undefined || isLogicalDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
-  // The primary's agent may not have noticed the newest backup yet, so give it time. Do not wait if
-  // the agent reported "NoBackup" even though it already knew that backup.
+  // A recent backup may already solve the problem, because the primary's agent needs some time to
+  // notice it. So wait if there is such a backup. A backup from before `seenUntil` is no reason to
+  // wait: the agent already knew it when it reported "NoBackup".
   const archiving = findCondition(cluster?.status?.conditions, "Archiving");
   const failedAt = parseTime(archiving?.lastTransitionTime) ?? -Infinity;
   const seenUntil = failedAt - REPORT_DELAY_MS - (archive.intervalSeconds ?? 0) * 1000;

@@ -19,7 +19,7 @@ import {
   isRestoreTestOf,
   renderBackupRemovalJob,
 } from "./render-jobs.ts";
-import { extendedRetentionEnd, findExpiredBackups } from "./retention.ts";
+import { extendedRetentionEndTime, findExpiredBackups } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 
@@ -61,7 +61,7 @@ export function planBackupRemovals(
   // Backups from before a Restore or a recovery plan are kept for 30 days even if they have
   // expired. This does not apply if a Job has already started to delete the backup's data.
   const kept = expired.filter((one) =>
-    extendedRetentionEnd(one, starts) > now && jobsOf(one).length === 0
+    extendedRetentionEndTime(one, starts) > now && jobsOf(one).length === 0
   );
   const removing = expired.filter((backup) => !kept.includes(backup));
   const inUse = findInUse(snapshot);
@@ -74,7 +74,7 @@ export function planBackupRemovals(
   const verdict = derivePrunedCondition({
     failures,
     obstacle: due.length > 0 ? obstacle : undefined,
-    keptUntil: kept.map((backup) => extendedRetentionEnd(backup, starts)),
+    keptUntil: kept.map((backup) => extendedRetentionEndTime(backup, starts)),
   });
   return { actions, removing, verdict };
 }
@@ -126,13 +126,14 @@ function findObstacle(
   { cluster, areRestoresSynced, statefulSet }: ScheduleReconcileInput,
 ): string | undefined {
   if (!areRestoresSynced) {
-    return "the operator has listed all Restores. If this message stays, check the operator's RBAC rules and CRDs";
+    return "the operator has been able to list all Restore objects. If this message persists, check the operator's RBAC rules and CRDs";
   }
   if (statefulSet === undefined || lastBootstrapOrRecoveryTime(cluster) === undefined) {
-    return "the Cluster exists and has a group";
+    return "the Cluster exists and its replication group has been created";
   }
-  // Wait for a primary, because only its agent updates status.recoveryWindow. Otherwise the status
-  // would keep offering restore times whose backup has been deleted.
+  // Delete backups only while the Cluster has a primary, because only the primary's agent updates
+  // status.recoveryWindow. Without a primary, the window would still include times that need a
+  // deleted backup.
   const { primary, recoveryWindow } = cluster?.status ?? {};
   return recoveryWindow !== undefined && primary === undefined
     ? "the Cluster has a primary, because only the primary can update status.recoveryWindow"
@@ -218,8 +219,8 @@ function derivePrunedCondition({ failures, keptUntil, obstacle }: {
     return { status: "False", reason: "RemovalDeferred", message };
   }
   if (keptUntil.length > 0) {
-    const message = "Backups from before a Restore, a recovery plan or the Cluster's creation " +
-      `are kept beyond spec.retention; their removal starts at ${
+    const message = "Some expired backups are kept longer than spec.retention says, because they " +
+      `precede a Restore, a recovery plan or the Cluster's creation. Their removal starts at ${
         formatTime(Math.min(...keptUntil))
       }`;
     return { status: "True", reason: "HistoryKept", message };

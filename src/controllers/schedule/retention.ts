@@ -16,7 +16,7 @@ const ENDED_HISTORY_RETENTION_MS = 30 * DAY_MS;
 
 /**
  * The Backups that have expired under `keepLast` and `keepDays`. Some may still be kept, because
- * they precede a Restore or a recovery plan; see extendedRetentionEnd().
+ * they precede a Restore or a recovery plan; see extendedRetentionEndTime().
  */
 export function findExpiredBackups(
   backups: readonly Backup[],
@@ -44,7 +44,7 @@ export function findExpiredBackups(
  * after that event. Returns the end of that period. Returns 0 if no such event followed the backup,
  * or if the backup is not complete.
  */
-export function extendedRetentionEnd(
+export function extendedRetentionEndTime(
   backup: Backup,
   bootstrapAndRecoveryTimes: readonly number[],
 ): number {

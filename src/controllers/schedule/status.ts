@@ -37,7 +37,7 @@ export function deriveScheduleStatus(
   const pruned = plan.pruned ?? INVALID_SPEC;
   const matches = deriveArchiveCondition(snapshot);
   const backedUp = deriveBackupHealth(snapshot, plan);
-  // Two problems make Healthy False even though the backups succeed:
+  // Either of these problems makes the condition Healthy False, even if the backups succeed:
   //   - Expired backups cannot be deleted.
   //   - Point-in-time recovery has no backup to start from, because the backups are not in the same
   //     storage as the archived binary logs.

@@ -32,9 +32,9 @@ export type KubeWrite = {
   /** The reason of the Event to emit on success. */
   readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced";
   /**
-   * For `evict`: omits the resourceVersion precondition. Kubernetes charges an eviction to the
-   * PodDisruptionBudget before it checks that precondition. An eviction that fails on a version
-   * conflict would therefore use up the budget for two minutes.
+   * For `evict`: omits the resourceVersion precondition. Kubernetes counts an eviction against the
+   * PodDisruptionBudget before it checks that precondition. So an eviction that failed on a version
+   * conflict would still block further evictions for two minutes.
    */
   readonly anyVersion?: boolean;
   /** For `patch`: the merge patch. */
@@ -77,7 +77,7 @@ const PAST_TENSE = {
   evict: "evicted",
 } as const;
 
-export async function perform(
+export async function performWrites(
   actions: readonly KubeWrite[],
   context: WriteContext,
   signal: AbortSignal,

@@ -1,9 +1,9 @@
 // Records core/v1 Events in the background. `emit` never blocks or fails: Events are dropped if the
-// queue is full or the API server rejects them. Callers emit only on a change
-// (cluster/status/events.ts), so Events are not aggregated here.
+// queue is full or the API server rejects them. Repeated Events are not aggregated here, because
+// callers emit an Event only when something has changed (cluster/status/events.ts).
 //
-// Events are rate-limited per object and reason, because two controllers that keep undoing each
-// other's changes would otherwise produce them forever.
+// Events are rate-limited per object and reason. Without the limit, two controllers that keep
+// undoing each other's changes would produce an endless stream of Events.
 
 import { type Event, events } from "../../api/kinds.ts";
 import { type Clock, formatTime } from "../../base/clock.ts";

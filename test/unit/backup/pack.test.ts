@@ -6,7 +6,7 @@ import t from "tap";
 import type { Manifest } from "../../../src/backup/manifest.ts";
 import { sha256 } from "../../../src/base/hash.ts";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
-import { unpack, uploadDataDirectory } from "../../../src/backup/pack.ts";
+import { downloadDataDirectory, uploadDataDirectory } from "../../../src/backup/pack.ts";
 import { deriveEncryptionKey } from "../../../src/objectstore/seal.ts";
 import { FolderStore } from "../../../src/objectstore/folder.ts";
 import { FakeClock } from "../base/fake-clock.ts";
@@ -55,13 +55,13 @@ t.test("files come back as they were, without what belongs to one server", async
     const place = { store: new FolderStore(join(data, "store")), folder: `b${key?.id}`, key };
     const packed = await uploadDataDirectory(join(data, "data"), place, signal);
     const manifest = packed as Manifest;
-    await unpack(join(data, "restored"), manifest, place, signal);
+    await downloadDataDirectory(join(data, "restored"), manifest, place, signal);
     t.strictSame(contentOf(join(data, "restored")), contentOf(join(data, "expected")));
 
     const chunk = join(data, "store", place.folder, "data/000001");
     const bytes = readFileSync(chunk);
     writeFileSync(chunk, Buffer.concat([bytes.subarray(1), bytes.subarray(0, 1)]));
-    await t.rejects(unpack(join(data, "restored"), manifest, place, signal), {
+    await t.rejects(downloadDataDirectory(join(data, "restored"), manifest, place, signal), {
       message: /data\/000001 is damaged/,
     });
   }
@@ -78,7 +78,7 @@ t.test("pack and unpack log the bytes done and the total", async (t) => {
   const clock = Object.assign(new FakeClock(), { monotonic: () => nowMs += 10_000 });
   const place = { store: new FolderStore(join(data, "store")), folder: "b", log, clock };
   const manifest = await uploadDataDirectory(join(data, "data"), place, signal) as Manifest;
-  await unpack(join(data, "restored"), manifest, place, signal);
+  await downloadDataDirectory(join(data, "restored"), manifest, place, signal);
   const steps = (activity: string) => [
     [activity, { bytes: 8 * MIB, total: 16 * MIB, percent: 50 }],
     [activity, { bytes: 16 * MIB, total: 16 * MIB, percent: 100 }],

@@ -5,7 +5,7 @@ import fs from "node:fs/promises";
 import t, { type Test } from "tap";
 import { encodeManifest, type Manifest, manifestObjectKey } from "../../../src/backup/manifest.ts";
 import { uploadDataDirectory } from "../../../src/backup/pack.ts";
-import { describeIncompatibility } from "../../../src/backup/preflight.ts";
+import { describeWhyServerCannotOpenBackup } from "../../../src/backup/preflight.ts";
 import { restoreBackup, type RestoreOptions } from "../../../src/backup/restore.ts";
 import { systemClock as clock } from "../../../src/base/clock.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
@@ -157,7 +157,7 @@ t.test("a new Cluster uses only data that was restored for the same request", as
   await t.rejects(restore(), { message: /not from this restore/ });
 });
 
-t.test("describeIncompatibility()", async (t) => {
+t.test("describeWhyServerCannotOpenBackup()", async (t) => {
   const known = { lowerCaseTableNames: 0, innodbPageSize: 16_384 };
   const rows: [from: string, to: string, settings: object, options: string, said?: RegExp][] = [
     ["9.7.5", "9.7.4", known, ""],
@@ -173,7 +173,7 @@ t.test("describeIncompatibility()", async (t) => {
   ];
   for (const [serverVersion, version, settings, options, said] of rows) {
     const target = { version, optionFile: `[mysqld]\n${options}\n` };
-    const seen = describeIncompatibility({ serverVersion, ...settings }, target);
+    const seen = describeWhyServerCannotOpenBackup({ serverVersion, ...settings }, target);
     t.match(seen ?? "fits", said ?? /^fits$/, `${serverVersion} to ${version} ${options}`);
   }
 });

@@ -6,7 +6,7 @@ import { type Pod, pods, type Service, services } from "../../../src/api/kinds.t
 import { silentLogger as log } from "../../../src/base/log.ts";
 import {
   type KubeWrite,
-  perform,
+  performWrites,
   type WriteContext,
 } from "../../../src/controllers/write/apply.ts";
 import { withAppliedHashAnnotation } from "../../../src/controllers/write/fingerprint.ts";
@@ -56,7 +56,7 @@ function start(decreed?: string) {
       ...{ type: "apply", resource: services, object, reason: "differs" },
       live: live(),
     };
-    return (await perform([action], performer, never)).done.length;
+    return (await performWrites([action], performer, never)).done.length;
   };
   return { clock, server, pass };
 }
@@ -115,7 +115,7 @@ t.test("nothing is removed that was not read from the API server", async (t) => 
     for (const lacking of [{}, { uid: "u" }, { resourceVersion: "7" }]) {
       const object = { ...made, metadata: { ...made.metadata, ...lacking } };
       const action = { type, resource: pods, object, reason: "test" };
-      const { done, failure } = await perform([action], performer, never);
+      const { done, failure } = await performWrites([action], performer, never);
       t.strictSame(done, []);
       t.match(failure?.error, /has no UID or resourceVersion/);
     }
@@ -142,7 +142,10 @@ t.test("what Kubernetes cannot change in place is noted, other failures are not"
       ...{ type: "patch", resource: pods, object, subresource: "resize", reason: "differs" },
       ...{ body: { spec: {} }, refused: { metadata: {} } },
     };
-    return { asked, failed: (await perform([action], performer, never)).failure !== undefined };
+    return {
+      asked,
+      failed: (await performWrites([action], performer, never)).failure !== undefined,
+    };
   };
   for (const status of [403, 404, 422]) {
     t.strictSame(await tryIt(status), { asked: ["resize spec", "itself metadata"], failed: false });

@@ -15,8 +15,8 @@ export function describeArchiveAccessModeProblem(
   if (spec.members === 1 || accessModes.includes("ReadWriteMany")) return undefined;
   const isOneNode = spec.nodeSelector?.["kubernetes.io/hostname"] !== undefined;
   if (isOneNode && accessModes.includes("ReadWriteOnce")) return undefined;
-  // Accept the claim if the existing StatefulSet already mounts it with several members. A
-  // StatefulSet with 0 replicas (a stopped Cluster) is accepted too.
+  // Do not block a Cluster that already uses this claim. Accept the claim if the existing
+  // StatefulSet mounts it and has either several replicas or none (a stopped Cluster).
   const { replicas = 0, template } = statefulSet?.spec ?? {};
   const isMounted = template?.spec.volumes
     ?.some(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === name);

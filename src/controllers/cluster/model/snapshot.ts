@@ -52,9 +52,9 @@ export type ClusterSnapshot = {
    */
   readonly live: ReadonlyMap<string, KubeObject>;
   /**
-   * For each object whose last write was altered by admission control, the hash of what the
-   * operator sent. The operator does not send the same content again. Keys have the form "Service
-   * main".
+   * The objects whose last write was altered by admission control. Each key, such as "Service
+   * main", maps to the hash of the content that the operator sent. The operator does not send that
+   * content again.
    */
   readonly overruled?: ReadonlyMap<string, string>;
   /**
@@ -85,7 +85,7 @@ export type ClusterSnapshot = {
    * restart may be needed.
    */
   readonly preflightPod?: Pod | undefined;
-  /** Set only while a Cluster with spec.initFrom has no members yet. */
+  /** The objects for restoring `spec.initFrom`. Set only while the Cluster has no members yet. */
   readonly restore?: InitFromBackupObjects | undefined;
   /**
    * The Restore object that has stopped the members in order to replace their data in place.

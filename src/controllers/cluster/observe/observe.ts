@@ -191,8 +191,8 @@ export async function readClusterSnapshot(
 }
 
 /**
- * Each agent reports the changed settings that its mysqld has not applied yet. Drops them if the
- * agent read an outdated ConfigMap, because the user may have reverted them since. A pending root
+ * Removes the `pending` settings (changes that mysqld has not applied yet) from each report that is
+ * based on an outdated ConfigMap, because the user may have reverted those changes. A pending root
  * password change is kept, because it does not depend on the ConfigMap.
  */
 export function dropPendingSettingsOfOutdatedConfig(
@@ -259,7 +259,7 @@ async function getNodes(
     try {
       return await client.of(nodes).get({ name }, signal) ?? [];
     } catch (error) {
-      if (isForbidden(error)) return []; // a namespaced operator may not read Nodes
+      if (isForbidden(error)) return []; // a namespaced Role cannot grant access to Nodes
       throw error;
     }
   }));

@@ -22,7 +22,10 @@ import { describeArchiveAccessModeProblem } from "../model/archive-claim.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
 
 export type ReferenceCheckContext = { readonly spec: ClusterSpec; readonly signal: AbortSignal };
-/** `getSecret` returns a Secret's keys without their values. */
+/**
+ * The context for checking references to Secrets. `getSecret` returns a Secret with its keys, but
+ * without their values.
+ */
 export type SecretReferenceCheckContext = ReferenceCheckContext & {
   readonly getSecret: (name: string) => Promise<Secret | undefined>;
 };

@@ -25,7 +25,7 @@ import {
 } from "./upgrade-mysql.ts";
 
 const ARCHIVE_WITHOUT_BACKUPS_WARNING =
-  "Without Backups, spec.archive allows no point-in-time recovery, " +
+  "spec.archive is set, but without Backups no point-in-time recovery is possible, " +
   `and archived binary logs are never pruned. ${BACKUPS_DISABLED_MESSAGE}`;
 
 export type EffectiveSpecSettings = RenderSettings & {

@@ -82,10 +82,11 @@ export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): P
 }
 
 /**
- * Returns the desired claim templates, with the sizes and labels of the existing (`live`)
- * templates. A StatefulSet's claim templates are immutable, so a volume expansion must not change
- * them. A size is replaced only if the desired size is larger. Defaults that the API server added
- * are not copied, so that every apply sends the same object.
+ * Returns the claim templates to put into the StatefulSet during a volume expansion. A
+ * StatefulSet's claim templates are immutable, so each desired template gets the size and labels of
+ * the existing (`live`) one. A desired size that is smaller than the existing one is left as it is,
+ * so that the caller can refuse it. Defaults that the API server added to `live` are not copied, so
+ * that every apply sends the same object.
  */
 export function claimTemplatesWithLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
   return wanted.map((template) => {

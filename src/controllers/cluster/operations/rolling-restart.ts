@@ -120,7 +120,8 @@ export function planRollingRestart(
   }).toSorted((a, b) => restartPriority(a.instance) - restartPriority(b.instance));
   if (outdated.length === 0) return undefined;
   const members = outdated.map(({ pod, why }) => ({ pod, why }));
-  // The user reverted spec.version in the middle of an upgrade, so upgrade no further members.
+  // The operator has refused a change of spec.version while the members run different MySQL
+  // versions. Restart no further members, because a restart would upgrade them.
   if (isMidUpgrade) {
     return {
       members,
@@ -220,7 +221,7 @@ function findRefusal(
   const isOnVolume = parsed.ok && parsed.spec.volumeClaimTemplate !== undefined;
   if (!isOnVolume && instances.length < 3) {
     return "Rolling restart blocked: without spec.volumeClaimTemplate a restarted member loses " +
-      "its data, and with fewer than 3 members too few copies would remain";
+      "its data. With fewer than 3 members, too few copies of the data would remain";
   }
   return first && checkNodeCapacity(first, snapshot);
 }
@@ -247,10 +248,10 @@ function findReasonToWait(
 }
 
 /**
- * True if the restart of `first` must wait for the member `other` to receive the changed ConfigMap.
- * ConfigMap updates reach the Pods in any order. Until the update arrives, the agent of `other`
- * cannot report that it needs a restart. This matters only if `other` comes before `first` in the
- * restart order.
+ * True if the restart of the member `first` must wait until the member `other` has received the
+ * changed ConfigMap. The agent of `other` can report that it needs a restart only after the update
+ * has reached its Pod, and Pods receive ConfigMap updates in any order. Waiting keeps the restart
+ * order, so it is needed only if `other` comes before `first` in that order.
  */
 function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
   const seen = other.report?.pendingBy;

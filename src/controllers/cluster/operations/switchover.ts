@@ -35,7 +35,7 @@ export function planSwitchoverRequestRemoval(
     },
   );
   if (ended.length === 0) return [];
-  const reason = `the switchover request for ${annotations[ended[0] ?? ""]} has ended`;
+  const reason = `the request for a switchover to ${annotations[ended[0] ?? ""]} has ended`;
   const wasForced = ended.includes(SET_PRIMARY_ANNOTATION) &&
     annotations[FORCE_SWITCHOVER_ANNOTATION] !== undefined;
   if (wasForced) ended.push(FORCE_SWITCHOVER_ANNOTATION);

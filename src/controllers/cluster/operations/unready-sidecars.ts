@@ -40,8 +40,8 @@ export function pauseRolloutIfSidecarUnready(
 /**
  * Turns off `publishNotReadyAddresses` on the primary Service when it is no longer needed. That
  * setting keeps a healthy primary reachable while a sidecar makes its Pod unready. Normally an
- * agent turns the setting off. The operator is the fallback, for a one-member Cluster whose only
- * agent has died.
+ * agent turns the setting off. The operator does it too, because a one-member Cluster has no other
+ * agent to do it if that member's agent dies.
  */
 export function planDisablingPublishNotReadyAddresses(
   { cluster, live, now, pods }: ClusterSnapshot,

@@ -127,8 +127,9 @@ function isAgentRestarting(pod: Pod): boolean {
   const agent = containerStatusOf(pod, AGENT_CONTAINER_NAME);
   if (agent?.ready !== true) return true;
   const { annotations = {} } = pod.metadata;
-  // Admission control may rewrite the new image name to the name that the container already has.
-  // The kubelet then sees no change and does not restart the agent.
+  // Do not wait for a restart if the image name in the Pod has not changed. That happens when
+  // admission control rewrites the new name to the one that the container already has. The kubelet
+  // then does not restart the agent.
   const isUnchanged =
     annotations[AGENT_BEFORE_UPGRADE_ANNOTATION] === agentContainerIdAndImage(pod);
   return agent.containerID === annotations[REPLACED_AGENT_ID_ANNOTATION] && !isUnchanged;

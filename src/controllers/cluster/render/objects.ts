@@ -250,10 +250,12 @@ function clientService(context: RenderContext, wanted: ClientService): Service {
 }
 
 /**
- * Renders the PodDisruptionBudget. It makes node drains evict one member at a time and wait until
- * that member is ONLINE again, which keeps the quorum. An unready Pod may always be evicted,
- * because it would otherwise block drains and its own replacement forever. The exception is a group
- * without persistent volumes, where an unready Pod may hold data that is still needed.
+ * Renders the PodDisruptionBudget. It keeps the quorum during node drains: a drain evicts one
+ * member, and then waits until that member is ONLINE again.
+ *
+ * An unready Pod may normally be evicted regardless of the budget. Otherwise it would block node
+ * drains, and could never be replaced. The exception is a group without persistent volumes, where
+ * an unready Pod may hold data that is still needed.
  */
 function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
   const { cluster: { metadata, status }, spec } = context;

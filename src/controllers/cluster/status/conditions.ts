@@ -31,7 +31,7 @@ import {
   type ConditionState,
   deriveProgressConditions,
   describeUpdateInProgress,
-  planUpdatesStatefulSet,
+  doesPlanUpdateStatefulSet,
 } from "./progress.ts";
 import { describeIgnoredMysqldSettings } from "../model/server-settings.ts";
 import { describeBlockedSwitchover } from "../operations/switchover.ts";
@@ -96,7 +96,7 @@ function ready(facts: ClusterConditionInput): ConditionState {
   if (failure !== undefined) return no("ReconcileFailed", failure);
   const refusals = effective?.refusals ?? [];
   const blocker = plan.rollout?.blocker;
-  const restartRefusals = planUpdatesStatefulSet(plan)
+  const restartRefusals = doesPlanUpdateStatefulSet(plan)
     ? []
     : [plan.trial?.message ?? [], blocker?.kind === "refused" ? blocker.message : []].flat();
   if (refusals.length + restartRefusals.length > 0) {
@@ -198,7 +198,7 @@ function degraded(facts: ClusterConditionInput): ConditionState {
   if (isStartingAfterStop(facts)) {
     const persistent = mostSevereAgentWaitReason(facts, PERSISTENT_FAULT_REASONS);
     if (persistent !== undefined) return yes(persistent, describeUnhealthyMembers(facts));
-    return no("Rejoining", "The members that were stopped are starting; see the condition Ready");
+    return no("Rejoining", "The members are starting again after a stop; see the condition Ready");
   }
   if (created && absent.length > 0 && hasLostMembers(facts)) {
     const message = describeProblems([{ message: describeUnhealthyMembers(facts) }, ...problems]);

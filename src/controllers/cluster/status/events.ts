@@ -127,8 +127,9 @@ function event(reason: EventReason, message: string): EventContent {
 }
 
 /**
- * Returns one Event for each unrelated object that has a name that the Cluster needs, as
- * oracle/mysql-operator does. Conflicts that the stored status already reports are skipped.
+ * Returns one Event for each name conflict, as oracle/mysql-operator does. A name conflict means
+ * that an unrelated object already has a name that the Cluster needs. Conflicts that the stored
+ * status already reports are skipped.
  */
 function nameConflictEvents({ before, verdict }: ClusterStatusChange): EventContent[] {
   if (verdict.state !== "blocked") return [];
@@ -161,8 +162,8 @@ function readyReasonEvents({ before, after }: ClusterStatusChange): EventContent
 }
 
 /**
- * Returns an Event whenever the condition's reason or message changes. The Event has the same
- * reason as the condition.
+ * Returns an Event if the condition's reason or message has changed, and its current reason is one
+ * of `reasons`. The Event gets that same reason.
  */
 function eventOnNewReason(
   { before, after }: ClusterStatusChange,

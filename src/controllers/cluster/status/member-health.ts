@@ -117,8 +117,9 @@ export function mostSevereAgentWaitReason(
 ): ConditionReason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
-  // Missing InnoDB Cluster metadata makes the agents report ForeignData, which is only a symptom.
-  // If they also report the real cause, MetadataDamaged, return that reason instead.
+  // If the InnoDB Cluster metadata is missing, the agents report the wait reason ForeignData, which
+  // is only a symptom. If an agent also reports the real cause, MetadataDamaged, return that
+  // instead.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }

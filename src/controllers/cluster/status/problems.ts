@@ -96,7 +96,7 @@ function findingsOf(instances: readonly Instance[]): Problem[] {
 function restartObstacles(instances: readonly Instance[]): Problem[] {
   const obstacles = instances.flatMap(({ report }) => report?.obstacles ?? []);
   if (obstacles.length === 0) return [];
-  const what = "After a future complete outage, rebooting the group would fail because of";
+  const what = "If a complete outage occurred, rebooting the group would fail because of";
   return [warning("RestartObstacle", `${what} ${obstacles.join(". Another obstacle: ")}`)];
 }
 

@@ -35,22 +35,25 @@ const STALLED_REASONS: readonly ConditionReason[] = [
  * True if the plan updates the StatefulSet. In that case, `plan.rollout` (the rolling restart) and
  * `plan.trial` (the preflight check) still refer to the previous spec.
  */
-export function planUpdatesStatefulSet({ actions }: ClusterPlan): boolean {
-  // The operator sometimes applies an unchanged StatefulSet again, because admission control
-  // altered the stored one. That is not an update, so compare with the hash of the last applied
-  // StatefulSet.
+export function doesPlanUpdateStatefulSet({ actions }: ClusterPlan): boolean {
+  // Not every apply is an update. If admission control has altered the stored StatefulSet, the
+  // operator may send the same content again. So count an apply only if its hash differs from the
+  // hash of the previous apply.
   return actions.some(({ live, object }) =>
     object.kind === "StatefulSet" && appliedHashOf(object) !== appliedHashOf(live)
   );
 }
 
-/** Describes the update in progress, if any, while all members are ONLINE. */
+/**
+ * Describes the update in progress, such as a rolling restart or a resize. Returns undefined if
+ * there is none. Called only while all members are ONLINE.
+ */
 export function describeUpdateInProgress(
   snapshot: ClusterSnapshot,
   plan: ClusterPlan,
 ): string | undefined {
   const { rollout, trial } = plan;
-  if (planUpdatesStatefulSet(plan)) return "The StatefulSet is being updated";
+  if (doesPlanUpdateStatefulSet(plan)) return "The StatefulSet is being updated";
   if (trial?.state === "Failed" || rollout?.blocker?.kind === "refused") return undefined;
   if (rollout !== undefined) return describeRollout(rollout);
   const expansion = plan.waits?.find(({ reason }) => reason === "VolumeExpansionPending");

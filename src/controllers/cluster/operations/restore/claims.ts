@@ -36,15 +36,15 @@ export function classifyVolumeClaimsForRestore(
   const first = claims.find(({ metadata }) => metadata.name === name);
   const restored = first?.metadata.annotations?.[INIT_FROM_ANNOTATION];
   if (restored === hashOfInitFrom(effective)) return { state: "restored" };
-  // Detect whether an earlier Cluster of this name had running members. Member 0's claim does not
-  // prove that, because a failed restore also leaves it behind. Any other claim that is older than
-  // this Cluster does.
+  // Detect whether an earlier Cluster of this name had running members. Member 0's claim proves
+  // nothing, because a failed restore also leaves that claim behind. So look for another member's
+  // claim that is older than this Cluster.
   const hadMembers = claims.some((claim) => claim !== first && isOlderThanCluster(claim, cluster));
   if (restored === undefined && !hadMembers) return { state: "free" };
   const message =
     `The volume claims ${namesOf(claims)} belong to an earlier Cluster of this name ` +
-    "and may hold other data than the backup in spec.initFrom, so nothing is restored over " +
-    "them. To start with their data, remove spec.initFrom; a Restore can replace the data later. " +
+    "and may hold data that is not in the backup in spec.initFrom, so the operator does not " +
+    "overwrite them. To start with their data, remove spec.initFrom; a Restore can replace the data later. " +
     "To keep the old volumes and also restore the backup, give the Cluster another name";
   return { state: "occupied", message };
 }

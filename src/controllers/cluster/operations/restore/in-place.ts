@@ -34,11 +34,11 @@ export function mustStartOnlyFirstMember(
   return reports.get(podName(cluster.metadata.name, 0))?.hasData !== true;
 }
 
-/** Removes the restore annotation once the Restore no longer needs the members stopped. */
+/** Removes the annotation that keeps the members stopped, once its Restore is no longer active. */
 export function planRestoreAnnotationRemoval(snapshot: RestoreInput): KubeWrite[] {
   const { cluster } = snapshot;
   const name = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   if (name === undefined || activeRestoreName(snapshot) !== undefined) return [];
-  const reason = `Restore ${name} no longer needs the members stopped`;
+  const reason = `Restore ${name} no longer needs the members to stay stopped`;
   return [annotationRemovalPatch(cluster, [RESTORE_ANNOTATION], reason)];
 }

@@ -2,9 +2,9 @@
 // the data to the first member's volume. That member starts on the restored data
 // (src/agent/init/scripts.ts) and creates the group. The other members are cloned.
 //
-// Nothing is restored once the first member's claim is marked as restored, or a StatefulSet or a
-// group exists. Until then, correcting the spec starts a new Job. A Job that runs again after a
-// successful restore finds the work already done.
+// No restore Job starts if the first member's claim is marked as restored, or if the Cluster
+// already has a StatefulSet or a group. Before that point, the user can correct the spec, which
+// starts a new Job. If a Job runs again after a successful restore, it does not repeat the restore.
 
 import {
   type ConditionReason,
