@@ -161,10 +161,10 @@ export function createAgentIo(
     disk: createDiskIo(volumeDirectory),
     misnumbering: new GtidMisnumberingMarkerFile(places.dataDirectory),
     serverFiles: async () => ({
-      // `by` is a hash of the mounted configuration files. The operator uses it to tell which
-      // version of the configuration the agent has checked. Compute the hash before reading the
-      // files below. If the configuration changes in between, the agent reports the old hash, and
-      // the operator waits for a newer report.
+      // `by` is a hash of the mounted configuration files. It tells the operator which version of
+      // the configuration the agent has checked.
+      // The hash is computed before the files are read below. If the files change between those two
+      // steps, the agent reports the old hash, so the operator waits for a newer report.
       by: hashConfigTexts(
         await readFile(`${config.configDirectory}/${SETTINGS_FILE}`, "utf8"),
         await readOptionalFile(config.userConfigFile),

@@ -21,8 +21,9 @@ const settingsSchema = z.object({
   /** The name of the volume claim template; null if the data is in an emptyDir. */
   dataClaim: z.string().nullable().default(null),
   /**
-   * The name of the primary Service, whose selector the agents point to the primary's Pod. Null in
-   * multi-primary mode, where the Service selects Pods by their role label.
+   * The name of the Service that routes clients to the primary. The agents update its selector when
+   * the primary changes. Null in multi-primary mode, where the Service selects Pods by their role
+   * label.
    */
   primaryService: z.string().nullable().default(null),
   leaseName: z.string(),

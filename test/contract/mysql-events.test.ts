@@ -1,6 +1,6 @@
 // The users' events after a change of primary: they run at the new one, as their definers, and nowhere else.
 import t from "tap";
-import { ScheduledEventSync } from "../../src/agent/tasks/scheduled-events.ts";
+import { ScheduledEventEnabler } from "../../src/agent/tasks/scheduled-events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
@@ -35,7 +35,7 @@ t.test("events follow the primary", async (t) => {
   ) await first.query(sql);
   await stage.eventuallySome(4102, "information_schema.EVENTS WHERE EVENT_NAME = 'off'");
   const keeperOf = (server: typeof first) =>
-    new ScheduledEventSync({
+    new ScheduledEventEnabler({
       log,
       root: { hasStartedRotation: true, openSession: () => openTestSession(server, clock) },
     });

@@ -49,7 +49,10 @@ const LEASE_RETRY_DELAY_MS = 700;
 const RETRY_BACKOFF = { baseMs: 1_000, maxMs: 60_000, jitter: 0.3 };
 /** Initial backoff for failures that a retry is unlikely to fix. */
 const PERSISTENT_BACKOFF_MS = 30_000;
-/** Initial backoff when a server is unreachable. The backoff does not grow with such failures. */
+/**
+ * Backoff after an action could not reach a server. Repeated failures of this kind do not lengthen
+ * the backoff.
+ */
 const UNREACHABLE_BACKOFF_MS = 2_000;
 /**
  * Delay before a blocked switchover is retried. It gives the periodic check in
@@ -188,8 +191,9 @@ export class ActionRunner {
 
   #postpone({ message }: SwitchoverPostponed): void {
     const { clock, log } = this.#options;
-    // Add an entry for "set-primary" to `failures`. Without the entry, `startIfIdle` would treat
-    // the switchover as new and clear the retry delay that is set below.
+    // Make sure that `failures` has a count for "set-primary", even if that count is 0.
+    // `startIfIdle` treats a switchover without a count as new, and would clear the retry delay
+    // that is set below.
     const failures = { "set-primary": 0, ...this.#history.failures };
     this.#history = {
       ...this.#history,
@@ -256,9 +260,9 @@ export class ActionRunner {
   #recordFailure(action: AgentAction, error: unknown, durationMs: number): void {
     const { clock, log, metrics } = this.#options;
     const kind = error instanceof ActionError ? error.kind : "other";
-    // Count a failure only if the action started and could reach the servers. The count matters
-    // because the agent clones the member after several failed rejoins. A clone would not help if
-    // the API server is unreachable or the primary has no free connections.
+    // Count a failure only if the action started and could reach the servers. After several counted
+    // rejoin failures, the agent clones the member. A clone would not help if the real cause is an
+    // unreachable API server, or a primary without free connections.
     const isCounted = this.#hasStarted && kind !== "unreachable";
     const failures = (this.#history.failures[action.type] ?? 0) + (isCounted ? 1 : 0);
     const retry = PERSISTENT_FAILURE_KINDS.has(kind)

@@ -1,6 +1,6 @@
 // Finds and kills the client connections ("blockers") on the primary that would block a switchover.
-// The primary is usually the local server. The exception is an agent upgrade, in which a
-// secondary's agent runs the switchover to make its own server the primary.
+// The primary is usually the local server. During an agent upgrade it is another server, because a
+// secondary's agent then runs the switchover.
 
 import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";

@@ -33,7 +33,10 @@ export class SwitchoverPostponed extends Error {
   readonly code = "AGENT_ACTION";
 }
 
-/** A failed action. It may have had a partial effect, which the next observation shows. */
+/**
+ * Thrown when an action fails. The action may have been partly applied, so the agent observes the
+ * servers again before it retries.
+ */
 export class ActionError extends Error {
   override readonly name = "ActionError";
   readonly code = "AGENT_ACTION";

@@ -166,7 +166,7 @@ export class SwitchoverAndShutdownHandler {
     if (pod === "unknown") return undefined;
     if (podUid !== "" && pod?.metadata.uid !== podUid) return "gone";
     const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod?.metadata ?? {};
-    // The Pod is not being deleted, so no EndpointSlice changes and kube-proxy needs no delay.
+    // The wait for kube-proxy is needed only if the Pod's deletion changes an EndpointSlice.
     if (deletionTimestamp === undefined) return undefined;
     return deletionGracePeriodSeconds >= MIN_LONG_GRACE_SECONDS ? "longGrace" : "shortGrace";
   }
@@ -203,9 +203,9 @@ export class SwitchoverAndShutdownHandler {
     }
   }
 
-  // Kills blocking connections and checks the target's lag. "soon" means that the caller should try
-  // again: the target lags, or a server is at max_connections. Other errors give "ready", so that
-  // the switchover is still attempted.
+  // Kills blocking connections and checks the new primary's lag. Returns "blocked" while a killed
+  // connection is still open. Returns "soon" (try again) if the new primary lags or a server is at
+  // max_connections. Returns "ready" otherwise, even after an error, so the switchover proceeds.
   async #prepare(
     blockers: SwitchoverBlockerKiller,
     target: ViewMember,
@@ -287,7 +287,7 @@ export class SwitchoverAndShutdownHandler {
         throw new ActionError(kind === "unreachable" ? kind : "other", message);
       }
       const pod = podNameOfMember(identity, target);
-      if (pod !== undefined) await roles.pointPrimary(pod, viewId, signal);
+      if (pod !== undefined) await roles.pointServiceToPrimary(pod, viewId, signal);
       // Disconnect clients so that they reconnect to the new primary. If the local server is the
       // new primary, the old primary's agent disconnects them.
       if (addressOf(target) !== formatEndpoint(ownEndpoint(identity))) {

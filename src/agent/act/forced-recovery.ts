@@ -44,9 +44,9 @@ export async function rebootCluster(
 // Discards the transactions that the seed (the member that reboots the group) has received but
 // cannot apply.
 //
-// A client may have seen one of them commit. In that case the member that served the client has
-// executed the transaction, and still has it. The user has been warned about that member: the
-// approved recovery plan lists it as "Absent" or "Diverges".
+// Such a transaction may have been acknowledged to a client. If so, the member that served that
+// client still has the transaction. The approved recovery plan has warned the user about this, by
+// listing that member as "Absent" or "Diverges".
 async function discardReceived(planned: string, { options, permit }: ActionContext): Promise<void> {
   await options.local.withSession(async (session) => {
     const { conflict, executed, received } = await readGtidsAndMetadata(session);

@@ -146,8 +146,8 @@ export class FencingLoop {
     }
     const before = this.#before;
     this.#before = member;
-    // The server did not answer, so poll again soon. If its process was suspended, it serves
-    // clients as soon as it resumes, and may need to be fenced then.
+    // The server did not answer, so poll again soon. A frozen mysqld serves clients as soon as it
+    // resumes, even if the group has expelled it meanwhile. The agent must then fence it quickly.
     if (member === undefined || this.#session === undefined) return UNHEALTHY_POLL_INTERVAL_MS;
     this.#isApplying = true;
     try {
@@ -216,7 +216,9 @@ export class FencingLoop {
         this.#fencedAt = this.#options.clock.monotonic();
         this.#isOwnFence = true;
       }
-      if (result === 0) continue; // no client was connected
+      // The step "endClients" returns the number of client connections that it killed. If it killed
+      // none, there is nothing to log.
+      if (result === 0) continue;
       const { expelledIn } = member;
       this.#options.log.info("guard", { guard, state: stateOf(member), expelledIn, ended: result });
     }

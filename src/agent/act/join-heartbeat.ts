@@ -22,10 +22,9 @@ import { isPrimary } from "../decide/facts.ts";
 import { parseAddress, type PeerConnectionOptions } from "../observe/peers.ts";
 
 /**
- * How often the primary is checked for new transactions with tagged GTIDs. The interval is short,
- * because the agent has only about 200 ms after MySQL Shell's last write to commit its no-op
- * transaction. Then the joining server contacts the group, which delays all commits until that
- * server is a member.
+ * How often the primary is checked for new transactions with tagged GTIDs. The agent must follow
+ * each of them with a no-op transaction, and has only about 200 ms to do so. After that, the
+ * joining server contacts the group, and all commits wait until the server is a member.
  */
 const POLL_INTERVAL_MS = 20;
 /** The delay after an error, and while the server is not a writable primary. */

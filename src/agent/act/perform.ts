@@ -175,7 +175,8 @@ async function recordBootstrap(
   }, context.permit.signal);
 }
 
-// Force-removes a metadata entry, but only if the AdminAPI itself reports it as (MISSING).
+// Removes a member from the InnoDB Cluster metadata with the "force" option. Does so only if MySQL
+// Shell also reports the member's status as "(MISSING)".
 async function removeMissingMember(
   target: Endpoint,
   via: string,

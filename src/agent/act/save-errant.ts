@@ -33,8 +33,8 @@ export type DataToDiscard = {
   /** GTID set of the errant transactions. */
   readonly errant: string;
   /**
-   * The replication error (such as a duplicate key) which shows that local rows differ from the
-   * group's, or "". If it is set, all binary and relay logs are saved.
+   * The replication error, such as a duplicate key, if the local rows differ from the group's.
+   * Otherwise "". If there is such an error, all binary and relay logs are saved.
    */
   readonly conflict: string;
 };

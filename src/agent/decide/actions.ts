@@ -27,9 +27,10 @@ export type AgentAction =
   | { readonly type: "add-instance"; readonly via: string; readonly method: RecoveryMethod }
   | { readonly type: "start-group-replication" }
   /**
-   * Stop Group Replication. A primary with a failed disk does this so that the group elects a new
-   * primary. A member in ERROR does it before a reboot from complete outage. A member that assigns
-   * different GTIDs than its group also does it, and then needs a clone.
+   * Stop Group Replication on the local server. Typical cases:
+   * 1. The primary's disk has failed, so the group must elect a new primary.
+   * 2. The member is in ERROR, and the group is about to be rebooted from complete outage.
+   * 3. The member assigns different GTIDs than its group does, and needs a clone.
    */
   | { readonly type: "leave-group" }
   | {
@@ -49,7 +50,10 @@ export type AgentAction =
     readonly type: "reclone-instance";
     readonly via: string;
     readonly errant: string;
-    /** The replication error which shows that local rows differ from the group's, or "". */
+    /**
+     * The replication error, such as a duplicate key, if the local rows differ from the group's.
+     * Otherwise "".
+     */
     readonly conflict: string;
     /** True if the server is in the metadata. It is then rejoined instead of added. */
     readonly registered: boolean;
@@ -71,7 +75,10 @@ export type AgentAction =
   | { readonly type: "set-primary"; readonly to: string; readonly force?: boolean }
   /** Set the member's label in the metadata to its Pod's name. */
   | { readonly type: "set-label" }
-  /** Disable password expiry for the agents' MySQL account, which older versions left enabled. */
+  /**
+   * Disable password expiry for the agents' MySQL account. Older operator versions left expiry
+   * enabled.
+   */
   | { readonly type: "keep-account" };
 
 export type ActionType = AgentAction["type"];

@@ -1,7 +1,9 @@
-// Pure: finds the client connections that would block a switchover. A blocked switchover blocks all
-// writes, because the primary refuses new transactions while it waits for the running ones. MySQL's
-// timeout for that wait does not end every transaction. It ends only explicit transactions, and
-// statements that have already written to the binary log.
+// Pure: finds the client connections that would block a switchover. During a switchover, the
+// primary refuses new transactions and waits for the running ones. So one slow connection can block
+// all writes.
+//
+// MySQL has a timeout for that wait, but the timeout ends only explicit transactions and statements
+// that have already written to the binary log. Other statements keep blocking.
 
 import type { Client } from "../../mysql/clients.ts";
 

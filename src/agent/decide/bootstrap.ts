@@ -28,7 +28,7 @@ export function decideWhenNoGroupRuns(facts: Facts, local: ServerWithData): Agen
   if (cluster === undefined) {
     return wait(
       "ApiUnavailable",
-      "no member with a quorum answers, and the Cluster cannot be read from the API server",
+      "no reachable member has quorum, and the Cluster cannot be read from the API server",
     );
   }
   if (cluster.bootstrap.at !== undefined) return decideOutageAction(facts, local, cluster);
@@ -38,9 +38,10 @@ export function decideWhenNoGroupRuns(facts: Facts, local: ServerWithData): Agen
   return decideCreate(facts, local, cluster);
 }
 
-// Returns the names of the replication groups found on volumes that were retained from a deleted
-// Cluster of the same name. Returns an empty list once status.bootstrap.serverUuid is set. This
-// Cluster has then begun to create its own group, which must not be mistaken for a retained one.
+// Returns the names of the replication groups whose data is on retained volumes. A retained volume
+// is left over from a deleted Cluster of the same name.
+// The list is empty once status.bootstrap.serverUuid is set. From then on, a group found on the
+// volumes may be the one that this Cluster is creating.
 function retainedGroups(facts: Facts, local: ServerWithData, cluster: ClusterFacts): string[] {
   if (cluster.bootstrap.serverUuid !== undefined) return [];
   const servers = [local, ...facts.peers.filter((peer) => peer.reachable)];

@@ -7,12 +7,13 @@ import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./a
 import { type DiskProblem, type Facts, isPrimary, stateOf } from "./facts.ts";
 
 /**
- * Reasons for waiting that may be mere symptoms of a full or stalled disk. While the disk has such
- * a problem, the agent reports the disk problem instead. All other reasons are more serious, and
- * are still reported.
+ * The wait reasons that a full or stalled disk can cause. While the disk has such a problem, the
+ * agent reports the disk problem in place of these reasons. Any other reason is more serious, and
+ * is still reported.
  *
- * "Diverged" can be a symptom too. When every disk is full, the peers cannot store this member's
- * last transactions, which then look errant. The agent must not offer to discard them.
+ * "Diverged" is in the list for the case that every disk is full. The peers then cannot store this
+ * member's last transactions, so those transactions look errant. The agent must not offer to
+ * discard them.
  */
 const DISK_SYMPTOM_REASONS: ReadonlySet<string> = new Set([
   "ServerDown",
@@ -29,7 +30,10 @@ const DISK_SYMPTOM_REASONS: ReadonlySet<string> = new Set([
  */
 export const DISK_FAILOVER_DELAY_MS = 15_000;
 
-/** Returns the action, or its replacement if the disk cannot be written to. */
+/**
+ * Returns the action to take, given the state of the data volume. While the volume accepts writes,
+ * that is the given action.
+ */
 export function overrideOnDiskProblem(action: AgentAction, facts: Facts): AgentAction {
   const { disk } = facts;
   const isHealthy = action.type === "steady" || isMaintenanceAction(action);

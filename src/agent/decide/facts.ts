@@ -77,18 +77,24 @@ export type ClusterFacts = {
   readonly podsWithDiskProblem: readonly string[];
   /** The Pod that the user has requested as primary with the set-primary annotation. */
   readonly wantedPrimary?: string | undefined;
-  /** The Pod that the operator has asked to become the primary, ahead of an agent upgrade. */
+  /**
+   * The Pod that should become the primary, so that the operator can upgrade the agent of the
+   * current primary.
+   */
   readonly upgradeCandidate?: string | undefined;
   readonly switchover?: SwitchoverInputs;
   readonly paused: boolean;
-  /** Set when the operator deliberately stops all members. Cleared once all are running again. */
+  /** True from the time the operator deliberately stops all members until all are running again. */
   readonly wasStopped: boolean;
   readonly deleting: boolean;
   readonly bootstrap: {
     readonly instance?: string | undefined;
     readonly serverUuid?: string | undefined;
     readonly groupName?: string | undefined;
-    /** When the group was created. Once set, the group exists even if no member is reachable. */
+    /**
+     * When the group was created. Once this is set, the agents never create another group, even if
+     * no member is reachable.
+     */
     readonly at?: string | undefined;
   };
   /** True if the group may only be created on the data of a restored backup. */
@@ -121,9 +127,9 @@ export type GtidDifference = {
 /** The GTID sets of all servers with data during a complete outage, and their differences. */
 export type OutageFacts = {
   /**
-   * The transactions of each server, sorted by ordinal. `gtids` is the server's executed GTID set
-   * plus its received GTID set. The received set is left out if the server is known to be unable to
-   * apply it.
+   * The transactions that each server has, with the servers sorted by ordinal. `gtids` covers both
+   * executed and received transactions. If the server cannot apply its received transactions,
+   * `gtids` covers only the executed ones.
    */
   readonly holdings: readonly {
     readonly address: string;
@@ -131,9 +137,10 @@ export type OutageFacts = {
     readonly gtids: string;
   }[];
   /**
-   * `beyond[i][j]` is the set of transactions that server i has (executed or received) and server j
-   * lacks. The indexes refer to `holdings`. A server counts as lacking the transactions that it has
-   * received but cannot apply, so `beyond[i][i]` is exactly those.
+   * The GTID differences between each pair of servers in `holdings`. `beyond[i][j]` is the set of
+   * transactions that server i has executed or received, and that server j lacks.
+   *
+   * `beyond[i][i]` is the set of transactions that server i has received but cannot apply.
    */
   readonly beyond: readonly (readonly string[])[];
   /** Transactions that the local server has received but not executed. */
@@ -148,8 +155,8 @@ export type ActionFailureHistory = {
   readonly retryAt: number;
   readonly lastFailure: string;
   /**
-   * The number of consecutive failed actions of any type. Unlike `failures`, it also counts
-   * attempts that failed because the API server or a MySQL server was unreachable.
+   * The number of consecutive failed actions of any type. This count includes attempts that could
+   * not reach the API server or a MySQL server. The counts in `failures` exclude those attempts.
    */
   readonly streak?: number;
   /**
@@ -204,7 +211,8 @@ export type Facts = {
    */
   readonly outage?: OutageFacts | undefined;
   /**
-   * Which other members' volumes may hold data. Only ordinal 0 checks, before it creates the group.
+   * For each other member, whether its volume may already hold data. Only the agent of instance 0
+   * collects this, before it creates the group.
    */
   readonly claims?: readonly PeerVolume[] | undefined;
   /**
@@ -264,9 +272,10 @@ export function isPrimary(member: MemberFacts): boolean {
 }
 
 /**
- * Whether the state of the peer `other` proves that the group has expelled `member`. The peer must
- * be ONLINE with quorum, and its Group Replication view must not list `member`. The peer's view
- * must also be newer than `member`'s, because an older view may date from before a rejoin.
+ * Whether the peer `other` proves that the group has expelled `member`. All of these must be true:
+ * 1. The peer is ONLINE and has quorum.
+ * 2. The peer's Group Replication view does not list `member`.
+ * 3. The peer has a newer view than `member` has. An older view may date from before a rejoin.
  */
 export function provesExpulsion(member: MemberFacts, other: MemberFacts): boolean {
   return isOnline(other) && isOlderView(member.viewId, other.viewId) &&

@@ -25,8 +25,8 @@ export type Group =
 export type RunningGroup = Extract<Group, { type: "group" }>;
 
 /**
- * Determines the group's state from the peers' answers alone. The local server's answer is ignored,
- * because the agent is deciding whether that server is, or should become, a member.
+ * Finds out from the other members whether a group is running. The local server's own state is
+ * ignored, because the agent uses the result to decide whether that server should join the group.
  */
 export function findRunningGroup(facts: Pick<Facts, "peers">): Group {
   const online = facts.peers.filter((peer): peer is ReachablePeer =>

@@ -25,7 +25,7 @@ export type FencingStep =
   | "endClients";
 
 export type FencingInput = {
-  /** The previous observation. */
+  /** The local server's membership state at the previous poll. */
   readonly before: MemberFacts | undefined;
   readonly member: MemberFacts;
   /** How long the server has been outside the group with offline_mode off. */
@@ -53,18 +53,21 @@ export type FencingInput = {
 };
 
 /**
- * How long to wait before turning offline_mode on, if the server may be starting Group Replication.
- * Turning offline_mode on kills every non-administrator session. That includes the threads that
- * start Group Replication, so the start would fail. These threads run for about 50 ms (longer on a
- * busy node), right after offline_mode is turned off. During the wait, the agent keeps clients away
- * by other means: it kills their connections and refuses new ones through init_connect.
+ * How long the agent waits before it turns offline_mode on, if the server may be starting Group
+ * Replication.
+ *
+ * Turning offline_mode on kills every non-administrator session, including the threads that start
+ * Group Replication. Those threads run right after offline_mode is turned off, for about 50 ms
+ * (longer on a busy node). Killing them would make the start fail.
+ *
+ * During the wait, the agent kills client connections and refuses new ones through init_connect.
  */
 export const OFFLINE_MODE_DELAY_MS = 3_000;
 
 /**
- * The agent may set super_read_only on a server just as that server is elected primary. Normally
- * the election clears the setting once the server has applied its backlog. If the setting is still
- * on after this long, the agent clears it.
+ * How long a new primary may stay read-only before the agent turns super_read_only off. Normally
+ * the election turns the setting off. But the agent may have turned it on again just as the server
+ * was elected.
  */
 const ELECTION_TIMEOUT_MS = 5_000;
 
@@ -121,8 +124,9 @@ function isOutsideGroup(member: MemberFacts): boolean {
   return state === "OFFLINE" || state === "ERROR";
 }
 
-// Whether the server has left the group. A server that was ONLINE in the previous observation does
-// not count yet, because its row in the member table may be missing during a view change.
+// Whether the server has left the group. Returns false if the server was still ONLINE in the
+// previous observation. During a view change, the server's row can briefly be missing from the
+// member table, and the server then looks OFFLINE.
 function hasLeft(before: MemberFacts | undefined, member: MemberFacts): boolean {
   return isOutsideGroup(member) && !(before !== undefined && isOnline(before));
 }

@@ -73,7 +73,7 @@ function checkPreconditions(
   }
   const names = group.metadata.clusters.map(({ name }) => name);
   if (!names.includes(self.clusterName)) {
-    return wait("ForeignData", `the running group belongs to cluster ${names.join(", ")}`);
+    return wait("ForeignData", `the running group is another InnoDB Cluster: ${names.join(", ")}`);
   }
   if (hasDataWithoutGtids(local.data)) {
     return wait(
@@ -134,7 +134,8 @@ function rejoin(facts: Facts, local: ServerWithData, group: RunningGroup): Agent
   }
   if (cluster === undefined) return waitForApiServer();
   if (group.primary === undefined) return waitForPrimary();
-  // A clone loses nothing here: the server has no errant transactions and no applier conflict.
+  // Clone if the needed binary logs are purged, or if rejoining keeps failing. The clone loses no
+  // data, because a diverged server never reaches this point.
   const clone = relation?.purged !== "" || failed("rejoin-instance") >= REJOIN_TRIES;
   return {
     type: "rejoin-instance",
@@ -162,10 +163,10 @@ function waitForRemoval(members: number): AgentAction {
 }
 
 /**
- * Whether the group was rebooted from complete outage while this server was away. A reboot leaves a
- * trace: the rebooting member writes transactions under its own server_uuid. All other GTIDs of the
- * group use the group name or the view change UUID. So this server has missed a reboot if it lacks
- * a GTID that uses neither of those two.
+ * Whether the group was rebooted from complete outage while this server was away. Normally, the
+ * UUID in each GTID is the group name or the view change UUID. In a reboot, however, the rebooting
+ * member writes transactions under its own server_uuid. So a missing GTID with any other UUID shows
+ * that this server has missed a reboot.
  */
 function missedReboot({ relation }: Facts, local: ServerWithData, group: RunningGroup): boolean {
   const missing = normaliseGtidSet(relation?.missing ?? "");
@@ -179,7 +180,7 @@ function join(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAc
   const { cluster, relation, self } = facts;
   if (cluster === undefined || relation === undefined) return waitForApiServer();
   if (cluster.bootstrap.at === undefined) {
-    return wait("WaitingForPrimary", "the group is running, but its creation is not recorded yet");
+    return wait("WaitingForPrimary", "waiting for instance 0 to finish creating the group");
   }
   if (self.ordinal >= cluster.members) return waitForRemoval(cluster.members);
   if (group.primary === undefined) return waitForPrimary();
@@ -208,9 +209,10 @@ export function decideWhenNotInMetadata(facts: Facts): AgentAction {
   if (local.server !== "up") return { type: "idle" };
   if (cluster === undefined) return waitForApiServer();
   if (cluster.bootstrap.at === undefined) {
-    return wait("WaitingForPrimary", "the group's creation is not recorded yet");
+    return wait("WaitingForPrimary", "instance 0 has not finished creating the group yet");
   }
-  // A scale-down removed this member, but the member rejoined before its agent saw the new spec.
+  // Leave the group if a scale-down has already removed this member. The member can have rejoined
+  // before its agent saw the lower spec.members.
   if (cluster.members > 0 && self.ordinal >= cluster.members) return { type: "leave-group" };
   const primary = primariesOf(local.member)[0];
   // This server may have been elected primary before it was registered in the metadata. MySQL Shell
@@ -221,7 +223,8 @@ export function decideWhenNotInMetadata(facts: Facts): AgentAction {
     (elected || (primary && peer.address === addressOf(primary)))
   );
   if (primary === undefined || contact?.reachable !== true) return waitForPrimary();
-  // The local copy of the metadata may lag behind the primary's.
+  // If the peer's metadata already lists this server, no action is needed. The local copy of the
+  // metadata is only lagging.
   if (isInMetadata(contact.data.metadata, local.member.uuid)) {
     return { type: "steady" };
   }

@@ -20,9 +20,9 @@ export type ConnectionUsage = {
 const RESERVE_DURATION_MS = 10_000;
 
 /**
- * Whether max_connections should be above its normal value now. Raising it has a cost: the agent
- * then also limits each account's new connections, which can slow down applications. So the agent
- * restores the normal value as soon as RESERVE_PER_ACCOUNT connections would be free under it.
+ * Whether max_connections should be above its normal value now. While it is raised, the agent also
+ * limits each account's new connections, which can slow down applications. So the normal value is
+ * restored as soon as it would leave RESERVE_PER_ACCOUNT connections free.
  */
 export function shouldRaiseMaxConnections(
   { connected, isOpen, limit, sinceFullMs }: ConnectionUsage,

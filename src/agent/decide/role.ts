@@ -21,7 +21,7 @@ import { type Identity, podNameOfMember } from "../settings.ts";
 export type RoleLabelPlan = {
   /** Role label by Pod name; null removes the label. Pods that are not listed stay unchanged. */
   readonly labels: ReadonlyMap<string, MemberRole | null>;
-  /** For each Pod name, the server_uuid of the group member whose role the label shows. */
+  /** For each Pod name, the server_uuid of the MySQL server that is expected to run in that Pod. */
   readonly servers?: ReadonlyMap<string, string>;
   /**
    * The Pod that the primary Service must select, and the ID of the Group Replication view in which
@@ -82,8 +82,9 @@ function rolesOfMembers(
 }
 
 /**
- * A primary that is missing from the InnoDB Cluster metadata waits with one of these reasons. The
- * reason is "ForeignData" if an ONLINE peer is reachable, and otherwise "WaitingForPrimary".
+ * The wait reasons that the agent of a primary reports while the InnoDB Cluster metadata does not
+ * list that primary. The reason is "ForeignData" if an ONLINE peer is reachable, and otherwise
+ * "WaitingForPrimary".
  */
 const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
 

@@ -69,10 +69,11 @@ function waitForBacklog({ member }: RunningServer): AgentAction | undefined {
   );
 }
 
-// The primary removes one member at a time, highest ordinal first. In multi-primary mode, only the
-// primary whose host name sorts first does this. An ONLINE member is removed only while all
-// remaining members are ONLINE. In single-primary mode, a primary that must itself be removed
-// switches over first.
+// Returns the next step of a scale-down. The primary removes one member at a time, highest ordinal
+// first. It removes an ONLINE member only if all members that will remain are ONLINE too.
+//
+// In single-primary mode, the primary switches over if it must be removed itself. In multi-primary
+// mode, only the primary whose host name sorts first removes members.
 function scaleDown({ cluster, self }: Facts, local: RunningServer): AgentAction | undefined {
   const { data, member } = local;
   if (cluster?.bootstrap.at === undefined || cluster.members === 0) return undefined;

@@ -72,9 +72,9 @@ export function renderVolumeOwnerFile(mark: VolumeOwner): string {
 /**
  * Renders the shell commands that rename the old data directory after a Restore. This stops the old
  * replication group from starting again. The directory is renamed in any of these cases:
- * - Its mysqld-auto.cnf has the old group's name.
- * - The directory's group name or the old group's name is unknown.
- * - The backup was restored to this volume.
+ * 1. The directory belongs to the old group, according to its mysqld-auto.cnf.
+ * 2. The directory's group name or the old group's name is unknown.
+ * 3. The backup was restored to this volume.
  *
  * Otherwise the data belongs to another group. It stays in place, and the agent decides what to do.
  */

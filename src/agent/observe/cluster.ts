@@ -97,7 +97,10 @@ export class ClusterResourceClient {
     }
   }
 
-  /** Checks which other members' volumes may already hold data. @throws as read() does */
+  /**
+   * Checks, for each other member, whether its volume may already hold data.
+   * @throws if the API server is unavailable
+   */
   async claims(cluster: ClusterFacts, signal: AbortSignal): Promise<PeerVolume[]> {
     const { identity } = this.#options;
     const others = Array.from({ length: cluster.members }, (_, ordinal) => ordinal)

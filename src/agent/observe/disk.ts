@@ -48,7 +48,7 @@ export class DiskObserver {
     const now = this.#clock.monotonic();
     const since = this.#pendingSince;
     if (since !== undefined) {
-      const detail = "the agent's test write to the volume does not return";
+      const detail = "the agent's test write to the data volume is hanging";
       return now - since < DISK_WRITE_TIMEOUT_MS
         ? this.#lastProblem()
         : { type: "stalled", since, detail };

@@ -12,9 +12,10 @@ import { openPeerSession, type PeerConnectionOptions } from "./peers.ts";
 const FAST_POLL_INTERVAL_MS = 100;
 /**
  * Interval between queries to the peers while no expulsion is suspected. Each query goes to the
- * next peer in turn. These queries are needed because about one expulsion in twenty comes without
- * warning: the expelled server never sees a peer as UNREACHABLE, and would keep serving stale
- * reads.
+ * next peer in turn.
+ *
+ * In about one expulsion in twenty, the expelled server sees no peer as UNREACHABLE, so the agent
+ * suspects nothing. Without these queries, that server would keep serving stale reads.
  */
 const NORMAL_POLL_INTERVAL_MS = 500;
 /**

@@ -67,8 +67,8 @@ export class LocalServerObserver {
   }
 
   /**
-   * Any session that the agent already has open, for use when no new one can be opened. That can
-   * happen at max_connections, where MySQL admits only one extra administrator connection.
+   * Returns any session that is already open. Callers use it when they cannot open a new one. At
+   * max_connections, for example, MySQL admits only one extra administrator connection.
    */
   get anySession(): Session | undefined {
     return this.session ?? this.#opened.find(({ broken }) => !broken);
@@ -135,9 +135,9 @@ export class LocalServerObserver {
     try {
       if (this.#session === undefined || this.#session.broken) this.#session = await this.open();
       const shared = await share?.()?.catch((error: unknown) => {
-        // The main loop reuses the query of the fencing loop (act/guard.ts), and that query has
-        // failed. After a slow failure, give up: the server is hanging, so a retry would hang too.
-        // A quick failure means that the other loop's session was closed, so retry on this session.
+        // The member state query has failed. That query ran on the session of the fencing loop
+        // (act/guard.ts). If it failed quickly, that session was closed, so retry on this session.
+        // If it failed slowly, the server is hanging, so give up.
         if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
       const { at, member: seen } = shared ??

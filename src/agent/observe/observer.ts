@@ -57,7 +57,8 @@ export class ObservationCollector {
   #cachedAccountCheck: { at: number; current: boolean } | undefined;
   #cachedBootstrapFacts: { at: number; facts: BootstrapFacts } | undefined;
   /**
-   * If a new Pod of the same name has replaced this Pod: the server_uuid of the new Pod's server.
+   * The server_uuid of the server in the Pod that has replaced this Pod. Undefined unless a new Pod
+   * with this Pod's name has been detected.
    */
   #replacementUuid: string | undefined;
 
@@ -171,8 +172,9 @@ export class ObservationCollector {
         errant: await findDiscardedGtids(session, { uuid, mine, theirs }, restarts) ||
           await subtractGtids(session, mine, theirs),
         missing: await subtractGtids(session, theirs, mine),
-        // Purged binary logs matter only if no member has the logs that the local server needs. One
-        // member with those logs is enough, because distributed recovery tries each donor in turn.
+        // Report purged transactions only if no member can still send everything that the local
+        // server needs. One such member is enough, because distributed recovery tries each donor in
+        // turn.
         purged: gaps.includes("") ? "" : gaps[0] ?? "",
         accountsCurrent: await this.#accountsCurrent(group),
       };

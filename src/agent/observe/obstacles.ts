@@ -25,8 +25,8 @@ export type RebootAndUpgradeObstacles = {
 const NO_OBSTACLES: RebootAndUpgradeObstacles = { restart: [], upgrade: [] };
 const MIN_CHECK_INTERVAL_MS = 60_000;
 /**
- * The delay between checks is at least this many times the duration of the last check, so checks
- * run at most 1 % of the time.
+ * The delay before the next check is at least the last check's duration multiplied by this factor.
+ * So the checks run at most 1 % of the time.
  */
 const CHECK_DELAY_FACTOR = 100;
 

@@ -19,7 +19,10 @@ export type MyCnfFile = {
    */
   readonly own?: string | undefined;
 };
-/** Reads my.cnf as written at Pod start (`written`) and as it would be rendered now (`wanted`). */
+/**
+ * Returns two versions of my.cnf. `written` is the file that was written when the Pod started.
+ * `wanted` is rendered from the current configuration.
+ */
 export type MyCnfFilesReader = () => Promise<{
   readonly written: MyCnfFile;
   readonly wanted: MyCnfFile;

@@ -16,7 +16,7 @@ import {
 import { subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
 
-/** `mine` is the GTID set of the server with this UUID. `theirs` is the other members' GTID set. */
+/** One server's GTID set (`mine`) and server_uuid (`uuid`), and the group's GTID set (`theirs`). */
 export type GtidSetsToCompare = {
   readonly uuid: string;
   readonly mine: string;
@@ -24,7 +24,9 @@ export type GtidSetsToCompare = {
 };
 
 /**
- * Returns the server's transactions that a reboot of the group discarded, or "". @throws SqlError
+ * Returns the GTIDs of the transactions that the server still has, although a reboot of the group
+ * discarded them. Returns "" if there are none.
+ * @throws SqlError
  */
 export async function findDiscardedGtids(
   session: Session,
@@ -33,9 +35,9 @@ export async function findDiscardedGtids(
 ): Promise<string> {
   const parts: string[] = [];
   for (const { gtids, serverUuid, without } of restarts) {
-    // Check only members that were left out of this reboot. Other servers could give a false alarm:
-    // while a server joins, it can briefly have the group's new transactions without the marker
-    // transactions (see the top of this file).
+    // Skip this reboot unless the server was left out of it. Checking other servers could give a
+    // false alarm. A joining server can briefly have the group's new transactions but not yet the
+    // reboot's marker transactions (see the top of this file).
     if (!without.includes(uuid)) continue;
     const markers = filterGtidsBySource(await subtractGtids(session, theirs, gtids), serverUuid);
     const missingMarkers = await subtractGtids(session, markers, mine);

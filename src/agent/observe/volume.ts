@@ -16,7 +16,7 @@ export type VolumeUsage = {
   readonly data: number;
   readonly binaryLogs: number;
   readonly relayLogs: number;
-  /** Data from before a Restore, and saved errant transactions. */
+  /** Bytes used by saved copies: the old data that a Restore replaced, and errant transactions. */
   readonly kept: number;
   /** Everything else on the file system. */
   readonly other: number;
@@ -110,25 +110,25 @@ const FILE_KINDS: Readonly<
   binaryLogs: {
     name: "binary logs",
     remedy:
-      `Or delete the oldest binlog file in ${dataDirectoryOn(POD_PATHS.volume)}, and then run ` +
-      "PURGE BINARY LOGS BEFORE NOW() on this member",
+      `To free space, delete the oldest binlog file in ${dataDirectoryOn(POD_PATHS.volume)}, ` +
+      "and then run PURGE BINARY LOGS BEFORE NOW() on this member",
   },
   relayLogs: { name: "relay logs", remedy: "Relay logs are deleted once they have been applied" },
   kept: {
     name: "kept copies",
     remedy:
-      `Or delete the folders errant and data.before-* in ${POD_PATHS.volume}, if you do not need ` +
-      "the errant transactions and the pre-restore data that are saved there",
+      `To free space, delete the folders errant and data.before-* in ${POD_PATHS.volume}, if you ` +
+      "do not need the errant transactions and the pre-restore data that are saved there",
   },
   other: {
     name: "other files",
-    remedy: "Or free space by deleting files that do not belong to MySQL",
+    remedy: "You can also free space by deleting files that do not belong to MySQL",
   },
 };
 
 /**
- * Pure: returns a message about a full volume. It says how to free space from the kind of file that
- * uses the most, and lists the space that each kind uses.
+ * Pure: returns a message about a full volume. The message says how to shrink the largest category
+ * of files, such as the binary logs. It also lists the size of each category.
  */
 export function describeVolumeUsage(contents: VolumeUsage): string {
   const parts = (Object.keys(FILE_KINDS) as (keyof VolumeUsage)[])

@@ -135,8 +135,8 @@ type GroupFields = Pick<
 
 /**
  * Whether the instance report may show the primary as read-only. Every new primary is read-only for
- * a moment, and that should not be reported. So this returns true only after
- * NEW_PRIMARY_GRACE_PERIOD_MS as the primary, or if the previous report already showed read-only.
+ * a moment, and that should not be reported. So this returns true only once the server has been the
+ * primary for NEW_PRIMARY_GRACE_PERIOD_MS, or if the previous report already showed read-only.
  */
 function mayReportReadOnly({ before, time }: InstanceReportInput): boolean {
   const age = (parseTime(time) ?? 0) - (parseTime(before?.observedAt) ?? 0);

@@ -32,9 +32,9 @@ const WRITE_RETRY_DELAY_MS = 1_000;
 const MAX_SUSPENSION_MS = 5_000;
 const RESYNC_INTERVAL_MS = 30_000;
 /**
- * How often the agent rechecks its own Pod's role label. Another agent with outdated membership
- * information can overwrite that label. So the check runs for a while after each role change, and
- * whenever the member is neither a primary nor a secondary.
+ * How often the agent rechecks its own Pod's role label, which another agent with an outdated view
+ * of the group may have overwritten. The agent rechecks for a while after each role change. It also
+ * rechecks while the member has no role.
  */
 const OWN_LABEL_CHECK_INTERVAL_MS = 5_000;
 
@@ -105,8 +105,8 @@ export class RoleLabelWriter {
 
   /**
    * Suspends updates of the role labels and the primary Service until `release()` is called.
-   * `pointPrimary()` still works. The suspension expires after MAX_SUSPENSION_MS, because labels
-   * must not stay wrong for long.
+   * `pointServiceToPrimary()` still works. The suspension expires after MAX_SUSPENSION_MS, because
+   * labels must not stay wrong for long.
    */
   hold(): void {
     this.#heldUntil = this.#options.clock.monotonic() + MAX_SUSPENSION_MS;
@@ -117,7 +117,7 @@ export class RoleLabelWriter {
   }
 
   /** Points the primary Service to a Pod that was just made primary. @throws ApiError */
-  async pointPrimary(pod: string, viewId: string, signal: AbortSignal): Promise<void> {
+  async pointServiceToPrimary(pod: string, viewId: string, signal: AbortSignal): Promise<void> {
     const move = () => this.#moveService({ pod, viewId }, () => Promise.resolve(true), signal);
     // Retry once after a conflict, which usually means that the new primary's agent has already
     // changed the Service's selector.

@@ -106,7 +106,8 @@ export class ConnectionLimitRaiser implements Task {
     const use = await readConnectionUsage(session);
     const original = this.#original;
     const now = this.#options.clock.monotonic();
-    // True if the raised max_connections has been overwritten by an administrator or a restart.
+    // True if the agent raised max_connections, but an administrator or a restart has since changed
+    // the value.
     const isStale = original !== undefined && use.total !== raisedConnectionLimits(original).total;
     if (isStale) return await this.#closeReserve(session, original);
     const limit = (original ?? use).total;

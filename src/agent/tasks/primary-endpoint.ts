@@ -27,8 +27,8 @@ import { POD_NAME_LABEL } from "../publish/roles.ts";
 import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
 /**
- * The poll interval on a primary whose Pod has sidecars. Every other member also uses this interval
- * while the primary Service has publishNotReadyAddresses set.
+ * The shorter poll interval. The primary's agent uses it if its Pod has sidecars. The other agents
+ * use it while the primary Service has publishNotReadyAddresses set.
  */
 const FAST_POLL_INTERVAL_MS = 1_000;
 const POLL_INTERVAL_WITH_SIDECARS_MS = 5_000;

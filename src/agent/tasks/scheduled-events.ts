@@ -21,7 +21,7 @@ type ScheduledEventOptions = {
 
 const SYNC_INTERVAL_MS = 15_000;
 
-export class ScheduledEventSync implements Task {
+export class ScheduledEventEnabler implements Task {
   readonly name = "scheduled-events";
   readonly retryMs = SYNC_INTERVAL_MS;
   readonly #options: ScheduledEventOptions;

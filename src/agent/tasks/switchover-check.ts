@@ -42,8 +42,9 @@ export class SwitchoverBlockerCheck implements Task {
     "Check that the agents can log in to every member",
   );
   /**
-   * Tracks the causes that block the pending switchover. `key` is the current primary's server
-   * UUID. A running check discards its result if `#wanted` has been replaced meanwhile.
+   * The state of the check for the pending switchover. `blockers` finds the blocking connections on
+   * the primary, and `key` is that primary's server UUID. If this field changes while a check runs,
+   * the check discards its result.
    */
   #wanted: { readonly key: string; readonly blockers: SwitchoverBlockerKiller } | undefined;
   #blockingReason: string | undefined;

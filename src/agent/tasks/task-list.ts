@@ -35,7 +35,7 @@ import { PeerAndArchiveGtidTracker } from "./limits/log-readers.ts";
 import { OutOfMemoryObserver } from "./limits/out-of-memory.ts";
 import { CacheAndBinlogSizer } from "./limits/server-sizes.ts";
 import { PrimaryServiceReadinessTask } from "./primary-endpoint.ts";
-import { ScheduledEventSync } from "./scheduled-events.ts";
+import { ScheduledEventEnabler } from "./scheduled-events.ts";
 import { SwitchoverBlockerCheck } from "./switchover-check.ts";
 import type { TaskList } from "./task-runner.ts";
 import type { Task, TaskInput } from "./task.ts";
@@ -110,10 +110,10 @@ export function createBackgroundTasks(
         () => ({ pending: pending.poll(), pendingBy: pending.inputHash }),
       ),
       reportingTask("obstacles", (view) => ({ obstacles: obstacles.poll(view.actsForGroup) })),
-      // rootRotation must come before ScheduledEventSync, which logs in as root. On a new primary,
-      // that login may work only after root's password has been rotated.
+      // rootRotation must come before ScheduledEventEnabler, which logs in as root. On a new
+      // primary, that login may work only after root's password has been rotated.
       rootRotation,
-      new ScheduledEventSync({ ...context, root: rootRotation }),
+      new ScheduledEventEnabler({ ...context, root: rootRotation }),
       exporter,
       archive,
       new AgentPasswordRotation({ account: agent, openAs, adoptPassword }),

@@ -31,7 +31,7 @@ export type TaskInput = Omit<LocalStateTaskInput, "disk"> & {
   readonly actsForGroup: boolean;
   /** The member's role for binary log archiving. Only a member with the role "primary" archives. */
   readonly archiveRole: MemberRole | undefined;
-  /** The warnings that all tasks had at the start of this iteration of the agent's main loop. */
+  /** The warnings from all tasks, as of the start of this iteration of the agent's main loop. */
   readonly findings: readonly Finding[];
 };
 

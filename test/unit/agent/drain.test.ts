@@ -54,7 +54,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
     roles: {
       hold: note("labels held"),
       release: note("labels go on"),
-      pointPrimary: note("Service to"),
+      pointServiceToPrimary: note("Service to"),
     },
     client: {
       of: () => ({

@@ -8,7 +8,7 @@ import {
   mysqldMemoryResources,
 } from "../../../src/agent/tasks/limits/granted-resources.ts";
 import {
-  ARCHIVE_DISPLAY_NAME,
+  BINLOG_ARCHIVE_DISPLAY_NAME,
   PeerAndArchiveGtidTracker,
 } from "../../../src/agent/tasks/limits/log-readers.ts";
 import { outOfMemoryWarnings } from "../../../src/agent/tasks/limits/out-of-memory.ts";
@@ -100,7 +100,7 @@ t.test("a reader that does not answer keeps its last position", async (t) => {
     return [...await reading].map(([name, has]) => [name, has?.toString()]);
   };
   const gtids = "aaaaaaaa-0000-0000-0000-000000000000:1-5";
-  const expected = [["main-1", undefined], [ARCHIVE_DISPLAY_NAME, gtids]];
+  const expected = [["main-1", undefined], [BINLOG_ARCHIVE_DISPLAY_NAME, gtids]];
   t.strictSame(await read(() => Promise.resolve(gtids)), expected);
   t.strictSame(asked, [hosts[1]], "no address outside the Cluster is contacted");
   t.strictSame(await read(() => Promise.reject(new Error("away"))), expected);

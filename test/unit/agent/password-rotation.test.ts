@@ -3,7 +3,7 @@
 import t from "tap";
 import { RootPasswordRotation } from "../../../src/agent/tasks/accounts/password-rotation.ts";
 import { PasswordRotatingConnector } from "../../../src/agent/tasks/accounts/secret-login.ts";
-import { ScheduledEventSync } from "../../../src/agent/tasks/scheduled-events.ts";
+import { ScheduledEventEnabler } from "../../../src/agent/tasks/scheduled-events.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
 import { ACCESS_DENIED, type Login, type Session, SqlError } from "../../../src/mysql/session.ts";
@@ -54,7 +54,7 @@ t.test("a new primary rotates at once, with the password that it saw as a second
 
 t.test("the events task waits for a rotation that a secondary's round has delayed", async (t) => {
   const { clock, poll, rotation, world } = start();
-  const events = new ScheduledEventSync({ log, root: rotation });
+  const events = new ScheduledEventEnabler({ log, root: rotation });
   poll(false);
   poll(true);
   pollTask(events, { actsForGroup: true }, clock);

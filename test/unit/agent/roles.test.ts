@@ -29,7 +29,7 @@ t.test("labels are held back while the primary Service is moved, and written aft
   roles.want(demoted, NEVER);
   await settle();
   t.strictSame(written, [], "kube-proxy has its turn still");
-  await roles.pointPrimary("main-1", "1:6", NEVER);
+  await roles.pointServiceToPrimary("main-1", "1:6", NEVER);
   t.strictSame(written, ["main-primary"]);
   roles.release();
   roles.want(demoted, NEVER);
@@ -212,6 +212,6 @@ t.test("who hands over finds that the new primary's agent has moved the Service 
     clock: new FakeClock(),
     log: silentLogger,
   } as unknown as RoleLabelWriterOptions);
-  await roles.pointPrimary("main-1", "1:6", NEVER);
+  await roles.pointServiceToPrimary("main-1", "1:6", NEVER);
   t.equal(tries, 1);
 });

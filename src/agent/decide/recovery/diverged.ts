@@ -84,6 +84,6 @@ export function waitIfStillInGroupView(
   const listed = view.find((row) => row.uuid === uuid || addressOf(row) === ownAddress);
   return listed && wait(
     "WaitingForView",
-    `the group still lists this member as ${listed.state}; that entry must be expelled before a rejoin`,
+    `the group still lists this member as ${listed.state}; the member can rejoin once the group has expelled that old entry`,
   );
 }

@@ -1,5 +1,5 @@
-// Pure: assesses a complete outage. It determines which server has which transactions, which
-// members are missing, and which server is the seed, the one from whose data the group is rebooted.
+// Pure: assesses a complete outage. It determines which server has which transactions, and which
+// members are missing. It also chooses the seed: the server from whose data the group is rebooted.
 // The GTID sets have already been compared by MySQL (see `Facts.outage`).
 //
 // A majority of the members is not enough for a safe reboot. Members acknowledge a transaction once
@@ -134,8 +134,9 @@ function isOutsideGroup(member: MemberFacts, data: DataFacts): boolean {
   return (state === "OFFLINE" || state === "ERROR") && data.starting !== "atBoot";
 }
 
-// Whether the server's metadata lists this Cluster, the group in status.bootstrap, and the server
-// itself.
+// Whether the server belongs to this Cluster's group, according to the server's own InnoDB Cluster
+// metadata. That metadata must have this Cluster's name, the group name from status.bootstrap, and
+// an entry for the server.
 function belongsToGroup({ data, member }: Server, { self }: Facts, cluster: ClusterFacts): boolean {
   const { clusters = [] } = data.metadata ?? {};
   const recorded = cluster.bootstrap.groupName;

@@ -171,8 +171,8 @@ function approvalReason(
     const cause = why.join("; ") || "their GTID sets have diverged";
     return `no member has every transaction: ${cause}`;
   }
-  // Even if the policy is "Manual", a reboot needs no approval when the operator itself has stopped
-  // all members.
+  // With spec.recovery.completeOutage set to "Manual", a reboot normally needs the user's approval.
+  // It needs none if the operator itself has stopped all members.
   if (cluster.recovery.completeOutage === "Manual" && !cluster.wasStopped) {
     return "no member is in the group, and spec.recovery.completeOutage is Manual";
   }

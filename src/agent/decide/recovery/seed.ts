@@ -20,8 +20,8 @@ type Seed = {
 };
 
 const MISNUMBERED_SEED = "this member applied a transaction twice, so its peers may have writes " +
-  "that it lacks. Give it an empty volume, or delete the file data/gtid-misnumbering on its volume " +
-  "to reboot the group from it";
+  "that it lacks. Give this member an empty volume. To reboot the group from this member " +
+  "anyway, delete the file data/gtid-misnumbering on its volume";
 
 /** The seed's next action, once it is allowed to reboot the group. */
 export function decideRebootAction(facts: Facts, seed: Seed): AgentAction {
@@ -44,10 +44,11 @@ function mayLoseTransactions(plan: RecoveryPlan | undefined): boolean {
 }
 
 /**
- * Whether MySQL Shell refuses the reboot without the "force" option, although no transaction would
- * be lost. That happens in two cases. In the first, the seed has no applier channel, so MySQL Shell
- * treats the seed as empty. In the second, another member is empty or needs purged binary logs. A
- * forced reboot leaves that member out, and its own agent rejoins it later.
+ * Whether MySQL Shell needs the "force" option for a reboot that would lose no transaction. That
+ * happens in two cases:
+ * 1. The rebooting member has no applier channel, so MySQL Shell treats it as empty.
+ * 2. Another member is empty or needs purged binary logs. A forced reboot leaves that member out,
+ * and the member rejoins later.
  */
 function shellRefusesSafeReboot({ peers }: Facts, { local, outage }: Seed): boolean {
   const members = peers.filter((peer) => peer.reachable)

@@ -43,9 +43,7 @@ export type AccountRepairTaskOptions =
   & {
     /** `isLockedOut` is true if the server refused every known password from root's Secret. */
     readonly rootRotation: { readonly isLockedOut: boolean };
-    /**
-     * Called after the first check that finds no account problem, and again after each recovery.
-     */
+    /** Called when a check finds no account problem, unless the previous check also found none. */
     readonly onHealthy: () => void;
   };
 
@@ -172,8 +170,8 @@ export class AccountRepairTask implements Task {
   }
 
   /**
-   * Splits the account problems. `damaged` lists those that the agent repairs. `root` is an
-   * administrator's deliberate change to root. Problems caused by replication lag are ignored.
+   * Sorts the account problems into two groups. The agent repairs those in `damaged`. It only
+   * reports `root`, an administrator's change to root. Problems due to replication lag are ignored.
    */
   async #classify(
     round: CheckRun,
@@ -197,9 +195,9 @@ export class AccountRepairTask implements Task {
     }
     if (root === undefined) return { damaged: [...seen.problems] };
     if (root.damage === "privileges") return { damaged: without(root), root: root.damage };
-    // Test whether root can still log in. If it can, the server's in-memory accounts are intact, so
-    // mysql.user was overwritten directly, for example by loading a dump. An administrator's DROP
-    // USER or ALTER USER would have changed the in-memory accounts too.
+    // root's row in mysql.user is wrong, so test whether root can still log in. If it can, only the
+    // table was overwritten (for example by a dump), and the agent repairs it. A deliberate DROP
+    // USER or ALTER USER would also have changed the server's in-memory copy of the account.
     const session = await this.#openRoot(round, JSON.stringify([root.damage, root.stored?.hashes]));
     if (session !== undefined) {
       const isOverwritten = await isLoggedInAs(session, ROOT_ACCOUNT);
@@ -229,7 +227,7 @@ export class AccountRepairTask implements Task {
     }
   }
 
-  /** Repairs the primary's accounts. The agent's account comes first, as root's repair needs it. */
+  /** Repairs the primary's accounts. Root comes last, as repairing it needs the agent's account. */
   async #repairLocally(round: CheckRun, seen: Observation): Promise<readonly AccountProblem[]> {
     const { identity, login, readAccounts } = this.#options;
     // Log in as root before running any repair. A failed statement makes the server reload the
@@ -242,8 +240,8 @@ export class AccountRepairTask implements Task {
       : undefined;
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
-        // Prefer the root session, because the agent cannot grant itself a static privilege. Only
-        // root can recreate the agent's account, because that repair first drops the account.
+        // Use root if possible, because the agent cannot grant itself a static privilege. A missing
+        // agent account is dropped and recreated, so that repair cannot run without root.
         if (problem.role === "agent" && problem.damage === "missing" && !root) return [];
         await this.#repair(root ?? seen.session, problem);
       } else if (root !== undefined) {
@@ -318,8 +316,8 @@ export class AccountRepairTask implements Task {
   }
 
   /**
-   * Opens a root session. Returns undefined if the login is refused. A refused password is not
-   * tried again for `retryMs`, unless the caller passes a different `situation` string.
+   * Opens a root session, or returns undefined if the login is refused. A refused password is not
+   * tried again for `retryMs`, unless `situation` (the reason for the login) has changed.
    */
   async #openRoot(
     round: CheckRun,

@@ -61,8 +61,9 @@ export class AccountProblemFinder {
   }
 
   /**
-   * Returns the accounts that this member must check. `isStaying` is true if the agent has no
-   * action to run and the member is not being removed by a scale-down.
+   * Returns the accounts that this member must check. The recovery account is included only if
+   * `isStaying` is true. That means that the agent is idle and no scale-down is removing the
+   * member.
    */
   async checksOf(
     session: Session,

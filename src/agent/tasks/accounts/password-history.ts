@@ -33,9 +33,9 @@ type PasswordHistoryOptions = {
 const ENCRYPTION_LABEL = "passwords";
 const SALT_BYTES = 16;
 /**
- * The iteration count for deriving the file's encryption key from the agents' password. The same
- * volume also holds that password's hash in mysql.user. With this count, the file is harder to
- * brute-force than that hash.
+ * The PBKDF2 iteration count for deriving the history file's encryption key from the agents'
+ * password. The count is high enough that guessing the password from this file is harder than
+ * guessing it from the hash in mysql.user, which is on the same volume.
  */
 const PBKDF2_ITERATIONS = 50_000;
 

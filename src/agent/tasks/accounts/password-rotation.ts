@@ -1,6 +1,7 @@
 // Rotates the MySQL root password when its Secret changes. The primary's agent logs in with a
 // previous password and sets the new one, which replicates to the group. The other agents only
-// record the Secret's password, because any of their members may be the primary at the next change.
+// remember the Secret's password. They will need it to log in if their member is the primary when
+// the Secret next changes.
 //
 // secret-login.ts implements the rotation for both root and the agents' account.
 

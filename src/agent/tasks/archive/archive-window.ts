@@ -16,9 +16,9 @@ import { getObjectText } from "../../../objectstore/records.ts";
 import type { BinlogArchiveLocation } from "./archive-writer.ts";
 
 /**
- * True if the backup contains every transaction that is missing from the binary log archive.
- * Compares the GTID sets of `backup` and `gap`. If an older operator release recorded no GTID set,
- * compares their times instead.
+ * True if the backup contains every transaction that is missing from the binary log archive. This
+ * is decided from the GTID sets of `backup` and `gap`. Older operator releases recorded no GTID
+ * sets, so for their records the times are compared instead.
  */
 export function isBackupAfterArchiveGap(
   backup: ArchivePosition,
@@ -64,9 +64,9 @@ export class OldestUsableBackupFinder {
       );
       if (manifests.length > 0) return until;
     }
-    // The backup catalog has no usable backup. But backups from older operator releases are missing
-    // from the catalog until the next backup adds them. So also read the storage object named
-    // "backup", which describes the newest backup.
+    // The backup catalog lists no usable backup, but the catalog may be incomplete. Older operator
+    // releases did not add their backups to it. So also check the newest backup, which the storage
+    // object named "backup" describes.
     const newest = parseArchivePosition(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     return isOld && isBackupAfterArchiveGap(newest, gap) ? newest.until : undefined;

@@ -135,9 +135,9 @@ export class BinlogArchiveWriter {
     log.info(
       "some transactions are neither archived nor in this server's binary logs; take a new backup",
     );
-    // Round the time of the gap up to a whole second. Older agent versions compare only times, not
-    // GTID sets. Without the rounding, they could conclude that a backup from just before the gap
-    // was taken after it.
+    // Round the time of the gap up to a whole second. Older agent versions use only this time to
+    // decide whether a backup was taken after the gap. If the time were rounded down, they could
+    // accept a backup from just before the gap.
     const until = formatTime(clock.now() + 999);
     const gtids = await readPreviousGtids(session, current);
     await this.#write(`${this.#epochFolder}/gap`, { until, gtids });

@@ -86,9 +86,9 @@ export class BinlogArchiver implements Task {
   #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
   /**
-   * The GTID set that this agent had uploaded when it last stopped archiving. This set can be ahead
-   * of the checkpoint in the archive. No checkpoint is stored while the server still has
-   * transactions to apply.
+   * The GTID set that this agent had uploaded when it last stopped archiving. The archive's own
+   * checkpoint may cover fewer transactions, because no checkpoint is stored while the server has
+   * an applier backlog.
    */
   #uploaded: { readonly epoch: string; readonly gtids: string } | undefined;
 
@@ -215,9 +215,10 @@ export class BinlogArchiver implements Task {
     const epoch = transactionHistoryId(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
-      // Discard the writer if its last run failed. This is not done right after the failure,
-      // because #finalUpload needs the writer if mysqld exits between two runs. Discarding the
-      // writer also closes the storage client, so the storage credentials are read again.
+      // Discard the archive writer if its last run failed, or if the transaction history (the
+      // epoch) has changed. This also closes the storage client, so the credentials are read again.
+      // A failed writer is kept until now because #finalUpload needs it if mysqld exits between two
+      // runs.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
       this.#isWriterStale = false;
       this.#location ??= await openLocation();
@@ -251,7 +252,8 @@ export class BinlogArchiver implements Task {
       const writer = new BinlogArchiveWriter({ ...this.#options, location, epoch, signal });
       await writer.start(session);
       this.#writer = writer;
-      // start() may have recorded a gap, so the oldest usable backup has to be looked up again.
+      // Starting the archive writer may have recorded a gap in the archive. A gap makes earlier
+      // backups unusable for point-in-time recovery, so look up the oldest usable backup again.
       this.#oldestBackup &&= { ...this.#oldestBackup, readAt: -Infinity };
     }
     const at = clock.now();

@@ -35,9 +35,10 @@ type ProbeGtids = { readonly own: Gtid; readonly primary: Gtid };
 const CHECK_INTERVAL_MS = 30_000;
 const APPLY_TIMEOUT_SECONDS = 2;
 /**
- * How many times the local binary log is searched for the test transaction. One search is not
- * enough: if this member's GTIDs are too high, it reaches the primary's GTID before it has applied
- * the test transaction.
+ * How many times the local binary log is searched for the test transaction. Before searching, the
+ * agent waits until this member has executed the GTID that the primary assigned. If this member's
+ * GTIDs are too high, that wait ends before the test transaction is applied, so the first search
+ * can miss it.
  */
 const PROBE_SEARCHES = 5;
 const SEARCH_INTERVAL_MS = 200;
@@ -107,9 +108,10 @@ export class GtidMismatchDetector implements Task {
     }
   }
 
-  // Writes a test transaction on the primary, and returns its GTID on both servers. Returns
-  // undefined if the test is skipped or inconclusive. The test is skipped while both GTID sets are
-  // equal, because a member with wrong numbering would have extra GTIDs once it has caught up.
+  // Writes a test transaction on the primary, and returns the GTID that each of the two servers
+  // gave it. Returns undefined if the test is skipped or inconclusive.
+  // The test is skipped if both servers have the same GTID set. A member that had applied a
+  // transaction twice would have an extra GTID once it had caught up.
   async #probe(session: Session, primary: Session): Promise<ProbeGtids | undefined> {
     const { clock } = this.#options;
     if (await readExecutedGtids(session) === await readExecutedGtids(primary)) return undefined;
@@ -143,7 +145,8 @@ export class GtidMismatchDetector implements Task {
         "then, each transaction gets a higher GTID on the primary than on this member";
       return false;
     }
-    // This text follows "this member needs a clone and stays outside the group:" in the status.
+    // Write the marker file that makes this member leave the group. The status shows the file's
+    // text after the words "this member needs a clone and stays outside the group:".
     await misnumbering.write(
       `it applied a transaction twice when it joined, and gave the primary's transaction ` +
         `${gtids.primary} the GTID ${gtids.own}`,

@@ -32,9 +32,9 @@ export type SchemaDifference = SchemaObject & { readonly on: "own" | "peer" | "b
 const MAX_OBJECTS_IN_MESSAGE = 5;
 const MAX_OBJECTS_TO_CONFIRM = 50;
 /**
- * How many times the agent rereads a schema object before it reports a difference. The rereads
- * filter out objects that an application keeps creating and dropping. Each reread has at least a
- * 75% chance of seeing such an object change.
+ * How many times the agent rereads a schema object before it reports a difference. An object that
+ * changes between reads is not reported, because an application may keep creating and dropping it.
+ * Each reread detects such an object with a probability of at least 75%.
  */
 const CONFIRMATION_READS = 12;
 
@@ -55,9 +55,9 @@ export async function findSchemaDifferences(
   const differing = [...new Set([...localChecksums.keys(), ...peerChecksums.keys()])]
     .filter((key) => localChecksums.get(key) !== peerChecksums.get(key)).sort();
   const kept = known.map(schemaObjectKey).filter((key) => differing.includes(key));
-  // At most MAX_OBJECTS_TO_CONFIRM objects are reread below. A running schema migration could use
-  // up that limit and hide a real difference. So if more objects differ, first drop those whose
-  // local checksum is still changing.
+  // The loop below rereads at most MAX_OBJECTS_TO_CONFIRM objects. During a schema migration, many
+  // objects differ briefly, and they could crowd out a real difference. So if there are too many
+  // objects, first skip those that are still changing on the local server.
   let suspects = differing.filter((key) => !kept.includes(key));
   if (suspects.length > MAX_OBJECTS_TO_CONFIRM) {
     await own.catchUp();
@@ -92,8 +92,8 @@ function unchanged(
 }
 
 /**
- * Filters the schema objects in `keys`. If `keys` or `others` lists an entire database, the tables
- * and other objects inside that database are removed.
+ * Returns `keys` without the objects (such as tables) whose entire database is listed in `keys` or
+ * `others`. If a whole database differs, only the database is reported.
  */
 function withoutNestedObjects(keys: readonly string[], others: readonly string[]): string[] {
   const databases = new Set(

@@ -57,8 +57,8 @@ const LONG_COMPARE_INTERVAL_MS = 300_000;
  */
 const SHORT_COMPARE_INTERVAL_MS = 30_000;
 /**
- * Limits the load that schema comparisons put on the server. If reading the local schemas took one
- * second, the next comparison waits at least this many seconds.
+ * Limits the load that schema comparisons put on the server. The delay before the next comparison
+ * is at least the time taken to read the local schemas, multiplied by this factor.
  */
 const MIN_DELAY_TO_READ_TIME_RATIO = 50;
 const AVERAGE_REREAD_DELAY_MS = 100;
@@ -188,9 +188,9 @@ export class SchemaDriftDetector implements Task {
         errors.push(error);
       }
     }
-    // Store the results for all peers together, so that the SchemasDiffer warning changes only
-    // once. If this member is no longer the primary, the results have no effect, because poll() has
-    // replaced `#differences` with a new map.
+    // Store the results for all peers at once, so that the SchemasDiffer warning changes only once.
+    // This is harmless if the member is no longer the primary. In that case poll() has replaced
+    // `#differences`, and `published` is an old map that is no longer read.
     for (const [pod, differences] of results) published.set(pod, differences);
     return errors;
   }

@@ -2,7 +2,7 @@
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { sqlErrno } from "../../../mysql/session.ts";
-import { ARCHIVE_DISPLAY_NAME } from "./log-readers.ts";
+import { BINLOG_ARCHIVE_DISPLAY_NAME } from "./log-readers.ts";
 
 const EXPAND_VOLUME_ADVICE = "raise storage in spec.volumeClaimTemplate";
 const MISSING_PRIVILEGE_MESSAGE =
@@ -20,7 +20,7 @@ const PURGE_ERRORS: ReadonlyMap<number, string> = new Map([
 ]);
 
 export function binlogsPurgedTooEarlyWarning(reader: string): Finding {
-  const consequence = reader === ARCHIVE_DISPLAY_NAME
+  const consequence = reader === BINLOG_ARCHIVE_DISPLAY_NAME
     ? "Check the Cluster's Archiving condition. If its reason is NoBackup, the archive has a gap, so create a new Backup"
     : `If no other member has the purged logs, ${reader} rejoins by cloning a donor`;
   const message =
@@ -30,7 +30,7 @@ export function binlogsPurgedTooEarlyWarning(reader: string): Finding {
 }
 
 export function binlogsStillNeededWarning(reader: string): Finding {
-  const remedy = reader === ARCHIVE_DISPLAY_NAME
+  const remedy = reader === BINLOG_ARCHIVE_DISPLAY_NAME
     ? "Fix the problem that the Cluster's Archiving condition reports"
     : `Bring ${reader} back online`;
   return logsRetainedWarning(

@@ -251,10 +251,10 @@ async function findOldestNeededLogs(
   const readers: BinlogConsumer[] = [];
   for (const [name, has] of positions) {
     const first = has === undefined ? 0 : await findOldestNeededBinlog(session, numbers, has);
-    // `first` is undefined if the reader lacks transactions that this member has already purged.
-    // Such a reader is normally left out. But if this member is outside the group, the purged
-    // transactions may be errant. The reader could then still use the remaining logs, so keep all
-    // of them.
+    // `first` is undefined if the peer or archive needs transactions that this member has purged.
+    // The remaining logs are then normally useless to that peer or archive, so none is kept for it.
+    // The exception is a member outside the group. Its purged transactions may be errant ones that
+    // no peer or archive needs, so it keeps all logs (number 0 onwards).
     const needsFrom = first ?? (isInGroup ? undefined : 0);
     if (needsFrom !== undefined) readers.push({ name, needsFrom });
   }

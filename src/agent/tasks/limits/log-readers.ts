@@ -26,7 +26,7 @@ export type PeerAndArchiveGtidSets = ReadonlyMap<string, GtidSet | undefined>;
 
 type ReadGtids = () => Promise<string | undefined>;
 
-export const ARCHIVE_DISPLAY_NAME = "the archive";
+export const BINLOG_ARCHIVE_DISPLAY_NAME = "the archive";
 /**
  * How long to wait for the GTID sets of the peers and the archive. The wait is short because it
  * delays the purge of binary logs. An answer that arrives later is used in the next check.
@@ -51,7 +51,7 @@ export class PeerAndArchiveGtidTracker {
     archived: ReadGtids | undefined,
   ): Promise<PeerAndArchiveGtidSets> {
     const readers = this.#peersOf(local);
-    if (archived !== undefined) readers.set(ARCHIVE_DISPLAY_NAME, archived);
+    if (archived !== undefined) readers.set(BINLOG_ARCHIVE_DISPLAY_NAME, archived);
     const answers = Promise.all(
       [...readers].map(([name, readGtids]) => this.#refresh(name, readGtids)),
     );
@@ -61,7 +61,10 @@ export class PeerAndArchiveGtidTracker {
     return new Map([...readers.keys()].map((name) => [name, this.#known.get(name)]));
   }
 
-  /** The peers that are in MySQL Shell's metadata or are joining the group. */
+  /**
+   * Returns a function for each peer that reads the peer's GTID set. The peers are the members that
+   * are in the InnoDB Cluster metadata or are joining the group.
+   */
   #peersOf({ data, member }: RunningServer): Map<string, ReadGtids> {
     const { identity } = this.#options;
     const registered = (data?.metadata?.instances ?? []).map(({ address }) =>
