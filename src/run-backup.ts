@@ -84,8 +84,8 @@ async function readTemporaryServerError(
 ): Promise<Error | undefined> {
   const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
   const code = (await read(TEMP_SERVER_EXIT_CODE_FILE)).trim();
-  // Use three lines: InnoDB logs the operating system's error first, and the affected file two
-  // lines later.
+  // Read the first three log lines, because an InnoDB error can span three: the first has the
+  // operating system's error, and the third names the affected file.
   const errors = (await read(TEMP_SERVER_ERRORS_FILE)).split("\n").slice(0, 3);
   const cause = errors.map(failureCauseFromLog).join(" ").trim().replace(/\.$/, "");
   if (code === "" || code === "0" || cause === "") return undefined;
@@ -99,7 +99,10 @@ async function check(options: BackupOptions & Deps, signal: AbortSignal): Promis
   await checkBackupStorageAccess({ ...options, attempt: attemptIdOf(options) }, signal);
 }
 
-/** Returns the ID of this backup attempt: the start of the Pod's UID. Each Pod is one attempt. */
+/**
+ * Returns the ID of this backup attempt: the first 8 characters of the Pod's UID. A Job starts a
+ * new Pod for each attempt.
+ */
 const attemptIdOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
 
 async function restore(
@@ -120,7 +123,10 @@ async function readTargetServer(options: BackupOptions): Promise<RestoreTargetSe
   };
 }
 
-/** Reads the recovery point from the restore marker file on the volume. */
+/**
+ * Reads the backup's recovery point, which identifies the moment that its data reflects. The
+ * restore has saved it in a file on the volume.
+ */
 async function readRecoveryPoint({ volumeDirectory }: BackupOptions): Promise<string> {
   const point = parseRecoveryPoint(
     await readFile(`${volumeDirectory}/${RESTORED_BACKUP_INFO_FILE}`, "utf8"),

@@ -8,7 +8,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { Secret } from "../base/secret.ts";
 import type { Connection, Credentials } from "../kube/dispatcher.ts";
-import { runExecPlugin, type RunProgram, type UserCredential } from "./exec-plugin.ts";
+import { type ExecPluginCredential, runExecPlugin, type RunProgram } from "./exec-plugin.ts";
 import { findApiServerAccess, type KubeconfigLookupOptions } from "./find-access.ts";
 import type { ApiServerAccessSettings, InlineOrFileSource } from "./kubeconfig.ts";
 import { chooseProxy, openProxyTunnel } from "./proxy.ts";
@@ -26,7 +26,10 @@ export type ApiServerAccessOptions = KubeconfigLookupOptions & {
   run?: RunProgram;
 };
 
-/** Throws if no API server is configured, or if the configuration is invalid or unsupported. */
+/**
+ * Loads the Kubernetes API server's address and credentials.
+ * @throws if no API server is configured, or if the configuration is invalid or unsupported
+ */
 export async function loadConnection(options: ApiServerAccessOptions): Promise<Connection> {
   const access = await findApiServerAccess(options);
   if (!options.master) return connectionOf(access, options);
@@ -74,7 +77,7 @@ function credentialsOf(
   options: ApiServerAccessOptions,
 ): RenewableCredential<Credentials> {
   const plugin = pluginOf(access, options);
-  let fromPlugin: UserCredential | undefined;
+  let fromPlugin: ExecPluginCredential | undefined;
   let last: Credentials = { tls: { insecure: false } };
   return new RenewableCredential(async (refused) => {
     const { ca, clientCert, clientKey, serverName, insecure = false } = access;
@@ -117,11 +120,11 @@ async function readToken(
 function pluginOf(
   { exec, ca }: CredentialSources,
   { env, run, ...deps }: ApiServerAccessOptions,
-): RenewableCredential<UserCredential> | undefined {
+): RenewableCredential<ExecPluginCredential> | undefined {
   if (!exec) return undefined;
   if (!run) {
     throw new Error(
-      `the credential plugin ${exec.command} cannot be run, because this program does not support credential plugins here; use a token or a client certificate in the kubeconfig`,
+      `the credential plugin ${exec.command} cannot be run, because this command does not support credential plugins; use a token or a client certificate in the kubeconfig`,
     );
   }
   return new RenewableCredential(
@@ -138,9 +141,9 @@ function pluginOf(
 }
 
 /**
- * Returns credentials equal to `now`, reusing the unchanged parts of `old` so that callers can
- * detect a change with `===`. If nothing changed, the result is `old` itself. If only the token
- * changed, the result contains `old.tls`.
+ * Returns the new credentials (`now`), but reuses each object from `old` whose content is
+ * unchanged. Callers can then detect a change with `===`. If nothing changed, the result is `old`
+ * itself. If only the token changed, the result contains `old.tls`.
  */
 function reuseUnchanged(old: Credentials, now: Credentials): Credentials {
   if (!isDeepStrictEqual(old.tls, now.tls)) return now;

@@ -33,7 +33,7 @@ export type ExecPlugin = {
   cluster?: Readonly<Record<string, unknown>> | undefined;
 };
 
-export type UserCredential = { token?: Secret | undefined; cert?: string; key?: string };
+export type ExecPluginCredential = { token?: Secret | undefined; cert?: string; key?: string };
 
 const PLUGIN_TIMEOUT_MS = 60_000;
 // A credential is renewed this long before it expires. A short-lived credential is instead renewed
@@ -58,7 +58,7 @@ export async function runExecPlugin(
   plugin: ExecPlugin,
   env: Readonly<Record<string, string | undefined>>,
   { run, clock }: { run: RunProgram; clock: Clock },
-): Promise<ValueWithLifetime<UserCredential>> {
+): Promise<ValueWithLifetime<ExecPluginCredential>> {
   const given = Object.entries({ ...env, ...plugin.env }).filter(([, value]) =>
     value !== undefined
   );
@@ -97,7 +97,7 @@ export function parseExecCredential(
   stdout: string,
   { apiVersion }: Pick<ExecPlugin, "apiVersion">,
   what: string,
-): UserCredential & { expiresAt: number | undefined } {
+): ExecPluginCredential & { expiresAt: number | undefined } {
   const answer = parseJson(stdout);
   if (answer === undefined) {
     throw new Error(`${what} must print an ExecCredential, but its output is not JSON`);
@@ -131,8 +131,8 @@ export function parseExecCredential(
 }
 
 function describeExit({ code, stderr, timedOut, error }: Awaited<ReturnType<RunProgram>>): string {
-  if (error) return "it could not be started";
+  if (error) return "the plugin could not be started";
   if (timedOut) return `the plugin did not exit within ${PLUGIN_TIMEOUT_MS} ms`;
   const output = stderr.trim().slice(-1000);
-  return `it exited with code ${code}${output ? `: ${output}` : ""}`;
+  return `the plugin exited with code ${code}${output ? `: ${output}` : ""}`;
 }

@@ -71,14 +71,14 @@ const fileSchema = z.looseObject({
   contexts: list("context", contextSchema),
 });
 
-export type CurrentContext = {
+export type KubeconfigCurrentContext = {
   cluster: KubeconfigEntry<KubeconfigClusterFields>;
   user: KubeconfigEntry<KubeconfigUserFields> | undefined;
   namespace: string;
 };
 
 /** Returns the cluster, user and namespace of the current context. Errors name the faulty file. */
-export function readCurrentContext(files: readonly KubeconfigFile[]): CurrentContext {
+export function readCurrentContext(files: readonly KubeconfigFile[]): KubeconfigCurrentContext {
   const parsed = files.map((file) => ({ directory: file.directory, config: parseFile(file) }));
   const where = `kubeconfig ${files.map((file) => file.path).join(", ")}`;
   type Lists = {

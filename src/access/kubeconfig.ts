@@ -107,7 +107,7 @@ function execPlugin(
   if (!command) throw new Error(`${what} has no command`);
   if (apiVersion !== `${EXEC_API}v1` && apiVersion !== `${EXEC_API}v1beta1`) {
     throw new Error(
-      `${what} has apiVersion ${apiVersion}; supported are ${EXEC_API}v1 and v1beta1`,
+      `${what} has apiVersion ${apiVersion}; the supported versions are ${EXEC_API}v1 and v1beta1`,
     );
   }
   if (interactiveMode === "Always") {

@@ -20,9 +20,9 @@ export class RenewableCredential<T extends object> {
   #lastError = "";
 
   /**
-   * `load` fetches the credential. `minIntervalMs` is the minimum time between a load and a reload
-   * after a rejection. An earlier reload would most likely return a credential that is rejected
-   * too.
+   * `load` fetches the credential. A rejected credential is reloaded only if the last load is at
+   * least `minIntervalMs` old. An earlier reload would most likely return a credential that the
+   * server also rejects.
    */
   constructor(
     load: (refused: boolean) => Promise<ValueWithLifetime<T>>,

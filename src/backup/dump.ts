@@ -10,7 +10,7 @@ import type { BackupResult } from "../api/backup/backup.ts";
 import { formatTime } from "../base/clock.ts";
 import { sha256 } from "../base/hash.ts";
 import { createProgressLogger } from "../base/progress.ts";
-import { readEnableEventStatements } from "../mysql/scheduled-events.ts";
+import { buildStatementsToEnableEvents } from "../mysql/scheduled-events.ts";
 import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { MULTIPART_PART_BYTES, type ObjectStore, StoreError } from "../objectstore/object-store.ts";
@@ -60,7 +60,11 @@ export async function dumpDatabases(
   await checkStorageReachable(options, signal);
   const { member, primary } = await findMember(options, (rows) => chooseDonor(rows));
   const readEvents = () =>
-    withMemberSession(options, primary, (session) => readEnableEventStatements(session, databases));
+    withMemberSession(
+      options,
+      primary,
+      (session) => buildStatementsToEnableEvents(session, databases),
+    );
   const before = await readEvents();
   log.info("dumping", { from: member.host, role: member.role });
   const broken = await withMemberSession(options, member, async (session) => {

@@ -64,7 +64,7 @@ export function sleepUsingTimer(
   });
 }
 
-/** The maximum time by which a timer is expected to fire before it is due. */
+/** A timer may fire slightly early, by up to this many milliseconds. */
 const TIMER_TOLERANCE_MS = 20;
 
 /**
@@ -161,7 +161,7 @@ export function untilAborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Settles like the promise, or rejects with the signal's reason if that is aborted first. */
+/** Waits for the promise. If the signal is aborted first, rejects with the signal's reason. */
 export function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(signal.reason);

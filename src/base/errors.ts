@@ -54,12 +54,18 @@ export function errorLogFields(error: unknown): { err: string; stack?: string | 
   return { err: describeError(error), ...(bug && { stack: error.stack }) };
 }
 
-/** For the default branch of a switch over a union: the compiler proves that it is never reached. */
+/**
+ * Call this in the default branch of a switch over a union type. The compiler then reports an error
+ * if a case is missing.
+ */
 export function assertNever(value: never): never {
   throw new Error(`unexpected value: ${JSON.stringify(value)}`);
 }
 
-/** True for a cancellation: AbortController.abort() without a reason, or with createAbortError(). */
+/**
+ * Returns true for an AbortError, which means that an operation was cancelled. It comes from
+ * createAbortError(), or from AbortController.abort() without an argument.
+ */
 export function isAbortError(error: unknown): boolean {
   return error instanceof Error && error.name === "AbortError";
 }

@@ -145,9 +145,9 @@ export class MetricRegistry {
   }
 
   /**
-   * Registers the callback `collect`, which sets metric values before each scrape. If the callback
-   * sets all values of a gauge each time, pass that gauge as `computed`. The gauge is then cleared
-   * after each scrape to save memory.
+   * Registers the callback `collect`, which sets metric values before each scrape. If `collect`
+   * recomputes all series of a gauge, pass that gauge as `computed`. The registry then clears the
+   * gauge after each scrape, to save memory.
    */
   beforeRender(collect: () => void, computed?: Gauge): void {
     this.#collectors.push({ collect, computed });

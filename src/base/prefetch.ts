@@ -10,6 +10,7 @@ export type PrefetchOptions<T> = {
   readonly weigh?: (item: T) => number;
 };
 
+/** Calls `load` for several items concurrently, and yields the results in the order of `items`. */
 export async function* prefetch<T, R>(
   items: readonly T[],
   load: (item: T) => Promise<R>,

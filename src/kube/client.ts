@@ -28,6 +28,7 @@ export type ClientOptions = TransportOptions & {
   beforeWrite?: () => void;
 };
 
+/** Creates a client for the Kubernetes API server. */
 export const connect = (connection: Connection, options: ClientOptions): KubeClient =>
   new KubeClient(new Transport(connection, options), options);
 
@@ -105,7 +106,8 @@ export class KubeClient {
     if (!response.header("content-type")?.includes("json")) return text as T;
     const answer = parseJson(text);
     if (answer !== undefined) return answer as T;
-    // A lost connection can look like a normal end of the body.
+    // The body is not valid JSON, so assume that it was truncated. Node.js can report a lost
+    // connection as a normal end of the body.
     const seen = `the response was cut off after ${text.length} characters`;
     throw new TransportError(`cannot ${describeRequest(request)}: ${seen}`);
   }

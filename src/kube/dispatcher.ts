@@ -15,6 +15,7 @@ export type TlsSettings = {
   insecure: boolean;
 };
 
+/** The TLS settings and bearer token with which a client authenticates to the API server. */
 export type Credentials = { readonly tls: TlsSettings; readonly token?: Secret | undefined };
 
 /** The address of an API server and the credentials for it, as found by src/access. */
@@ -78,8 +79,8 @@ export function createConnectionPool(
     h2Options: { pingInterval: pingMs, connectionWindowSize: 16 << 20 },
     connect: (to: buildConnector.Options, callback: buildConnector.Callback) =>
       connect(to, (...[cause, socket]) => {
-        // Wrap the error in a NotConnectedError. Some of undici's own error types, if passed to
-        // this callback, would leave the request pending forever.
+        // Wrap the error in a NotConnectedError. If this callback got certain undici errors
+        // unwrapped, undici would leave the request pending forever.
         if (cause) return callback(new NotConnectedError("no connection", { cause }), null);
         if ((socket as TLSSocket).alpnProtocol === "h2") {
           destroyWhenUnresponsive(socket, clock, deadMs);

@@ -3,7 +3,7 @@
 //
 // managedFields are skipped, because they make up almost half of an object and are never used. Spec
 // and status are kept as unparsed bytes, called `rest`, until the object is read from the cache.
-// Many versions of an object are replaced before that happens.
+// Many versions of an object are never read, so their spec and status are never parsed.
 
 import type { KubeObject } from "./object.ts";
 
@@ -90,7 +90,7 @@ export function copyUnparsedSpecAndStatus(
   rest: Buffer | undefined,
   previous?: Buffer,
 ): Buffer | undefined {
-  if (!rest || rest.length === rest.buffer.byteLength) return rest; // `rest` shares no memory, so needs no copy
+  if (!rest || rest.length === rest.buffer.byteLength) return rest; // `rest` is not part of a larger buffer, so it needs no copy
   const copy = previous && previous.buffer.byteLength >= rest.length
     ? Buffer.from(previous.buffer, 0, rest.length)
     : Buffer.allocUnsafeSlow(rest.length);

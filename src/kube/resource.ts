@@ -17,7 +17,10 @@ export type ObjectRef = { namespace?: string | undefined; name: string };
 /** An object or one of its subresources, such as status or scale. */
 export type ObjectOrSubresourceRef = ObjectRef & { subresource?: string | undefined };
 
-/** Describes a kind, for example ("apps/v1", "StatefulSet", "statefulsets"). */
+/**
+ * Defines a Kubernetes resource type from its API version, kind and plural name, for example
+ * ("apps/v1", "StatefulSet", "statefulsets").
+ */
 export function resourceType<T extends KubeObject>(
   apiVersion: string,
   kind: string,
@@ -28,9 +31,10 @@ export function resourceType<T extends KubeObject>(
   return { group, version, kind, plural, namespaced };
 }
 
-/** The same kind, with get, list and watch returning only metadata. */
+/** Returns a copy of `type` for which get, list and watch fetch only the objects' metadata. */
 export const metadataOnly = (type: ResourceType): ResourceType => ({ ...type, metadataOnly: true });
 
+/** The resource type of Kubernetes Leases. */
 export const leases = resourceType<Lease>("coordination.k8s.io/v1", "Lease", "leases");
 
 /** The value of an object's apiVersion field, such as "v1" or "apps/v1". */

@@ -40,6 +40,7 @@ export type CachedObjectChange<T> = {
 // TypeScript then accepts IndexFunctions<Pod> where IndexFunctions<KubeObject> is expected.
 export type IndexFunctions<T> = Record<string, { of(object: T): readonly string[] }["of"]>;
 
+/** Returns an object's cache key: "namespace/name", or "name" if the object is cluster-scoped. */
 export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
@@ -99,7 +100,10 @@ export class WritableObjectCache<T extends KubeObject> {
     return this.#entries.get(key)?.unreadable;
   }
 
-  /** Applies one event of a namespace's watch and returns the changes that readers can now see. */
+  /**
+   * Updates the cache with one event from the watch on `namespace`. Returns the resulting changes
+   * to the cached objects.
+   */
   handle(event: CacheUpdateEvent<T>, namespace = ""): CachedObjectChange<T>[] {
     const incoming = this.#incoming.get(namespace);
     if (event.type === "initDone") return this.#swap(namespace, incoming ?? new Map());
@@ -113,11 +117,13 @@ export class WritableObjectCache<T extends KubeObject> {
     return [];
   }
 
-  // Returns the object with its spec and status parsed. Only the latest result is kept, because a
-  // parsed object takes several times the memory of its JSON text. WeakRefs would not help, because
-  // they are cleared only by a full garbage collection.
-  // If parsing fails, the object is marked as unreadable and no older version is returned. That
-  // should not happen, because the API server sends valid JSON.
+  // Returns the object with its spec and status parsed. Only the most recently read object is kept
+  // in parsed form, because a parsed object takes several times the memory of its JSON text.
+  // Keeping more in WeakRefs would also waste memory, because only a full garbage collection clears
+  // them.
+  //
+  // Parsing should never fail, because the API server sends valid JSON. If it does fail, the object
+  // is marked as unreadable and no older version is returned.
   #withDeferred(entry: Entry<T>): T | undefined {
     const { valid, rest } = entry;
     if (rest === undefined || valid === undefined) return valid;

@@ -63,6 +63,7 @@ diagnostics.subscribe("http2.client.stream.created", (message) => {
   if (headers?.[":status"] !== undefined) stream.close(8);
 });
 
+/** Sends HTTP requests to the Kubernetes API server, and owns the connection pools for them. */
 export class Transport {
   readonly #connection: Connection;
   readonly #options: TransportOptions & { pingMs: number; deadMs: number };
@@ -117,7 +118,8 @@ export class Transport {
     await Promise.all([...this.#agents.values()].map((agent) => agent.destroy()));
   }
 
-  // A request that got 401 was not executed, so it is safe to resend with renewed credentials.
+  // Sends the request. After a 401 response, sends it again with renewed credentials. That is safe,
+  // because the server did not execute the rejected request.
   async #exchange(request: KubeRequest, how: SendRequestOptions): Promise<Dispatcher.ResponseData> {
     // Getting the credentials can hang on a token file or a credential plugin, so the request's
     // timeout applies to this step too.

@@ -163,7 +163,10 @@ class WatchDriver<T extends KubeObject> {
           if (!this.#isInitial) changes++;
           bookmarked ||= input.type === "bookmark" && !this.#isInitial;
         }
-        if (bookmarked) idleMs = IDLE_TIMEOUT_MS; // enable the idle timeout only now: a server that sends no bookmarks can be silent for long and still be healthy
+        // Use this idle timeout only after the first bookmark event. A server that never sends
+        // bookmarks can be healthy even if its watch is silent for a long time.
+        if (bookmarked) idleMs = IDLE_TIMEOUT_MS;
+
         // Restarting the idle timer costs more than parsing a chunk, so restart it only after a
         // bookmark or once per YIELD_INTERVAL_MS. The timer may thus fire up to one interval early.
         if (!bookmarked && clock.monotonic() - yieldedAt < YIELD_INTERVAL_MS) continue;
@@ -193,8 +196,8 @@ class WatchDriver<T extends KubeObject> {
   }
 
   /**
-   * Reopens the watch without compression after the initial list, because compressing single events
-   * costs more than it saves. The metrics do not count this as a restart.
+   * Reopens the watch without compression after the initial list. Compressing single events is not
+   * worth the CPU time. The metrics do not count this reopening as a watch restart.
    */
   #reopenUncompressed(): void {
     this.#advance(
@@ -229,7 +232,7 @@ class WatchDriver<T extends KubeObject> {
       }
       take(event);
     }
-    this.#step = step; // saved only after delivery, so that the events are delivered again if the consumer throws
+    this.#step = step; // advance the state last, so that the events are delivered again if take() throws
     return step.command.type === "read";
   }
 

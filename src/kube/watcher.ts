@@ -23,13 +23,14 @@ export type WatchedObjectEvent<T> = {
   /** The unparsed spec and status, if parsing is deferred. Copy the buffer before keeping it. */
   rest?: Buffer | undefined;
   /**
-   * The reason why the object is malformed, if it is. `object` then contains only the valid
-   * metadata fields.
+   * Set only if the object is malformed, and gives the reason. `object` then contains only the
+   * valid metadata fields.
    */
   unreadable?: string;
 };
 
-// `moved` is true if the resourceVersion has advanced since this watch was opened.
+// The state of a watch after its initial list. `moved` is true if the resourceVersion has advanced
+// since the watch was opened.
 type Watching = { phase: "watching"; resourceVersion: string; moved: boolean };
 export type WatcherState = { phase: "streaming" } | { phase: "listing"; paged: boolean } | Watching;
 
@@ -44,6 +45,7 @@ export type WatcherState = { phase: "streaming" } | { phase: "listing"; paged: b
  */
 export type ListOrWatchEndReason = "closed" | "short" | "gone" | "busy" | "refused" | "broken";
 
+/** An input to the watch state machine: data from the API server, or the end of a request. */
 export type WatchStateInput<T> =
   | { type: "page"; events: WatchedObjectEvent<T>[] } & Omit<ListPage<T>, "items">
   | { type: "changed"; event: WatchedObjectEvent<T>; resourceVersion: string | undefined }

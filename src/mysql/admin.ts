@@ -1,7 +1,7 @@
 // Uses `mysqladmin ping` to distinguish a server that is down from one that rejects the agent's
 // login. Each ping starts a process, so the agent pings only while it has no SQL session. A ping
-// says nothing about the group. It fails during crash recovery, and while a clone restarts the
-// server.
+// says nothing about Group Replication. Pings also fail during crash recovery, and during the
+// restart that follows a clone.
 
 import type { Exec, ExecRequest, ExecResult } from "./exec.ts";
 import type { Endpoint } from "./shell/request.ts";

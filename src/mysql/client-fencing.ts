@@ -1,6 +1,7 @@
 // Pure: SQL that makes a server reject all clients except administrators, even while offline_mode
-// is off. offline_mode alone is not enough, because MySQL Shell turns it off before starting a
-// member. Turning it on again at that moment would kill threads of Group Replication.
+// is off. offline_mode alone is not enough, because MySQL Shell turns it off before it starts Group
+// Replication on a member. The agent cannot turn offline_mode on again during that start, because
+// doing so would kill Group Replication's threads.
 //
 // The server runs `init_connect` for each client without CONNECTION_ADMIN. If `init_connect` fails,
 // the server rejects the client's first statement and closes the connection. Existing connections
@@ -13,23 +14,35 @@
  */
 export const FENCE_MARKER = "CLOSED_BY_THE_AGENT;";
 
-/** An SQL expression that is true while `init_connect` starts with the fence marker. */
+/**
+ * An SQL expression that is true while `init_connect` starts with FENCE_MARKER, that is, while the
+ * server rejects new clients.
+ */
 export const HAS_FENCE_MARKER_SQL =
   `LEFT(@@global.init_connect, ${FENCE_MARKER.length}) = '${FENCE_MARKER}'`;
 
 const USER_INIT_CONNECT = `REPLACE(@@global.init_connect, '${FENCE_MARKER}', '')`;
 
-/** Assignments for a SET statement that add or remove the fence marker. Both are idempotent. */
+/**
+ * Two assignments for a SET statement. The first adds FENCE_MARKER to `init_connect`, so that the
+ * server rejects new clients. The second removes it. Both are idempotent.
+ */
 export const ADD_FENCE_MARKER_SQL =
   `GLOBAL init_connect = CONCAT('${FENCE_MARKER}', ${USER_INIT_CONNECT})`;
 export const REMOVE_FENCE_MARKER_SQL = `GLOBAL init_connect = ${USER_INIT_CONNECT}`;
 
-/** Removes the fence marker from an `init_connect` value, which leaves the user's own SQL. */
+/**
+ * Removes FENCE_MARKER, the invalid statement that blocks clients, from an `init_connect` value.
+ * The user's own SQL remains.
+ */
 export function withoutFenceMarker(value: string): string {
   return value.replace(FENCE_MARKER, "");
 }
 
-/** Adds the marker to an option file's `init_connect` value, so that the server starts fenced. */
+/**
+ * Prepends FENCE_MARKER to an option file's `init_connect` value, so that the server rejects
+ * clients from the moment it starts.
+ */
 export function withFenceMarker(value = ""): string {
   const [, quote = "", rest = ""] = /^(["']?)([\s\S]*)$/.exec(value.trim()) ?? [];
   return `${quote}${FENCE_MARKER}${rest}`;

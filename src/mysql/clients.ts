@@ -1,10 +1,12 @@
 // Reads the client activity that can block a switchover. Statement texts are never read.
 //
-// `readClientConnections` uses only performance_schema, one table at a time: during a switchover the primary
-// refuses every statement that names another table, even a derived one.
+// During a switchover, the primary refuses every statement that uses a table outside
+// performance_schema, including a derived table. `readClientConnections` therefore queries only
+// performance_schema, one table at a time.
 
 import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "./session.ts";
 
+/** A client's connection to mysqld, and what that connection is currently doing. */
 export type Client = {
   readonly id: number;
   readonly user: string;
@@ -70,7 +72,8 @@ export async function readClientConnections(
     const statement = command === "Sleep" ? undefined : kinds.get(thread) ?? "statement";
     const writes = statement !== undefined &&
       (holds("INTENTION_EXCLUSIVE") || WRITE_STATEMENT.test(statement));
-    // Do not mistake ALTER TABLE for LOCK TABLES: it briefly takes the same metadata locks.
+    // A running ALTER TABLE briefly takes the same metadata locks as LOCK TABLES, so exclude ALTER
+    // statements here.
     const locksTables = (holds("SHARED_READ_ONLY") || holds("SHARED_NO_READ_WRITE")) &&
       !statement?.startsWith("ALTER");
     const globalLock = holds("SHARED") ? "FLUSH TABLES WITH READ LOCK" : undefined;
@@ -120,7 +123,10 @@ export async function killConnection(session: Session, id: number): Promise<void
   });
 }
 
-/** Whether a switchover has begun, so that the server refuses new transactions. @throws SqlError */
+/**
+ * Returns true if the server refuses new transactions because a switchover has begun.
+ * @throws SqlError
+ */
 export async function isRefusingNewTransactions(session: Session): Promise<boolean> {
   try {
     await session.query("SELECT 1 FROM (SELECT 1) probe");

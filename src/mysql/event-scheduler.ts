@@ -1,6 +1,6 @@
-// Suspends the event scheduler while MySQL Shell adds, rejoins or reboots a server. MySQL Shell
-// turns super_read_only off for that time, so an event that is still enabled on a former primary
-// would commit an errant transaction.
+// Suspends the event scheduler while MySQL Shell adds a server, rejoins it or reboots the group.
+// MySQL Shell turns super_read_only off during those operations. A former primary still has enabled
+// scheduled events, and one of them could then run and commit an errant transaction.
 
 import type { Session } from "./session.ts";
 import { IS_SET_BY_CURRENT_USER_SQL } from "./config/variables.ts";

@@ -2,9 +2,9 @@
 // limit, and never through a shell. pipe.ts does the same for programs whose input or output is
 // streamed.
 //
-// On a timeout or an abort the program gets SIGINT, and SIGKILL much later. MySQL Shell finishes
-// its metadata updates after SIGINT, while any other signal stops it in the middle of a group
-// change.
+// On a timeout or an abort the program gets SIGINT, and SIGKILL much later. SIGINT comes first
+// because it lets MySQL Shell finish its metadata updates. Any other signal would stop MySQL Shell
+// in the middle of a group change.
 
 import { rm, stat } from "node:fs/promises";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -25,7 +25,10 @@ export type ExecRequest = {
   readonly killAfterMs: number;
 };
 
-/** `code` is null if a signal killed the program, or if it could not be started (see `error`). */
+/**
+ * The outcome of running a program. The exit code `code` is null if a signal killed the program, or
+ * if the program could not be started (see `error`).
+ */
 export type ExecResult = {
   readonly code: number | null;
   readonly signal: string | null;

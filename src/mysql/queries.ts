@@ -9,7 +9,7 @@ import { HAS_FENCE_MARKER_SQL } from "./client-fencing.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type Login, type Row, type Session, sqlErrno } from "./session.ts";
 
-/** One row of the group's membership as one server sees it. */
+/** One row of performance_schema.replication_group_members, as read on one server. */
 export type ViewMember = {
   readonly uuid: string;
   readonly host: string;
@@ -41,8 +41,9 @@ export type MemberFacts = {
    */
   readonly members: readonly ViewMember[];
   /**
-   * Set if the group has expelled this server, but the server has not noticed yet. The value comes
-   * from another member: it is the ID of a Group Replication view without this server.
+   * Set if the group has expelled this server, but this server has not noticed yet. The value is
+   * the ID of a newer Group Replication view that no longer contains this server. It is read from
+   * another member.
    */
   readonly expelledIn?: string | undefined;
 };
@@ -62,8 +63,8 @@ export type DataFacts = {
   readonly hasApplier: boolean;
   readonly groupName: string;
   /**
-   * The value of group_replication_view_change_uuid. Servers before MySQL 8.3 use it in the GTIDs
-   * of view changes. Empty if the server uses the group name instead.
+   * The value of group_replication_view_change_uuid. Before MySQL 8.3, the GTIDs of view changes
+   * have this UUID as their source. Empty if those GTIDs use the group name instead.
    */
   readonly viewUuid: string;
   /** Whether Group Replication is starting at boot, or auto-rejoining after an expulsion. */
@@ -75,13 +76,15 @@ export type DataFacts = {
    */
   readonly conflict: string;
   /**
-   * True if this server gives transactions different GTIDs than the rest of its group does.
-   * `conflict` then describes the mismatch. Only the agent in this server's Pod sets this field.
+   * True if this server assigns a different GTID to a transaction than the other members do. The
+   * field `conflict` then describes the mismatch. This field is set only for the agent's local
+   * server, never for a peer.
    */
   readonly isMisnumbered?: boolean;
   /**
-   * True if `dba.createCluster()` is running or was interrupted. This is detected by a temporary
-   * replication channel, which MySQL Shell removes only when that call finishes.
+   * True if `dba.createCluster()` is running or was interrupted. MySQL Shell creates a temporary
+   * replication channel during that call and removes it at the end. This field is true while that
+   * channel exists.
    */
   readonly creating: boolean;
   /** True if the password of the session's account has a limited lifetime. */
@@ -124,9 +127,9 @@ export async function readMemberFacts(session: Session, attempts = 3): Promise<M
   const uuid = text(first.uuid);
   const members = rows.filter((row) => row.memberId !== null).map(toViewMember);
   const localRow = rows.find((row) => row.memberId === uuid);
-  // Repeat the query if the membership changed while it ran. The server scans the member table by
-  // row position. So a member that leaves makes it skip a row, and a member that joins makes it
-  // return a row twice.
+  // Repeat the query if the membership changed while the query ran. MySQL scans the member table by
+  // row position. If a member leaves during the scan, a row is skipped. If a member joins, a row is
+  // returned twice.
   const isInconsistent = localRow === undefined && members.length > 0 ||
     new Set(members.map((one) => one.uuid)).size < members.length;
   if (isInconsistent && attempts > 1) return await readMemberFacts(session, attempts - 1);
@@ -230,7 +233,7 @@ async function readMetadata(session: Session): Promise<AdminApiMetadata | undefi
   }
 }
 
-/** Returns the GTID set `set` minus `within`, as computed by the server. @throws SqlError */
+/** Returns the GTIDs in `set` that are not in `within`, using GTID_SUBTRACT. @throws SqlError */
 export async function subtractGtids(
   session: Session,
   set: string,

@@ -26,7 +26,7 @@ const DISABLED_EVENTS_SQL =
  * privilege and the privilege to set any definer.
  * @throws SqlError
  */
-export async function syncScheduledEventsOnPrimary(session: Session): Promise<string[]> {
+export async function reenableScheduledEventsOnPrimary(session: Session): Promise<string[]> {
   const events = await readEvents(session);
   const text = (await session.query(DISABLED_EVENTS_SQL))[0]?.record;
   const record = typeof text === "string" ? JSON.parse(text) as string[] : undefined;
@@ -43,7 +43,9 @@ export async function syncScheduledEventsOnPrimary(session: Session): Promise<st
 }
 
 /**
- * Enables the scheduled events `ids` on a server that was cloned from a replica. @throws SqlError
+ * Enables the scheduled events listed in `ids`. A server that was cloned from a replica needs this,
+ * because a replica stores all events as disabled.
+ * @throws SqlError
  */
 export async function enableScheduledEvents(
   session: Session,
@@ -60,7 +62,7 @@ export async function enableScheduledEvents(
  * such a dump are disabled.
  * @throws SqlError
  */
-export async function readEnableEventStatements(
+export async function buildStatementsToEnableEvents(
   session: Session,
   databases: readonly string[],
 ): Promise<string[]> {
@@ -79,9 +81,9 @@ export async function readScheduledEventStates(session: Session): Promise<Schedu
 }
 
 /**
- * Gives each scheduled event the status that it had in the original cluster at `time`. Call it
- * after replaying binary logs. Events whose status is unknown stay disabled, and their names are
- * returned.
+ * Enables or disables each scheduled event, to match its status in the original cluster at `time`.
+ * Call this after replaying binary logs. An event whose original status is unknown stays disabled.
+ * Returns the names of those events.
  * @throws SqlError
  */
 export async function restoreScheduledEventStates(

@@ -1,4 +1,4 @@
-// Reads checksums of the application's databases, tables, views and routines from the data
+// Computes checksums of the application's databases, tables, views and routines from the data
 // dictionary. No table is opened and no row is read. Triggers and events are not covered, because
 // the agent's account cannot see them.
 
@@ -47,7 +47,8 @@ const VIEWS_FOR_NAMES: readonly DictionaryView[] = [
 ];
 const VIEWS_FOR_DEFINITIONS: readonly DictionaryView[] = [
   ...VIEWS_FOR_NAMES,
-  // Skip the column types of views: each server version may derive them differently.
+  // Leave the column types of views out of the checksum, because different MySQL versions can
+  // derive different types for the same view.
   {
     ...TABLE,
     view: `COLUMNS JOIN information_schema.TABLES USING (TABLE_SCHEMA, TABLE_NAME)`,
@@ -61,7 +62,7 @@ const VIEWS_FOR_DEFINITIONS: readonly DictionaryView[] = [
  * Overrides the server's global query limits for this session. Call it before reading checksums.
  * @throws SqlError
  */
-export async function prepareChecksumSession(session: Session): Promise<void> {
+export async function setSessionLimitsForChecksums(session: Session): Promise<void> {
   await session.query(SESSION_SETUP_SQL);
 }
 
@@ -75,7 +76,7 @@ export async function readDdlStatementCount(session: Session): Promise<number> {
 }
 
 /** Reads a single checksum over all objects. @throws SqlError */
-export async function readSchemaDigest(
+export async function readCombinedSchemaChecksum(
   session: Session,
   depth: SchemaChecksumScope,
 ): Promise<string> {
@@ -89,8 +90,8 @@ export async function readSchemaDigest(
 }
 
 /**
- * Reads the checksum of each schema object. Pass `only` to speed up the query if just some objects
- * are needed. The result may still include other objects.
+ * Reads the checksum of each schema object. If only some objects are needed, list them in `only` to
+ * speed up the query. The result may still include other objects.
  * @throws SqlError
  */
 export async function readSchemaObjectChecksums(
@@ -112,7 +113,7 @@ export async function readSchemaObjectChecksums(
 
 /**
  * Waits until `follower` has applied everything that `leader` has executed so far.
- * @throws SqlError, or Error if it lags too far behind
+ * @throws SqlError, or Error if `follower` does not catch up in time
  */
 export async function waitUntilCaughtUpWith(follower: Session, leader: Session): Promise<void> {
   const [row] = await leader.query("SELECT @@global.gtid_executed gtids");
@@ -122,7 +123,9 @@ export async function waitUntilCaughtUpWith(follower: Session, leader: Session):
     QUERY_TIMEOUT_MS,
   );
   if (Number(result?.late) !== 0) {
-    throw new Error(`a member did not catch up with its peer within ${CATCH_UP_TIMEOUT_SECONDS} s`);
+    throw new Error(
+      `a member did not apply another member's transactions within ${CATCH_UP_TIMEOUT_SECONDS} s`,
+    );
   }
 }
 
@@ -138,7 +141,10 @@ export function parseSchemaObjectKey(key: string): SchemaObject {
   return { kind, schema, name };
 }
 
-/** Builds a query that returns one row with a CRC for each object, column and index column. */
+/**
+ * Builds a query that returns one row per schema object, per column and per index column. Each row
+ * has a CRC checksum.
+ */
 function checksumRowsSql(
   depth: SchemaChecksumScope,
   only?: readonly SchemaObject[],

@@ -95,8 +95,8 @@ export class Session {
   readonly #options: SessionOptions;
   #broken = false;
   /**
-   * One function per pending statement, which rejects that statement's promise. They are needed
-   * because mysql2 never runs a statement's callback after the connection is destroyed.
+   * Holds one function per pending statement. Calling it rejects that statement's promise. This is
+   * needed because mysql2 never runs a statement's callback after the connection is destroyed.
    */
   readonly #abandon = new Set<() => void>();
 
@@ -223,9 +223,9 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
 }
 
 function toSqlError(error: QueryError): SqlError {
-  // Keep `errno` only for errors that the server sent. Unlike driver and network errors, they have
-  // an sqlState. Only "too many connections" has none, because the server sends it before the
-  // handshake.
+  // Keep `errno` only if the error came from the server, and not from the driver or the network. A
+  // server error is recognised by its sqlState. The one server error without an sqlState is "too
+  // many connections", because the server sends it before the handshake.
   const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
   const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
   return new SqlError(error.message || error.code, {

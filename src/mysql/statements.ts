@@ -45,9 +45,9 @@ export async function rejectNewClients(session: Session): Promise<void> {
 }
 
 /**
- * Waits until the server has applied every transaction that the group has agreed on so far. A
- * member reports ONLINE slightly before it has done so. The server must be part of the group's
- * majority. The longer its applier queue, the longer the wait.
+ * Waits until the server has applied every transaction that the group has agreed on so far. This is
+ * needed because a member reports ONLINE slightly before it has applied them all. The server must
+ * be part of the group's majority. The wait grows with the length of its applier queue.
  * @throws SqlError
  */
 export async function waitUntilCaughtUpWithGroup(session: Session): Promise<void> {
@@ -66,9 +66,9 @@ export async function waitUntilCaughtUpWithGroup(session: Session): Promise<void
 }
 
 /**
- * The group_replication_member_weight that makes a member the last choice for primary. Only the
- * agent is expected to use this exact value. So a restarted agent that finds this weight may
- * restore the normal one.
+ * The group_replication_member_weight that makes a member the last choice for primary. Users are
+ * not expected to set this exact value. If a restarted agent finds it, the agent therefore assumes
+ * that it lowered the weight itself, and may restore the normal weight.
  */
 const LOWERED_ELECTION_WEIGHT = 1;
 
@@ -107,14 +107,17 @@ export async function startGroupReplication(session: Session): Promise<void> {
  * they connect at once.
  * @throws SqlError
  */
-export async function startGroupReplicationWithRespelledAddress(session: Session): Promise<void> {
+export async function startGroupReplicationWithRandomAddressCase(session: Session): Promise<void> {
   const [row] = await session.query("SELECT @@group_replication_local_address address");
   const address = randomizeLetterCase(String(row?.address), () => randomInt(2) === 1);
   await session.query("SET GLOBAL group_replication_local_address = ?", [address]);
   await startGroupReplication(session);
 }
 
-/** Returns the address in different letter case. DNS names are case-insensitive. */
+/**
+ * Returns the address with the case of its letters changed at random. The result still names the
+ * same host, because DNS is case-insensitive.
+ */
 export function randomizeLetterCase(address: string, isUpper: () => boolean): string {
   const changed = address.replace(
     /[a-z]/gi,
@@ -150,7 +153,11 @@ export async function writeEmptyTransaction(session: Session): Promise<void> {
   await session.query("FLUSH OPTIMIZER_COSTS");
 }
 
-/** Leaves the group, or ends an ERROR state or an automatic rejoin. @throws SqlError */
+/**
+ * Runs STOP GROUP_REPLICATION. This makes the server leave the group. It also clears the ERROR
+ * state and cancels an automatic rejoin.
+ * @throws SqlError
+ */
 export async function stopGroupReplication(
   session: Session,
   timeoutMs = STOP_TIMEOUT_MS,
@@ -185,11 +192,12 @@ export async function discardRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Undoes an interrupted `dba.createCluster()`, so that it can run again. It resets gtid_executed to
- * `restored`, which is empty unless the server was restored from a backup.
+ * Undoes an interrupted `dba.createCluster()`, so that the call can run again. This resets
+ * gtid_executed: to the GTID set `restored` if the server was restored from a backup, and otherwise
+ * to the empty set.
  *
- * Call this only if the Cluster has never been recorded as having a group. Otherwise clients may
- * already have written to the group, and their transactions' GTIDs would be erased.
+ * Call this only if the group's creation has never been recorded as complete. After that point
+ * clients may have written to the group, and the reset would erase the GTIDs of their transactions.
  * @throws SqlError
  */
 export async function undoCreateCluster(

@@ -37,7 +37,8 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
     }. ` +
     "Give each column an integer type: ALTER TABLE ... MODIFY ... BIGINT AUTO_INCREMENT",
 }, {
-  // If PARTITION BY KEY () has an empty column list, 8.4 rejects a prefix index on any column.
+  // An empty column list, as in PARTITION BY KEY (), is a special case. For such a table, MySQL 8.4
+  // rejects a prefix index on any column.
   sql: `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
           FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
          WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
@@ -64,8 +65,8 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
   describe: (plugins) =>
     `plugins that 8.4 does not have: ${
       formatTruncatedNameList(plugins)
-    }. Migrate a keyring's keys to the keyring ` +
-    "component, then stop loading the plugin",
+    }. Stop loading each plugin. ` +
+    "For a keyring plugin, first migrate its keys to a keyring component",
 }];
 
 /**

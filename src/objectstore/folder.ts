@@ -143,9 +143,8 @@ export function ignoreNotFound(error: unknown): undefined {
 }
 
 /**
- * True if the path exists.
- * @throws if the path cannot be checked, so that an unreadable path is not mistaken for a missing
- * one
+ * Returns true if a file or directory exists at `path`.
+ * @throws on any error other than ENOENT, so that an unreadable path does not count as missing
  */
 export async function exists(path: string): Promise<boolean> {
   return await stat(path).catch(ignoreNotFound) !== undefined;

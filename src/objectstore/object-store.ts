@@ -78,9 +78,9 @@ export async function listObjectKeys(
 }
 
 /**
- * Deletes the objects with these keys. Keys that end in the suffix `first` are deleted before the
- * others. Callers use this to delete a backup's manifest first, so that a partly deleted backup
- * does not look complete.
+ * Deletes the objects with these keys. `first` is a key suffix: the objects whose keys end in it
+ * are deleted before all others. Callers use it to delete a backup's manifest first, so that a
+ * partly deleted backup does not look complete.
  * @throws StoreError
  */
 export async function deleteObjects(

@@ -43,7 +43,7 @@ export type S3ResponseOutcome =
   | { readonly type: "missing" }
   | S3Failure;
 
-/** The status for a range that begins after the end of the object. */
+/** The HTTP status for a requested byte range that begins after the end of the object. */
 export const RANGE_NOT_SATISFIABLE = 416;
 
 const TRANSIENT_STATUSES = new Set([408, 425, 429]);

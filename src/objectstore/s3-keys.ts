@@ -149,7 +149,7 @@ function fieldsOf(json: string): Record<string, string> {
   try {
     return { ...JSON.parse(json) };
   } catch {
-    return {}; // drop the parser's error, which could quote credentials; checkCredentials() reports the failure
+    return {}; // the parser's error could quote credentials, so checkCredentials() reports the failure instead
   }
 }
 

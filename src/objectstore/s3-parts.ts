@@ -52,7 +52,7 @@ export async function putParts(
     await send({ method: "POST", key, query: { uploadId }, body });
     await send({ method: "DELETE", key: uploadIdKey(key) });
   } catch (error) {
-    await discardParts(send, key).catch(() => {}); // on failure, the key's next upload or deletion discards the parts
+    await discardParts(send, key).catch(() => {}); // if this fails too, the next upload or deletion of this key discards the parts
     throw error;
   }
 }

@@ -223,8 +223,9 @@ export class S3Store implements ObjectStore {
   }
 
   /**
-   * Lists the bucket and returns true if the object is not in it. A 404 response alone does not
-   * always prove this, because some proxies replace the storage's 404 with their own error page.
+   * Confirms that an object is missing: returns true if the bucket's listing does not contain it. A
+   * 404 response alone is not always proof, because the 404 may come from a proxy instead of the
+   * storage.
    */
   async #isUnlisted(key: string, thisTry: Attempt): Promise<boolean> {
     const verdict = await this.#attempt(listCall({ prefix: key }), thisTry);
@@ -265,7 +266,7 @@ export class S3Store implements ObjectStore {
           type: "failed",
           isTransient: false,
           seen: `${answer.status} redirect to ${to.origin}, which is not followed`,
-          remedy: "set endpoint and region to those of the bucket",
+          remedy: "set endpoint and region to the bucket's own endpoint and region",
         };
       }
       target = next;

@@ -21,8 +21,8 @@ type ReconcileContext = {
   reason: string;
   log: Logger;
   /**
-   * Limits the delay before the next retry to `ms`, even if the backoff is longer. The reconcile
-   * function calls this before it throws an error.
+   * A reconcile function can call this before it throws an error. The failed reconcile is then
+   * retried after at most `ms`, even if the backoff is longer.
    */
   retryWithin: (ms: number) => void;
 };
@@ -31,8 +31,8 @@ type ReconcileContext = {
 export interface WatchSource<T extends KubeObject = KubeObject> {
   type: ResourceType<T>;
   /**
-   * Returns the keys to reconcile when this object changes. The method syntax lets TypeScript
-   * accept a WatchSource<Pod> as a WatchSource.
+   * Returns the keys to reconcile when this object changes. This is declared as a method, because
+   * TypeScript then accepts a WatchSource<Pod> where a general WatchSource is expected.
    */
   keys(object: T): readonly string[];
 }
@@ -125,7 +125,10 @@ export class Controller {
       for (const key of new Set(keys)) this.enqueue(key, reason);
     } catch (error) {
       // A bug in keys() must not stop the controller from handling other events.
-      this.#log.error("cannot map a watch event to keys", { kind, ...errorLogFields(error) });
+      this.#log.error("cannot map a watch event to objects to reconcile", {
+        kind,
+        ...errorLogFields(error),
+      });
     }
   }
 

@@ -37,7 +37,8 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
     running.add(abortRequest);
     response.once("close", () => {
       running.delete(abortRequest);
-      if (!response.writableEnded) abortRequest.abort(); // skipped after a complete response, because abort() builds a stack trace, which is slow
+      // Abort only if the response is unfinished. abort() is slow, because it builds a stack trace.
+      if (!response.writableEnded) abortRequest.abort();
     });
     const ready = await answer(request, (parsed) => handle(parsed, abortRequest.signal))
       .catch((error: unknown) => errorResponse(500, describeError(error)));

@@ -54,7 +54,10 @@ export interface HeldLease {
 type LeaseSpec = NonNullable<Lease["spec"]>;
 type RenderLeaseSpec = (before: LeaseSpec) => LeaseSpec;
 
-/** The Lease as last read, and the local monotonic time since which its spec has not changed. */
+/**
+ * The Lease as last read. `unchangedSince` is the local monotonic time at which this process first
+ * saw the current spec.
+ */
 export type ObservedLease = { readonly lease: Lease; readonly unchangedSince: number };
 
 export class LeaseLock {
@@ -142,7 +145,7 @@ export class LeaseLock {
       ending.abort();
       await renewed;
       if (this.held) {
-        this.#sinceSent = undefined; // stop counting as the holder first, because another process can take over right after the write
+        this.#sinceSent = undefined; // give up the Lease before the write, because another process can take over right after it
         this.#action = "";
         const time = formatMicroTime(clock.now());
         // A failure is only logged, because an unreleased Lease expires by itself.
@@ -180,9 +183,9 @@ export class LeaseLock {
     return wrote;
   }
 
-  // Writes the Lease's spec, unless another process holds the Lease. The request times out after
-  // half of `renewDeadlineMs`, which leaves time for a second attempt. It times out sooner if the
-  // renew deadline is closer, so that this process notices a lost Lease in time.
+  // Writes the Lease's spec, unless another process holds the Lease. The request's timeout is half
+  // of `renewDeadlineMs`, which leaves time for a second attempt. If this process holds the Lease
+  // and its renew deadline comes sooner, the request times out at that deadline.
   async #write(render: RenderLeaseSpec, parent?: AbortSignal): Promise<boolean> {
     const { clock, identity, renewDeadlineMs } = this.#options;
     const limitMs = Math.min(renewDeadlineMs / 2, this.held ? this.#leftMs : Infinity);
@@ -232,9 +235,9 @@ export class LeaseLock {
 }
 
 /**
- * Pairs a Lease that was just read with the time since which its spec has been unchanged. That time
- * is `now` if the spec differs from the previous read (`before`). Otherwise the previous time is
- * kept.
+ * Records a Lease that was just read, together with the time when its spec last changed. If the
+ * spec differs from the previous read (`before`), that time is `now`. Otherwise the time from
+ * `before` is kept.
  */
 export function trackLeaseSpecChange(
   before: ObservedLease | undefined,

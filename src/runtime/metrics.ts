@@ -22,7 +22,7 @@ export function registerWorkqueueMetrics(
     "Time that an object waits in the workqueue before it is reconciled",
   );
   const worked = histogram("workqueue_work_duration_seconds", "Time to process a workqueue item");
-  const depth = gauge("workqueue_depth", "Keys waiting in the queue");
+  const depth = gauge("workqueue_depth", "Objects waiting to be reconciled");
   const unfinished = gauge(
     "workqueue_unfinished_work_seconds",
     "Total running time of the reconciles in progress",
@@ -39,8 +39,8 @@ export function registerWorkqueueMetrics(
     longest(Math.max(0, ...ages));
   });
   return {
-    added: counter("workqueue_adds_total", "Keys added to the queue"),
-    retried: counter("workqueue_retries_total", "Keys requeued with a delay"),
+    added: counter("workqueue_adds_total", "Objects queued to be reconciled"),
+    retried: counter("workqueue_retries_total", "Objects requeued with a delay"),
     started: (key: string): void => waited(secondsSince(keys.waiting.get(key) ?? NaN)),
     finished: (key: string): void => worked(secondsSince(keys.working.get(key) ?? NaN)),
   };

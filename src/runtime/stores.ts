@@ -40,7 +40,10 @@ export interface WatchedKind<T extends KubeObject = KubeObject> {
   after?: Promise<void>;
 }
 
-/** `name` is the value of the label "controller" in the watch metrics. */
+/**
+ * Options for the watch caches that the controllers share. `watched` lists the kinds to cache. The
+ * inherited field `name` becomes the label "controller" of the watch metrics.
+ */
 export type SharedCacheOptions = ControllerMetricsOptions & {
   client: KubeClient;
   watched: readonly WatchedKind[];
@@ -55,6 +58,7 @@ type Cache = {
   listeners: Listener[];
 };
 
+/** The in-memory caches of watched Kubernetes objects, one per kind, like client-go's informers. */
 export class Stores {
   readonly #options: SharedCacheOptions;
   readonly #caches: readonly Cache[];
@@ -69,7 +73,7 @@ export class Stores {
     }));
   }
 
-  /** The required kinds whose stores have not synced yet. */
+  /** The kinds whose caches have not received their initial list yet, except optional kinds. */
   get missing(): string[] {
     return this.#caches.filter(({ watched, writer }) => !writer.synced && !watched.isOptional)
       .map(({ watched }) => watched.type.kind);

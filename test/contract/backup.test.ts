@@ -10,7 +10,7 @@ import type { StorageProvider } from "../../src/api/backup/storage-provider.ts";
 import { logCloneProgress } from "../../src/backup/create/clone-progress.ts";
 import { createBackup } from "../../src/backup/create/create.ts";
 import { restoreBackup } from "../../src/backup/restore.ts";
-import { syncScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
+import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { waitFor } from "../e2e/wait.ts";
@@ -67,7 +67,7 @@ t.test("a member's copy is stored and restored", async (t) => {
   for (const sql of EVERY_KIND) await primary.query(sql);
   // CLONE throttles only after its first 100 ms, in which a small copy can finish.
   await primary.query("CREATE TABLE shop.large (id INT PRIMARY KEY) AUTOEXTEND_SIZE = 256M");
-  await withSession(primary, syncScheduledEventsOnPrimary);
+  await withSession(primary, reenableScheduledEventsOnPrimary);
   await stage.eventuallySome(4102, "information_schema.VIEWS WHERE TABLE_NAME = 'totals'");
 
   const storage: StorageProvider = {

@@ -17,7 +17,7 @@ import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstor
 import { dumpDatabases, loadDump } from "../../src/backup/dump.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
-import { syncScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
+import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-events.ts";
 import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { storage } from "../e2e/backups.ts";
 import { safety } from "../safety.ts";
@@ -38,7 +38,7 @@ t.test("a dump brings databases back", async (t) => {
   await primary.query("CREATE TABLE shop.gone (id INT PRIMARY KEY)");
   await primary.query("CREATE VIEW shop.broken AS SELECT id FROM shop.gone");
   await primary.query("DROP TABLE shop.gone");
-  await withSession(primary, syncScheduledEventsOnPrimary);
+  await withSession(primary, reenableScheduledEventsOnPrimary);
   await stage.eventuallySome(4102, "information_schema.VIEWS WHERE TABLE_NAME = 'broken'");
 
   const folder = t.testdir({

@@ -4,7 +4,7 @@
 import t from "tap";
 import {
   randomizeLetterCase,
-  startGroupReplicationWithRespelledAddress,
+  startGroupReplicationWithRandomAddressCase,
 } from "../../src/mysql/statements.ts";
 import { withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
@@ -20,7 +20,7 @@ await t.test("a member comes back under an address that is spelt in another way"
   await server.query("STOP GROUP_REPLICATION");
   const given = `localhost:${server.port}`;
   await server.query(`SET PERSIST group_replication_local_address = '${given}'`);
-  await withSession(server, startGroupReplicationWithRespelledAddress);
+  await withSession(server, startGroupReplicationWithRandomAddressCase);
   await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 3);
   const [row] = await server.query(ADDRESS);
   t.equal(String(row?.address).toLowerCase(), given);

@@ -14,7 +14,7 @@ import {
   enableSuperReadOnly,
   enterOfflineMode,
   startGroupReplication,
-  startGroupReplicationWithRespelledAddress,
+  startGroupReplicationWithRandomAddressCase,
   stopGroupReplication,
   undoCreateCluster,
 } from "../../mysql/statements.ts";
@@ -207,7 +207,7 @@ async function startMember(
   const group = findRunningGroup(facts);
   const hasLeft = group.type === "group" &&
     !group.view.some(({ uuid }) => uuid === server.member.uuid);
-  const join = hasLeft ? startGroupReplicationWithRespelledAddress : startGroupReplication;
+  const join = hasLeft ? startGroupReplicationWithRandomAddressCase : startGroupReplication;
   const start = () =>
     options.local.withSession(async (session) => {
       // Turn super_read_only on first. If START GROUP_REPLICATION fails, it resets super_read_only

@@ -8,7 +8,7 @@
 import type { Finding } from "../../api/agent/findings.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Session } from "../../mysql/session.ts";
-import { syncScheduledEventsOnPrimary } from "../../mysql/scheduled-events.ts";
+import { reenableScheduledEventsOnPrimary } from "../../mysql/scheduled-events.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
 import { isMysqlAccessError } from "./accounts/account-keeper.ts";
 import type { RootPasswordRotation } from "./accounts/password-rotation.ts";
@@ -57,7 +57,7 @@ export class ScheduledEventEnabler implements Task {
     let session: Session | undefined;
     try {
       session = await root.openSession();
-      const enabled = await syncScheduledEventsOnPrimary(session);
+      const enabled = await reenableScheduledEventsOnPrimary(session);
       if (enabled.length > 0) {
         log.info("enabled the scheduled events on the new primary", { events: enabled });
       }

@@ -31,9 +31,9 @@ export async function changePassword(
 }
 
 /**
- * MySQL errors after which a retry can succeed. In order: server shutdown, lock wait timeout,
- * read-only server, interrupted query, commit rejected by the group (3100 and 3101), and switchover
- * in progress.
+ * MySQL errors after which a retry can succeed: server shutdown (1053), lock wait timeout (1205),
+ * read-only server (1290), interrupted query (1317), commit rejected by the group (3100 and 3101),
+ * and switchover in progress (4094).
  */
 const TRANSIENT_ERRORS = [1053, 1205, 1290, 1317, 3100, 3101, 4094];
 

@@ -52,7 +52,7 @@ export function passwordMatchesHash(
   return shaCrypt(Buffer.from(password), Buffer.from(salt, "latin1"), rounds) === digest;
 }
 
-/** The SHA-256 variant of Unix crypt. MySQL differs from it only by its longer salt. */
+/** Implements the SHA-256 variant of Unix crypt. MySQL uses this algorithm with a longer salt. */
 function shaCrypt(key: Buffer, salt: Buffer, rounds: number): string {
   const alternate = sha256([key, salt, key]);
   const start = [key, salt, Buffer.alloc(key.length, alternate)];

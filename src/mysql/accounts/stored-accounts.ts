@@ -119,12 +119,12 @@ export async function repairAccount(
 /**
  * Sets root's password and privileges. It needs two sessions: one as root and one as the agent.
  *
- * If the root account is missing, the agent's session drops and recreates it. Root's session might
- * fail at that: after DROP USER it loses its dynamic privileges, and CREATE USER needs one of them
- * if root is the definer of a view.
+ * If the root account is missing, the agent's session drops and recreates it. Root's session cannot
+ * do this reliably. After DROP USER, that session loses its dynamic privileges. If root is the
+ * definer of a view, the following CREATE USER needs one of those privileges.
  *
- * Root's session then runs the GRANT statements. It still has all static privileges, and the
- * agent's account does not.
+ * Root's session then runs the GRANT statements, because it still has all static privileges. The
+ * agent's account lacks some of them.
  * @throws SqlError
  */
 export async function repairRootAccount(
@@ -137,8 +137,9 @@ export async function repairRootAccount(
     const definerPrivilege = /^8\.[01]\./.test(state.version)
       ? "SET_USER_ID"
       : "ALLOW_NONEXISTENT_DEFINER";
-    // Keep this GRANT out of the binary log. A member of another release series may not know the
-    // privilege, and the other members' appliers do not need it.
+    // Keep this GRANT out of the binary log, because a member that runs another MySQL release
+    // series may not know the privilege. The other members can apply the following statements
+    // without it.
     await runWithoutBinlog(agent, `GRANT ${definerPrivilege} ON *.* TO CURRENT_USER()`);
     await runStatements(agent, [`DROP USER IF EXISTS ${quoteAccount(ROOT_ACCOUNT)}`, ...login]);
     await grantPrivileges(root, ROOT_ACCOUNT);

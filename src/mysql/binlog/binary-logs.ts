@@ -107,8 +107,8 @@ export async function purgeBinlogsBefore(session: Session, number: number): Prom
 }
 
 /**
- * Starts a new relay log, so that the applier can delete the previous one. LOCAL keeps the
- * statement from getting a GTID.
+ * Starts a new relay log, so that the applier can delete the previous one. The keyword LOCAL keeps
+ * the FLUSH statement out of the binary log, so it gets no GTID.
  * @throws SqlError
  */
 export async function rotateRelayLog(session: Session): Promise<void> {
@@ -116,8 +116,8 @@ export async function rotateRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Waits until no commit holds the binary log's mutex. Call it before SET GLOBAL max_binlog_size.
- * That statement needs the mutex too, and blocks every login while it waits for it.
+ * Waits until no commit holds the binary log's mutex. Call this before SET GLOBAL max_binlog_size.
+ * That statement needs the same mutex, and all logins are blocked while the statement waits.
  * @throws SqlError
  */
 export async function waitForBinaryLogMutex(session: Session): Promise<void> {
@@ -125,10 +125,11 @@ export async function waitForBinaryLogMutex(session: Session): Promise<void> {
 }
 
 /**
- * Takes a user-level lock (GET_LOCK), so that only one session at a time runs this agent task. A
- * statement that is blocked by a full disk keeps running after the agent's timeout, and its session
- * keeps the lock. Later runs of the task then fail here, instead of using up the server's
- * connections.
+ * Takes a user-level lock (GET_LOCK), so that only one session at a time runs the given agent task.
+ *
+ * The lock matters when the disk is full. A blocked statement then stays on the server after the
+ * agent's timeout, and its session keeps the lock. Later runs of the task fail here, instead of
+ * each leaving behind another blocked connection.
  * @throws if an earlier session still holds the lock
  */
 export async function acquireAgentTaskLock(session: Session, task: string): Promise<void> {

@@ -125,7 +125,10 @@ export type QueryEvent = {
   readonly text: string;
 };
 
-/** `event` must not include its checksum. @throws RangeError if it is too short */
+/**
+ * Decodes a Query event. Pass `event` without its trailing checksum.
+ * @throws RangeError if the event is too short
+ */
 export function decodeQueryEvent(event: Buffer): QueryEvent {
   const schemaAt = EVENT_HEADER_BYTES + 13 + event.readUInt16LE(EVENT_HEADER_BYTES + 11);
   const schemaEnd = schemaAt + event.readUInt8(EVENT_HEADER_BYTES + 8);

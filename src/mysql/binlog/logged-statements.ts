@@ -23,7 +23,9 @@ export type ScheduledEventChange =
   | { readonly type: "dropEvent"; readonly event: ScheduledEventName }
   | { readonly type: "dropSchema"; readonly schema: string };
 
-export type SpecialReplayStatement = ScheduledEventChange | { readonly type: "ofOldGroup" };
+export type StatementWithSpecialReplayHandling = ScheduledEventChange | {
+  readonly type: "ofOldGroup";
+};
 
 type Token = {
   /** The token in upper case, or "" if the token is quoted. */
@@ -32,8 +34,9 @@ type Token = {
 };
 
 /**
- * Matches one SQL token. The content of a versioned comment is always treated as SQL. That is safe,
- * because the server logs a versioned comment that it skipped as an ordinary comment.
+ * Matches one SQL token. The content of a versioned comment (one that starts with `/*!`) is always
+ * treated as SQL. That is safe: if the server did not execute a versioned comment, the binary log
+ * contains it as an ordinary comment.
  */
 const SQL_TOKEN =
   /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
@@ -41,8 +44,8 @@ const SQL_TOKEN =
 const METADATA_SCHEMA = /^mysql_innodb_cluster_metadata(_bkp|_previous)?$/;
 
 /**
- * How many tokens of a statement are parsed. Enough for the clauses before a scheduled event's
- * body, and for a GRANT of all privileges.
+ * Only this many tokens at the start of a statement are parsed. That is enough to reach the body of
+ * a CREATE EVENT, or the end of a GRANT that lists all privileges.
  */
 const MAX_TOKENS = 400;
 
@@ -62,7 +65,7 @@ function tokenize(sql: string): Token[] {
 /** Returns undefined for a statement that needs no special handling. */
 export function classifyStatementForReplay(
   { schema, text }: QueryEvent,
-): SpecialReplayStatement | undefined {
+): StatementWithSpecialReplayHandling | undefined {
   if (text === "BEGIN") return undefined;
   const tokens = tokenize(text);
   const verb = tokens.shift()?.word ?? "";
@@ -127,8 +130,8 @@ function readEventClauses(
 }
 
 /**
- * Whether every named object is in MySQL Shell's metadata schema. `tokens` must start with an
- * object name, or with the list of names in a DROP VIEW.
+ * Returns true if all objects that a statement names are in MySQL Shell's metadata schema. `tokens`
+ * must start at the object's name or, for DROP VIEW, at the list of names.
  */
 function namesOnlyMetadata(tokens: Token[], defaultSchema: string): boolean {
   if (!consumeWords(tokens, "IF", "NOT", "EXISTS")) consumeWords(tokens, "IF", "EXISTS");
@@ -139,14 +142,17 @@ function namesOnlyMetadata(tokens: Token[], defaultSchema: string): boolean {
 }
 
 /**
- * Whether MySQL Shell created this user for distributed recovery. Such a name ends in the server ID
- * or, in older MySQL Shell releases, in "r" and random digits.
+ * Returns true if the user name is one that MySQL Shell gives to distributed recovery accounts. The
+ * name ends in the server ID. In older MySQL Shell releases, it ends in "r" and random digits.
  */
 export function isRecoveryAccount(user: string): boolean {
   return /^mysql_innodb_cluster_r?\d+$/.test(user);
 }
 
-/** Whether `tokens`, which must start with a list of accounts, names only recovery accounts. */
+/**
+ * Returns true if every account in a list is a distributed recovery account. `tokens` must start at
+ * that list.
+ */
 function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
   const users = tokens.filter((_, index) => index === 0 || tokens[index - 1]?.word === ",");
   return users.length > 0 && users.every(({ text }) => isRecoveryAccount(text));

@@ -1,5 +1,6 @@
 // Commits a recognisable test transaction (a "probe"), and finds the GTID that each member gave it.
-// Members assign GTIDs independently of each other, and only their binary logs show the result.
+// Each member assigns the GTID on its own, so the GTIDs can differ. They can be read only from each
+// member's binary log.
 
 import { readBinaryLogEvents } from "../queries.ts";
 import { parseGtidSet } from "../replication/gtid.ts";
@@ -11,8 +12,9 @@ import { binlogFileName, type BinlogPosition, readBinlogPosition } from "./binar
 const MAX_EVENTS = 200_000;
 
 /**
- * Commits a transaction that changes no data and that `findProbeTransactionGtid` can recognise by `id`. Run it on a
- * primary only, like `writeEmptyTransaction`.
+ * Commits a test transaction that changes no data. The transaction contains `id`, so that
+ * `findProbeTransactionGtid` can find it. Run this only on a primary: on any other server it could
+ * create an errant transaction.
  * @throws SqlError
  */
 export async function commitProbeTransaction(session: Session, id: number): Promise<void> {

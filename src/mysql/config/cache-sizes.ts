@@ -13,7 +13,7 @@ export type ContainerMemory = {
   readonly request?: number | undefined;
 };
 
-export type CacheSizes = {
+export type MysqldCacheSizes = {
   readonly group_replication_message_cache_size: number;
   readonly replica_pending_jobs_size_max: number;
   readonly temptable_max_ram: number;
@@ -22,14 +22,14 @@ export type CacheSizes = {
 /**
  * Computes the cache sizes from the container's memory limit.
  *
- * Without a limit, only the Group Replication message cache is reduced, based on the memory
- * request. Any write workload eventually fills that cache. At its default size it would push the
- * Pod far above its request, and the kubelet evicts such Pods first.
+ * If the container has no limit, only the Group Replication message cache is reduced, based on the
+ * memory request. That cache matters because any write workload eventually fills it. At its default
+ * size, the Pod's memory use would far exceed the request, and the kubelet evicts such Pods first.
  */
 export function decideCacheSizes(
   { limit, request }: ContainerMemory,
   bufferPoolBytes: number,
-): CacheSizes {
+): MysqldCacheSizes {
   const spare = (memory = Infinity): number => memory - bufferPoolBytes - BASE_MEMORY_BYTES;
   // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
   const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
@@ -45,7 +45,10 @@ export function decideCacheSizes(
   };
 }
 
-/** Clamps a size and rounds it down to a multiple of 1 MiB, which mysqld accepts unchanged. */
+/**
+ * Clamps a size to the range from `min` to `max`, and rounds it down to a multiple of 1 MiB. mysqld
+ * then uses the value without rounding it again.
+ */
 export function clampAndRoundToMiB(bytes: number, min: number, max: number): number {
   return Math.floor(Math.min(Math.max(bytes, min), max) / MIB) * MIB;
 }

@@ -1,11 +1,11 @@
-// Reads a server's connection limits, and temporarily raises them by a reserve of extra
-// connections.
+// Reads a server's connection limits, and temporarily raises them so that the agents and MySQL
+// Shell can still connect.
 //
 // MySQL admits one administrator beyond max_connections, but MySQL Shell needs several connections
 // to every member's ordinary port. Raising max_connections alone does not help, because an
-// application that leaks connections would take the new ones. So max_user_connections is set as
-// well. MySQL applies that limit to every account separately, root included, and counts only the
-// connections that were opened while the limit was set.
+// application that leaks connections would use up the extra ones. So max_user_connections is set as
+// well, which caps how many of them one account can take. That cap applies to every account, root
+// included, and counts only the connections that were opened after it was set.
 
 import type { Session } from "../session.ts";
 
@@ -23,8 +23,9 @@ export type ConnectionUsage = ConnectionLimits & {
 };
 
 /**
- * How many extra connections each account may open while the limits are raised. It is enough for
- * the agents of nine members and one MySQL Shell process, which all share an account.
+ * How many extra connections each MySQL account may open while the connection limits are
+ * temporarily raised. The agents and MySQL Shell share one account. The number is enough for nine
+ * agents and one MySQL Shell process.
  */
 export const RESERVE_PER_ACCOUNT = 25;
 const RESERVE_CONNECTIONS = 8 * RESERVE_PER_ACCOUNT;

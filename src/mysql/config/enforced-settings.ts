@@ -41,8 +41,9 @@ const tls = (file: string) => (instance: InstanceConfig): string | undefined =>
   instance.tlsDirectory === undefined ? undefined : `${instance.tlsDirectory}/${file}`;
 
 /**
- * One entry per variable, sorted by name and spelled as in SHOW VARIABLES. If an entry enforces a
- * value, its `reason` is written into the option file as a comment.
+ * The server variables that users may not set, sorted by name and spelled as in SHOW VARIABLES.
+ * Each `reason` explains why the operator enforces the value or forbids the variable. For an
+ * enforced value, the reason is also written into the option file as a comment.
  */
 export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("auto_increment_increment", null, "the AdminAPI sets it for the topology"),
@@ -58,12 +59,13 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("gtid_mode", "ON", "the group identifies transactions by GTID"),
   setting(
     "host_cache_size",
-    "0",
+    "0", // disables the host cache; the reason below describes what happens if it is enabled
     "a host that only probes the port would be blocked after a while",
   ),
   setting("init_file", null, "it would run at every start, on members that must stay read-only"),
   setting("log_bin", "binlog", "the group recovers members from binary logs"),
   setting("log_error", null, "the error log goes to the container's log"),
+  // A member can be the donor for distributed recovery only if it logs replicated transactions.
   setting("log_replica_updates", "ON", "every member must be able to bring up another"),
   setting(
     "loose_group_replication_bootstrap_group",
@@ -72,7 +74,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   ),
   setting(
     "loose_group_replication_start_on_boot",
-    "OFF",
+    "OFF", // the agent runs START GROUP_REPLICATION instead
     "the agent starts it: an automatic start without a group blocks for a minute",
   ),
   setting(
@@ -82,7 +84,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   ),
   setting(
     "max_connect_errors",
-    "18446744073709551615",
+    "18446744073709551615", // with a lower limit, port probes would get their source host blocked
     "bare TCP connects would block the node they come from",
   ),
   setting("mysqlx", "OFF", "the X protocol is not served"),
@@ -92,6 +94,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
     "a server outside the group serves no clients; the agent lets them in",
   ),
   setting("performance_schema", "ON", "the state of the group is read from it"),
+  // Makes mysqld load mysqld-auto.cnf, in which the AdminAPI stores the group's settings.
   setting("persisted_globals_load", "ON", "the AdminAPI keeps the group's settings there"),
   setting(
     "pid_file",
@@ -108,7 +111,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("relay_log", "relay-bin", "its default name would follow the host's name"),
   setting(
     "relay_log_recovery",
-    "OFF",
+    "OFF", // so that a server still reports its received but unapplied transactions after a crash
     "ON hides after a crash what the server had received and still has in its relay log",
   ),
   setting("replica_preserve_commit_order", "ON", "members must commit in the group's order"),
@@ -147,8 +150,9 @@ const SPEC_FIELD_BY_GROUP_VARIABLE: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Variables that can make a member's data diverge from the group's. The operator ignores them in
- * `spec.mysqld`. The API does not reject them, because an existing Cluster may already set them.
+ * Variables that can make a member's data diverge from the group's. If `spec.mysqld` sets one of
+ * them, the operator ignores that entry. API validation still accepts the entry, because an
+ * existing Cluster may already have it.
  */
 const UNSAFE_VARIABLES = new Set([
   "replica_exec_mode",

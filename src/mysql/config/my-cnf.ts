@@ -77,7 +77,8 @@ export const defaultMysqldSettings: Readonly<Record<string, string>> = {
 const MYSQL_8_0_DEFAULTS = { binlog_transaction_dependency_tracking: "WRITESET" };
 
 const PLUGINS = ["group_replication.so", "mysql_clone.so"];
-// These settings would block the writes of `mysqld --initialize`, or are useless for it.
+// The operator's settings that are left out of the option file for `mysqld --initialize`. They
+// would either block the initialization's writes or have no effect on it.
 const OPERATOR_SETTINGS_OMITTED_AT_INIT = new Set([
   "offline_mode",
   "read_only",
@@ -118,6 +119,8 @@ export function renderMyCnf(options: MyCnfOptions): RenderedMyCnf {
   if (initialize) lines.push("disable_log_bin");
   else {
     lines.push(
+      // The operator puts a failing statement in front of the user's init_connect value. That
+      // statement blocks clients until the agent removes it.
       "# enforced in front: clients are refused until the agent lets them in",
       render({
         name: "init_connect",
@@ -146,8 +149,8 @@ export function renderMyCnfWithoutUserSettings(): string {
 }
 
 /**
- * Splits the user's settings into those that are used, in their original order, and those that are
- * ignored. `series` is the MySQL release series, such as "8.4".
+ * Splits the user's settings into two lists: `used`, in their original order, and `ignored`.
+ * `series` is the MySQL release series, such as "8.4".
  */
 export function parseUserSettings(
   { userText = "", mysqld = {} }: UserMysqldSettings,

@@ -1,8 +1,8 @@
 // Pure: parses a user's option file as mysqld does. test/contract/mysql-options.test.ts compares
 // the result with a real mysqld.
 //
-// Unlike mysqld, it tolerates what an editor may introduce: a byte order mark, CR line ends,
-// non-breaking spaces and upper-case names.
+// Unlike mysqld, this parser also accepts a byte order mark, CR line endings, non-breaking spaces
+// and upper-case names.
 
 /** One setting from an option group that mysqld reads, such as [mysqld]. */
 export type OptionFileSetting = {

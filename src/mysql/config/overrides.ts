@@ -1,6 +1,7 @@
 // Pure: finds the variables that SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has overridden, and
-// builds the statements that restore the option file's values. Variables that no such statement has
-// touched are not checked, because mysqld may adjust an option file's value in undocumented ways.
+// builds the statements that restore the option file's values. Other variables are not compared
+// with the option file. Such a comparison would give false alarms, because mysqld adjusts some
+// configured values in undocumented ways.
 
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../client-fencing.ts";
@@ -13,7 +14,7 @@ import {
 } from "./variable-value.ts";
 import type { VariableWithOrigin } from "./variable-origins.ts";
 
-export type VariableOverrideInput = {
+export type VariableOverrideCheckInput = {
   readonly variables: readonly VariableWithOrigin[];
   /**
    * `written` is the text of the option file that the running server started with. `wanted` is the
@@ -28,8 +29,8 @@ export type VariableOverrideInput = {
 type ExpectedValue = {
   readonly value: string;
   /**
-   * The variable's value in the option file that the server started with. Undefined if that file
-   * did not set the variable. The running value is then not checked, because the expected value
+   * The variable's value in the option file that the server started with, or undefined if that file
+   * did not set it. If undefined, the running value is not checked, because a newly added setting
    * takes effect only after the Pod restarts.
    */
   readonly started: string | undefined;
@@ -45,8 +46,8 @@ const STATE_VARIABLES = new Set([
 ]);
 /**
  * Variables that the agent itself changes at run time. Those changes are not reported as overrides.
- * The column variables_info.SET_USER cannot replace this list, because it also changes when an
- * account sets only the session value.
+ * A fixed list is needed because variables_info.SET_USER does not reliably show who set a global
+ * value: that column also changes when an account sets only its session value.
  */
 const AGENT_TUNED_VARIABLES = new Set([
   "event_scheduler",
@@ -69,7 +70,7 @@ const SENSITIVE_VARIABLE_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|cre
 const PRINTABLE_VALUE = /^[\w ,.=+:*/-]{0,300}$/;
 
 /** Returns a message for each overridden variable, sorted by variable name. */
-export function describeOverriddenVariables(input: VariableOverrideInput): string[] {
+export function describeOverriddenVariables(input: VariableOverrideCheckInput): string[] {
   const { agentUser, variables } = input;
   const expected = expectedValues(input);
   const sentences = new Map<string, string>();
@@ -87,7 +88,8 @@ export function describeOverriddenVariables(input: VariableOverrideInput): strin
     const now = isSet && wanted.started !== undefined && differs(value, wanted.started) &&
       differs(value, wanted.value);
     const later = persisted !== undefined && differs(persisted, wanted.value);
-    // Report a renamed variable only once. The server shows it under its old and its new name.
+    // Report each variable only once, even if MySQL lists it under both an old and a new name, such
+    // as slave_exec_mode and replica_exec_mode.
     if ((now || later) && !sentences.has(key)) {
       sentences.set(key, describeOverride(variable, wanted, now));
     }
@@ -96,7 +98,7 @@ export function describeOverriddenVariables(input: VariableOverrideInput): strin
 }
 
 function expectedValues(
-  { user, variables, wanted, written }: VariableOverrideInput,
+  { user, variables, wanted, written }: VariableOverrideCheckInput,
 ): Map<string, ExpectedValue> {
   const known = new Set(variables.map(({ name }) => modernVariableName(name)));
   const version = variables.find(({ name }) => name === "version")?.value ?? "";

@@ -34,8 +34,8 @@ const PERSISTED_SQL = `
 export async function readVariablesWithOrigins(session: Session): Promise<VariableWithOrigin[]> {
   const byName = async (sql: string) =>
     new Map((await session.query(sql)).map((row) => [String(row.name), row]));
-  // Read the values first, and then who set them. In the opposite order, a SET between the two
-  // queries would be attributed to the account that set the previous value.
+  // Read the values first, and then the accounts that set them. In the opposite order, a SET that
+  // ran between the two queries would pair the new value with the account that set the old value.
   const values = await byName(VALUES_SQL);
   const origins = await byName(ORIGINS_SQL);
   const persisted = await byName(PERSISTED_SQL);

@@ -80,8 +80,8 @@ function isSameInteger(type: VariableTypeInfo, wanted: bigint, actual: bigint): 
 function clamp({ max, min }: VariableTypeInfo, value: bigint): bigint {
   const lowest = parseSizeWithSuffix(min) ?? 0n;
   const highest = parseSizeWithSuffix(max) ?? 0n;
-  // Do not clamp if the range is invalid. The server shows a negative minimum as a large unsigned
-  // number.
+  // Do not clamp if the reported maximum is not above the minimum. That can happen because the
+  // server reports a negative minimum as a large unsigned number.
   if (highest <= lowest) return value;
   return value < lowest ? lowest : value > highest ? highest : value;
 }
@@ -121,7 +121,10 @@ function splitCommaList(text: string): string[] {
   return text.split(",").map((item) => item.trim()).filter((item) => item !== "");
 }
 
-/** Whether `wanted` abbreviates the enum value `actual`, as option files allow. */
+/**
+ * Returns true if `wanted` is a prefix of the enum value `actual`. Option files allow such
+ * abbreviations.
+ */
 function isAbbreviation(wanted: string, actual: string): boolean {
   return /^[A-Z][A-Z-]*$/.test(wanted) && new RegExp(`^${wanted}[A-Z-]+$`).test(actual);
 }

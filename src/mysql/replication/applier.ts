@@ -27,8 +27,8 @@ export const DATA_CONFLICT_ERROR_SQL = `
    ORDER BY LAST_ERROR_TIMESTAMP LIMIT 1`;
 
 /**
- * `gtids` are the transactions that the server has received from the group but not yet applied.
- * `isApplying` is true while the applier runs.
+ * The backlog of a server's applier. `gtids` are the transactions that the server has received from
+ * the group but not yet applied. `isApplying` is true while the applier runs.
  */
 export type ApplierBacklog = { readonly gtids: string; readonly isApplying: boolean };
 
@@ -52,7 +52,10 @@ export async function waitForExecutedGtids(
   await session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)", [gtids, seconds]);
 }
 
-/** Seconds since the transaction now being applied was first committed. Undefined if idle. */
+/**
+ * Returns the applier's lag: the seconds since its current transaction was committed on the
+ * originating server. Returns undefined if the applier is idle.
+ */
 export async function readApplierLagSeconds(session: Session): Promise<number | undefined> {
   return await readChannelLag(session, "group_replication_applier");
 }
@@ -84,7 +87,8 @@ export async function readJoinProgress(session: Session): Promise<string | undef
   }
   const seconds = await readChannelLag(session, "group_replication_recovery");
   if (seconds !== undefined) return `recovery: ${formatRoughDuration(seconds)} behind`;
-  // Also check that the applier runs, because a failed worker still shows its last transaction.
+  // A lag value alone does not prove progress, because a failed applier worker still reports the
+  // transaction that it stopped at. So also check that the applier is running.
   const isApplying = await readApplierLagSeconds(session) !== undefined &&
     (await readApplierBacklog(session)).isApplying;
   return isApplying ? "relay log: applying received transactions" : undefined;
@@ -95,7 +99,11 @@ function formatRoughDuration(seconds: number): string {
   return seconds < 120 ? "less than 2 min" : `${Math.floor(seconds / size)} ${unit}`;
 }
 
-/** The last error of the group's appliers, for messages; undefined if none. @throws SqlError */
+/**
+ * Returns the last applier error on the Group Replication channels, as text for a message. Returns
+ * undefined if there is no error.
+ * @throws SqlError
+ */
 export async function readApplierError(session: Session): Promise<string | undefined> {
   const [row] = await session.query(
     `SELECT CHANNEL_NAME channel, LAST_ERROR_NUMBER number, LAST_ERROR_MESSAGE message

@@ -10,9 +10,9 @@ function parseViewId(viewId: string): readonly [bigint, bigint] | undefined {
 }
 
 /**
- * Whether the Group Replication view ID `a` is certainly older than `b`. Returns false if the group
- * was rebooted between the two views. Their timestamps then come from different bootstraps, and a
- * server's clock may be wrong by hours.
+ * Returns true if the Group Replication view ID `a` is certainly older than `b`. Views from before
+ * and after a reboot of the group cannot be ordered, so the result is then false. Their IDs differ
+ * in the timestamp part, which is unreliable because a server's clock may be wrong by hours.
  */
 export function isOlderView(a: string, b: string): boolean {
   if (a === b) return false; // the common case

@@ -2,10 +2,11 @@
 //
 // Errors are classified by number, because the prefix varies: the same error appears as "MYSQLSH
 // 51155" and as "MySQL Error 51155". The few AdminAPI errors without a number are classified by
-// text. Numbers 2000-2999 come from the client library, other numbers below 10000 from the server,
-// and numbers from 51000 from the AdminAPI.
+// text. Numbers 2000-2999 come from the client library. Other numbers below 10000 come from the
+// server. Numbers of 51000 and above come from the AdminAPI.
 //
-// A failure never proves that there is no cluster. The agent decides that only from SQL queries.
+// The agent never concludes from a MySQL Shell failure that no InnoDB Cluster exists. It uses SQL
+// queries for that decision.
 
 import type { ExecResult } from "../exec.ts";
 import { parseShellOutput, type ShellOutput } from "./output.ts";
@@ -57,8 +58,8 @@ const ERROR_LINE =
   /^(?:(?:MYSQLSH|MySQL Error|[A-Za-z]+Error|Error)(?: (\d+))?(?: \([0-9A-Z]{5}\))?: )?([\s\S]*?)\s*$/;
 
 /**
- * Returns the failure of a run, or undefined if it exited with code 0 in time. `target` is the
- * `host:port` of the instance that the call changes.
+ * Classifies the failure of a MySQL Shell run. Returns undefined if the run exited with code 0
+ * before its timeout. `target` is the `host:port` of the instance that the run was meant to change.
  */
 export function parseShellFailure(result: ExecResult, target?: string): ShellFailure | undefined {
   if (result.code === 0 && !result.timedOut) return undefined;
@@ -68,8 +69,9 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
   const output = parseShellOutput(result.stdout);
   const { code, message } = lastError(output, result);
   const known = code === undefined ? {} : { code };
-  // The error "already using label" names the instance that has the label. If that instance is the
-  // target, the target is already a member. If it is another instance, a retry cannot help.
+  // The error "already using label" names the instance that owns the AdminAPI label. If the owner
+  // is the instance being added (`target`), that instance is already a member. If another instance
+  // owns the label, a retry cannot help.
   const owner = LABEL_IN_USE.exec(message)?.[1];
   const kind = owner === undefined
     ? classifyFailure(result, code, message)
@@ -94,8 +96,9 @@ function classifyFailure(
   return kinds.find((kind) => ERROR_CODES_BY_KIND[kind].includes(code)) ?? "other";
 }
 
-// Matches the MySQL Shell messages that give the cause of a failure. They are printed before the
-// final error message, which omits the cause. A list of tables may follow as a separate message.
+// Matches the MySQL Shell messages that give the cause of a failure. MySQL Shell prints such a
+// message before its final error, and the final error does not repeat the cause. The affected
+// tables may be listed in the next message.
 const FAILURE_CAUSE_PATTERN =
   /do not have a Primary Key or equivalent column:|^Found unexpected replication channel/;
 

@@ -1,6 +1,7 @@
 // Pure: parses the result of MySQL Shell's `cluster status`, which describes each instance in the
-// AdminAPI's metadata. Unknown states are passed on, and callers treat them as unhealthy. A missing
-// or invalid result means that the call must be repeated, never that there is no cluster.
+// AdminAPI's metadata. An unknown member state is returned unchanged, and callers treat it as
+// unhealthy. If the result is missing or invalid, callers must repeat the call. They must not
+// conclude that there is no cluster.
 
 import { z } from "zod";
 import type { ShellOutput } from "./output.ts";

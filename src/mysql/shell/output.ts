@@ -1,7 +1,8 @@
 // Pure: parses the output of MySQL Shell with --json=raw, which is one JSON object per line. An
 // object with a key such as "info" or "error" is a message. Any other object is the call's result.
-// The key "status" is ambiguous, because the result of `dba check-instance-configuration` has it
-// too. Successful runs can also print error messages, so only the exit code shows a failure.
+// The key "status" can mean either: it occurs in messages, and in the result of `dba
+// check-instance-configuration`. Successful runs can also print error messages, so only the exit
+// code shows a failure.
 
 import { parseJson } from "../../base/json.ts";
 

@@ -56,8 +56,8 @@ export type ShellCall =
     readonly runningTransactionsTimeoutSeconds: number;
   }
   /**
-   * Sets a member's AdminAPI label to its Pod's name. The first member needs this, because
-   * create-cluster labels it with its address.
+   * Sets a member's AdminAPI label to the name of its Pod. The first member needs this call,
+   * because create-cluster uses that member's address as its label.
    */
   | { readonly type: "set-label"; readonly target: Endpoint; readonly label: string }
   /**
@@ -252,9 +252,10 @@ function validateClusterName(name: string): string {
   );
 }
 
-// Accepts only the name of a StatefulSet's Pod. The label is a positional argument, which cannot
-// carry the suffix `:str`. MySQL Shell would read a label such as "123", "true" or "null" as a
-// number, boolean or null.
+// Checks that an AdminAPI label has the form of a StatefulSet's Pod name, such as "db-0". Other
+// labels are unsafe, because MySQL Shell would read "123" as a number, "true" as a boolean and
+// "null" as null. The usual remedy, the type suffix `:str`, does not work on positional arguments
+// such as the label.
 function validateLabel(label: string): string {
   if (/^[a-z][-a-z0-9.]*-\d+$/.test(label)) return label;
   throw new Error(

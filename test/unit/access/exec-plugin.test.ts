@@ -93,12 +93,12 @@ for (
       name: "a program that fails says so itself",
       result: { ...ended, code: 1, stderr: "login first\ntoken=tok-secret\n" },
       says:
-        /^credential plugin aws failed: it exited with code 1: login first token=\[redacted\]; install it$/,
+        /^credential plugin aws failed: the plugin exited with code 1: login first token=\[redacted\]; install it$/,
     },
     {
       name: "a program that is not there",
       result: { ...ended, code: null, error: new Error("spawn aws ENOENT") },
-      says: /it could not be started; install it: spawn aws ENOENT$/,
+      says: /the plugin could not be started; install it: spawn aws ENOENT$/,
     },
     {
       name: "a program that does not end",

@@ -250,7 +250,8 @@ const BAD: { name: string; text: string; says: RegExp }[] = [
     text: config({
       user: { exec: { ...exec, apiVersion: "client.authentication.k8s.io/v1alpha1" } },
     }),
-    says: /has apiVersion client.authentication.k8s.io\/v1alpha1; supported are .*v1 and v1beta1/,
+    says:
+      /has apiVersion client.authentication.k8s.io\/v1alpha1; the supported versions are .*v1 and v1beta1/,
   },
   {
     name: "a plugin that must ask somebody",

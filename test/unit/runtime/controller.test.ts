@@ -150,7 +150,9 @@ t.test("a bug in keys() costs the object that it fails on, and is told", async (
   });
   await streams.whole(ALL, "db/a", "db/b", "db/c");
   t.same(seen, ["db/a", "db/c"]);
-  const told = lines.filter(({ msg }) => msg === "cannot map a watch event to keys");
+  const told = lines.filter(({ msg }) =>
+    msg === "cannot map a watch event to objects to reconcile"
+  );
   t.match(told, [{ kind: "ConfigMap", err: "a bug", stack: String }]);
 });
 

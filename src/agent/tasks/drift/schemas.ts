@@ -7,10 +7,10 @@ import type { Finding } from "../../../api/agent/findings.ts";
 import { ordinalOf } from "../../../api/names.ts";
 import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
-  prepareChecksumSession,
+  readCombinedSchemaChecksum,
   readDdlStatementCount,
-  readSchemaDigest,
   readSchemaObjectChecksums,
+  setSessionLimitsForChecksums,
   waitUntilCaughtUpWith,
 } from "../../../mysql/schemas.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
@@ -150,9 +150,12 @@ export class SchemaDriftDetector implements Task {
       }
       this.#compared = { state, until: clock.monotonic() + SHORT_COMPARE_INTERVAL_MS };
       const errors = await local.withSession(async (session) => {
-        await prepareChecksumSession(session);
+        await setSessionLimitsForChecksums(session);
         const began = clock.monotonic();
-        const digests = new Map([["definitions", await readSchemaDigest(session, "definitions")]]);
+        const digests = new Map([[
+          "definitions",
+          await readCombinedSchemaChecksum(session, "definitions"),
+        ]]);
         readMs = clock.monotonic() - began;
         return await this.#compareAll({ session, version: member.version, digests }, peers);
       });
@@ -206,10 +209,10 @@ export class SchemaDriftDetector implements Task {
       if (member.uuid !== peer.uuid || !isOnline(member)) {
         throw new Error("the peer has left the group");
       }
-      await prepareChecksumSession(other);
+      await setSessionLimitsForChecksums(other);
       const depth = member.version === version ? "definitions" : "names";
-      if (!digests.has(depth)) digests.set(depth, await readSchemaDigest(own, depth));
-      if (digests.get(depth) === await readSchemaDigest(other, depth)) return [];
+      if (!digests.has(depth)) digests.set(depth, await readCombinedSchemaChecksum(own, depth));
+      if (digests.get(depth) === await readCombinedSchemaChecksum(other, depth)) return [];
       const asComparedMember = (session: Session, leader: Session): MemberSchemaReader => ({
         read: (only) => readSchemaObjectChecksums(session, depth, only),
         catchUp: () => waitUntilCaughtUpWith(session, leader),
