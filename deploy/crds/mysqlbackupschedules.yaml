@@ -275,7 +275,7 @@ spec:
                       maxLength: 253
                 retention:
                   type: object
-                  description: "Which Backups to keep; the others are deleted with their data. Backups from before a Restore, a recovery plan or the Cluster's re-creation stay for 30 days. Default: keep all."
+                  description: "Which Backups to keep; the others are deleted with their data. A Backup is kept for 30 days if it predates a Restore, a recovery plan or the Cluster's re-creation. Default: keep all."
                   properties:
                     keepLast:
                       type: integer
@@ -376,6 +376,6 @@ spec:
                     - Oldest
                 outOfTurnFor:
                   type: string
-                  description: The operator takes an extra Backup when point-in-time recovery has no backup to start from. This field then records the ID of the Cluster's transaction history. No second extra Backup is taken until that ID changes or the Cluster's condition Archiving is True.
+                  description: Prevents repeated unscheduled Backups. The operator takes an unscheduled Backup when point-in-time recovery has no backup to start from. It then records the ID of the Cluster's transaction history here. It takes no further unscheduled Backup until that ID changes or the Cluster's condition Archiving is True.
               default:
                 observedGeneration: -1

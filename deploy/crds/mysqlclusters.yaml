@@ -131,7 +131,7 @@ spec:
                   pattern: ^[0-9]+\.[0-9]+(\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$
                 repository:
                   type: string
-                  description: "Repository of the server image REPOSITORY:VERSION. It may have a port and a digest, but no tag. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql; a Cluster that already runs Oracle's community-server image keeps that repository."
+                  description: "Repository of the MySQL server image. It may have a port and a digest, but no tag: spec.version is the tag. Default: the operator's --mysql-server-image, otherwise docker.io/library/mysql. A Cluster that already runs Oracle's community-server image keeps that repository."
                   minLength: 1
                   maxLength: 255
                   pattern: ^([A-Za-z0-9]([-.A-Za-z0-9]*[A-Za-z0-9])?(:[0-9]+)?\/)?[a-z0-9]+([._-]+[a-z0-9]+)*(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*(@sha256:[0-9a-f]{64})?$
@@ -225,7 +225,7 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: "Name of the volume. Claims are named NAME-CLUSTER-ORDINAL. At most 63 characters. Default: data."
+                          description: "Name of the volume, at most 63 characters. Its claims are named VOLUME-CLUSTER-ORDINAL. Default: data."
                           default: data
                           x-kubernetes-validations:
                             - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
@@ -358,7 +358,7 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: "Name of the volume. Claims are named NAME-CLUSTER-ORDINAL. At most 63 characters. Default: backup."
+                          description: "Name of the volume, at most 63 characters. Its claims are named VOLUME-CLUSTER-ORDINAL. Default: backup."
                           default: backup
                           x-kubernetes-validations:
                             - rule: "!(self in ['run', 'tmp', 'config', 'user-config', 'root-password', 'agent-password', 'ssl', 'api-token', 'agent-files'])"
@@ -681,7 +681,7 @@ spec:
                     - name
                 multiPrimary:
                   type: boolean
-                  description: "Whether all members accept writes. Conflicting transactions on different members fail at commit, and a Service cannot route clients to avoid that. Immutable. Default: false."
+                  description: "Whether all members accept writes. Conflicting transactions on different members fail at commit. Routing through a Service does not prevent such conflicts. Immutable. Default: false."
                 mysqld:
                   type: object
                   description: 'MySQL server variables, which override the my.cnf in spec.config. Each value is a number or one line of text. Quote words such as "ON", which YAML reads as booleans. Variables that the operator manages are rejected. A change causes a rolling restart. Default: none.'
@@ -751,7 +751,7 @@ spec:
                         maximum: 9
                       topologyKey:
                         type: string
-                        description: Node label whose values are the zones.
+                        description: Key of the node label that identifies a node's zone.
                         minLength: 1
                         maxLength: 316
                       whenUnsatisfiable:
@@ -874,7 +874,7 @@ spec:
                   properties:
                     completeOutage:
                       type: string
-                      description: 'How to recover when all members are out of the group. With "Automatic", the most up-to-date member reboots the group once all members are up. If that could lose a transaction, the plan in status.plans must be approved first. With "Manual", a reboot after an outage always needs that approval. Default: Automatic.'
+                      description: 'How to recover when all members are out of the group. With "Automatic", the most up-to-date member reboots the group once all members are up. If the reboot could lose a transaction, you must first approve the recovery plan in status.plans. With "Manual", a reboot after an outage always needs that approval. Default: Automatic.'
                       default: Automatic
                       enum:
                         - Automatic
@@ -893,7 +893,7 @@ spec:
                   properties:
                     expelTimeoutSeconds:
                       type: integer
-                      description: "Seconds before an unreachable member is expelled; until then it blocks writes. Any value above 0 makes failover take 20 s or more, because MySQL checks suspected members only every 15 s. Raise it only if networks or disks often stall; expelled members rejoin automatically. Default: 0."
+                      description: "Seconds before an unreachable member is expelled. Writes are blocked until then. Any value above 0 makes failover take 20 s or more, because MySQL checks suspected members only every 15 s. Raise it only if networks or disks often stall; expelled members rejoin automatically. Default: 0."
                       default: 0
                       format: int64
                       minimum: 0
@@ -917,7 +917,7 @@ spec:
                         - BEFORE_AND_AFTER
                     autoRejoinTries:
                       type: integer
-                      description: "Number of MySQL's own auto-rejoin attempts, five minutes apart. With 0, the agent rejoins an expelled member immediately. Each attempt by MySQL can delay the agent by a minute. Default: 0."
+                      description: "Number of MySQL's own auto-rejoin attempts, five minutes apart. With 0, the agent rejoins an expelled member immediately. With a higher value, each of MySQL's attempts can delay the agent's rejoin by a minute. Default: 0."
                       default: 0
                       format: int64
                       minimum: 0
@@ -960,7 +960,7 @@ spec:
                   properties:
                     backup:
                       type: object
-                      description: The Backup to restore. If it is still running, the Cluster waits for it.
+                      description: The Backup to restore. The Cluster waits until this Backup is complete.
                       required:
                         - name
                       properties:
@@ -1338,7 +1338,7 @@ spec:
                       format: date-time
                     restore:
                       type: object
-                      description: The Restore that supplied this group's data. Once this field is set, starting members no longer use the data that they had before the Restore.
+                      description: The Restore that supplied this group's data. Once this field is set, a member that starts does not use its old data.
                       required:
                         - uid
                         - previousData
@@ -1420,7 +1420,7 @@ spec:
                       description: ID of the transaction history that the recovery window belongs to. A Restore or an approved recovery plan starts a new history.
                     earliest:
                       type: string
-                      description: The earliest restorable time. It is the time of the oldest backup that is followed by gapless archived binary logs. Absent if there is no such backup.
+                      description: "The earliest restorable time: the time of the oldest backup after which the binary log archive has no gap. Absent if there is no such backup."
                       format: date-time
                     latest:
                       type: string
@@ -1480,7 +1480,7 @@ spec:
                               description: Name of the Pod.
                             fate:
                               type: string
-                              description: "Effect on the member: Seed, the group restarts from this member's data; any received transactions that the member cannot apply are saved on its volume and then discarded; Rejoin, the member rejoins automatically, because the seed member has all of its transactions; Diverges, the member has transactions that the group will lack, so it stays out of the group and keeps its data; Reclone, the member's errant transactions are saved to a file on its volume, then discarded; Differs, the member's rows differ from the group's despite the same transactions; the member's logs are saved on its volume, and then the member is recloned; Absent, the member is unreachable and may hold acknowledged transactions that no other member has."
+                              description: "Effect on the member: Seed, the group restarts from this member's data; if the member has received transactions that it cannot apply, they are saved to a file on its volume and left out of the data; Rejoin, the member rejoins automatically, because the seed member has all of its transactions; Diverges, the member has transactions that the group will lack, so it stays out of the group and keeps its data; Reclone, the member's errant transactions are saved to a file on its volume, and then the member is recloned; Differs, the member has the same transactions as the group but different rows; the member's logs are saved on its volume, and then the member is recloned; Absent, the member is unreachable and may hold acknowledged transactions that no other member has."
                               enum:
                                 - Seed
                                 - Rejoin
@@ -1573,7 +1573,7 @@ spec:
                           - IncompatibleServer
                       stopped:
                         type: string
-                        description: How the operator knows that this unreachable mysqld has stopped. A recovery plan can leave the member out only if this is set.
+                        description: The operator's evidence that this unreachable mysqld has stopped. A recovery plan can leave the member out only if this is set.
                       restarts:
                         type: integer
                         description: Restarts of mysqld within the Pod.

@@ -126,7 +126,7 @@ spec:
                   nullable: true
                 previousData:
                   type: string
-                  description: "For a physical backup: whether the members' volumes keep the previous data. \"Delete\" removes the previous data once a server has run on the restored data. If the first member's volume is too small for both copies, \"Delete\" removes the previous data before the download. The backup, the server settings and the recovery target are checked first. Default: Keep."
+                  description: "Whether the members keep their old data when a physical backup is restored. With \"Delete\", the old data is removed once a server has run on the restored data. If the first member's volume cannot hold both, the old data is removed before the download. Before that removal, the backup, the server settings and the recovery target are checked. Default: Keep."
                   default: Keep
                   enum:
                     - Keep

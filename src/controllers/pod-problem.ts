@@ -69,10 +69,6 @@ export function containerStatusOf(pod: Pod, container: string): ContainerStatus 
   return containersOf(pod).find(({ name }) => name === container);
 }
 
-export function isReady(pod: Pod): boolean {
-  return podReadyCondition(pod)?.status === "True";
-}
-
 export function podReadyCondition(pod: Pod) {
   return pod.status?.conditions?.find(({ type }) => type === "Ready");
 }

@@ -7,8 +7,6 @@
 export const DEFAULT_MYSQL_VERSION = "9.7.4";
 /** Release series that are accepted, oldest first. */
 export const SUPPORTED_MYSQL_SERIES = ["8.0", "8.4", "9.7"] as const;
-/** The oldest accepted patch release of MySQL 8.0. */
-export const MIN_MYSQL_8_0_PATCH_RELEASE = 34;
 
 /** The form of a MySQL image tag: series, optional patch and optional package revision. */
 export const VERSION_PATTERN = "^[0-9]+\\.[0-9]+(\\.[0-9]+)?(-[0-9A-Za-z][0-9A-Za-z._-]*)?$";
