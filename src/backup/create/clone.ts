@@ -129,7 +129,7 @@ export async function cloneMember(
 }
 
 /**
- * Throws if a clone would miss files or rows. This runs before the clone, so that the backup fails
+ * Throws if a clone would miss files or rows. It is called first, so that the backup fails
  * at once and not after hours of copying.
  */
 async function assertCopyable(

@@ -163,7 +163,7 @@ t.test("describeWhyServerCannotOpenBackup()", async (t) => {
     ["9.7.5", "9.7.4", known, ""],
     ["8.4.6-commercial", "9.7", known, ""],
     ["9.7.4", "8.4.6", known, "", /downgrade .* spec\.version to 9\.7/],
-    ["8.0.45", "9.7.4", known, "", /cannot skip .* of 8\.4/],
+    ["8.0.45", "9.7.4", known, "", /cannot skip .* runs MySQL 8\.4/],
     ["9.7.4", "9.7.4", known, "innodb_page_size = 16K\nlower_case_table_names = 2"],
     ["9.7.4", "9.7.4", known, 'loose_innodb_page_size = "8k"', /page_size=16384 .* 8192/],
     ["9.7.4", "9.7.4", known, "lower_case_table_names", /names=0 .* has 1/],

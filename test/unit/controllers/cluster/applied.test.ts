@@ -151,7 +151,7 @@ const rows: {
     userText: "[mysqld]\nport = 3307\n!includedir /etc/mysql/conf.d/\nback_log = 9\n",
     reason: "SettingIgnored",
     message:
-      /^my\.cnf of ConfigMap db\/shop, line 3: other files.*\. my\.cnf of ConfigMap db\/shop, line 2: port is ignored/,
+      /^my\.cnf of ConfigMap db\/shop, line 3: include directives.*\. my\.cnf of ConfigMap db\/shop, line 2: port is ignored/,
   },
   {
     name: "a line with which mysqld would not start does not stop members that run",
