@@ -72,8 +72,8 @@ await t.test("a member that joins while somebody writes", async (t) => {
   t.equal(state, "ERROR", "without the pulse: this is why there is one");
 });
 
-/** Polls the numbering check on the joiner, which records its result in a temporary folder. */
-function numberingCheck(t: Test, stage: Stage) {
+/** Polls the numbering check on one member, which records its result in a temporary folder. */
+function numberingCheck(t: Test, stage: Stage, port = 4102) {
   const record = new GtidMisnumberingMarkerFile(t.testdir());
   const warnings: string[] = [];
   const task = new GtidMismatchDetector({
@@ -85,7 +85,7 @@ function numberingCheck(t: Test, stage: Stage) {
     local: {
       invalidateData() {},
       async withSession(work) {
-        const session = await openTestSession(stage.server(4102), clock);
+        const session = await openTestSession(stage.server(port), clock);
         return await work(session).finally(() => session.close());
       },
     },
@@ -154,6 +154,20 @@ await t.test("a member that stays ONLINE after applying updates twice", async (t
       return task.findings.length > 0 || `none; on joining it was ahead by "${beyond}"`;
     }, 20);
     t.match(task.findings, [{ reason: "ErrantTransactions", message: /Pod main-1/ }]);
+  });
+
+  await t.test("does not get the healthy primary marked", async (t) => {
+    const { record, task } = numberingCheck(t, stage, 4101);
+    const own = await openTestSession(stage.server(4101), clock);
+    t.teardown(() => own.close());
+    const input = { isSteady: true, local: up(await readMemberFacts(own)) };
+    await waitFor("a conclusive check", 60_000, async () => {
+      let isDue = false;
+      task.poll(input as never, { hurry() {}, startIfDue: () => isDue = true });
+      pollTask(task, input, fastClock);
+      return !isDue || "the check is not finished";
+    }, 20);
+    t.equal(await record.read(own), "");
   });
 
   await t.test("is recorded as misnumbered under load, until it is cloned", async (t) => {

@@ -12,6 +12,7 @@ import {
   isCoordinatingPrimary,
   isPrimary,
   ownMemberRow,
+  primariesOf,
   rejectsClients,
   type RunningServer,
 } from "./facts.ts";
@@ -21,9 +22,8 @@ import { podNameOf } from "./recovery/outage.ts";
 export function decideWhenHealthy(facts: Facts, local: RunningServer): AgentAction {
   // A member that assigns different GTIDs than its group does ("misnumbered") must leave the group
   // and be cloned. See tasks/drift/gtid-numbering.ts.
-  if (local.data?.isMisnumbered && !isCoordinatingPrimary(local.member)) {
-    return { type: "leave-group" };
-  }
+  const hasOtherPrimary = primariesOf(local.member).some(({ uuid }) => uuid !== local.member.uuid);
+  if (local.data?.isMisnumbered && hasOtherPrimary) return { type: "leave-group" };
   return waitForBacklog(local) ??
     unlessBlocked(scaleDown(facts, local), facts) ??
     unlessBlocked(requestedSwitchover(facts, local), facts) ??

@@ -88,6 +88,16 @@ export const MEMBER: readonly Row[] = [
     expect: { type: "leave-group" },
   },
   {
+    name: "ONLINE and misnumbered, the first of several primaries: it leaves the group",
+    facts: a.facts(0, {
+      local: a.up(
+        a.member(0, { members: [0, 1].map((n) => a.row(n, { role: "PRIMARY" })) }),
+        a.data({ isMisnumbered: true }),
+      ),
+    }),
+    expect: { type: "leave-group" },
+  },
+  {
     name: "ONLINE and misnumbered, the primary: it keeps serving",
     facts: a.facts(0, { local: a.up(a.member(0), a.data({ isMisnumbered: true })) }),
     expect: { type: "steady" },

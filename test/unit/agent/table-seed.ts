@@ -28,6 +28,11 @@ export const SEED: readonly Row[] = [
     expect: { ...wait("Diverged"), message: "its peers may have writes that it lacks" },
   },
   {
+    name: "the seed of an approved plan is misnumbered: it does not reboot the group",
+    facts: approved({ ...withoutMain2(1), local: a.up(a.outside(1), MISNUMBERED) }),
+    expect: wait("Diverged"),
+  },
+  {
     name: "the seed has a backlog: it applies that first",
     facts: withBacklog(outage(0, EQUAL)),
     expect: APPLY,

@@ -20,15 +20,15 @@ type Seed = {
 };
 
 const MISNUMBERED_SEED = "this member applied a transaction twice, so its peers may have writes " +
-  "that it lacks. Give this member an empty volume. To reboot the group from this member " +
-  "anyway, delete the file data/gtid-misnumbering on its volume";
+  "that it lacks. If another member has the data, give this member an empty volume. Otherwise, " +
+  "delete the file data/gtid-misnumbering on its volume";
 
 /** The seed's next action, once it is allowed to reboot the group. */
 export function decideRebootAction(facts: Facts, seed: Seed): AgentAction {
   const { local, outage, plan } = seed;
   // A "misnumbered" member has applied a transaction twice, which used up an extra GTID. So its
   // GTID set looks complete even if it lacks a transaction that its peers have.
-  if (local.data.isMisnumbered && plan === undefined) return wait("Diverged", MISNUMBERED_SEED);
+  if (local.data.isMisnumbered) return wait("Diverged", MISNUMBERED_SEED);
   // Apply the relay log first, unless the applier has failed on conflicting rows. In that case the
   // recovery plan discards the relay log.
   if (outage.unapplied !== "" && local.data.conflict === "") return { type: "apply-received" };

@@ -1,4 +1,4 @@
-// Checks that this member gives each transaction the same GTID as the primary does.
+// Checks that this member gives each transaction the same GTID as its peers do.
 //
 // A MySQL bug can make a joining member apply a transaction twice (see act/join-heartbeat.ts). That
 // member is then "misnumbered": it gives every later transaction a higher GTID than its peers do.
@@ -6,13 +6,14 @@
 // backup and a peer's binary logs would skip a transaction.
 //
 // The check writes a test transaction, called the probe, on the primary. It then compares the
-// probe's GTID in the two binary logs. If the local GTID is higher, this member leaves the group.
+// probe's GTID in this member's binary log and in a peer's. If the local GTID is higher, the agent
+// writes a marker file. A marked member leaves the group as soon as it is not the only primary.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
 import { readBinlogPosition, readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
 import { commitProbeTransaction, findProbeTransactionGtid } from "../../../mysql/binlog/probe.ts";
-import { readMemberFacts } from "../../../mysql/queries.ts";
+import { type MemberFacts, readMemberFacts, type ViewMember } from "../../../mysql/queries.ts";
 import { waitForExecutedGtids } from "../../../mysql/replication/applier.ts";
 import { formatGtid, type Gtid } from "../../../mysql/replication/gtid-set.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
@@ -29,16 +30,16 @@ export type GtidMismatchDetectorOptions = PeerConnectionOptions & ContextFields<
   readonly misnumbering: Pick<GtidMisnumberingMarkerFile, "write">;
 };
 
-/** The GTIDs that this member and the primary gave to the same test transaction. */
-type ProbeGtids = { readonly own: Gtid; readonly primary: Gtid };
+/** The GTIDs that the primary and another member gave to the same test transaction. */
+type ProbeGtids = { readonly onPrimary: Gtid; readonly onReplica: Gtid };
 
 const CHECK_INTERVAL_MS = 30_000;
 const APPLY_TIMEOUT_SECONDS = 2;
 /**
- * How many times the local binary log is searched for the test transaction. Before searching, the
- * agent waits until this member has executed the GTID that the primary assigned. If this member's
- * GTIDs are too high, that wait ends before the test transaction is applied, so the first search
- * can miss it.
+ * How many times the replica's binary log is searched for the test transaction. Before searching,
+ * the agent waits until the replica has executed the GTID that the primary assigned. If the
+ * replica's GTIDs are too high, that wait ends before the test transaction is applied, so the first
+ * search can miss it.
  */
 const PROBE_SEARCHES = 5;
 const SEARCH_INTERVAL_MS = 200;
@@ -47,7 +48,7 @@ export class GtidMismatchDetector implements Task {
   readonly name = "gtid-numbering";
   readonly #options: GtidMismatchDetectorOptions;
   readonly #failure = new ConsecutiveFailureCounter(
-    "checking that this member and the primary assign the same GTIDs",
+    "checking that this member and its peers assign the same GTIDs",
     "Until the check succeeds, the agent cannot detect whether this member applied a transaction twice",
   );
   /**
@@ -55,56 +56,58 @@ export class GtidMismatchDetector implements Task {
    * check passed.
    */
   #views = { seen: "", checked: "" };
-  #mismatch = "";
+  #findings: readonly Finding[] = [];
 
   constructor(options: GtidMismatchDetectorOptions) {
     this.#options = options;
   }
 
   get findings(): readonly Finding[] {
-    const mismatch = this.#mismatch === "" ? [] : [mismatchFinding(this.#mismatch)];
-    return [...mismatch, ...this.#failure.findings];
+    return [...this.#findings, ...this.#failure.findings];
   }
 
   poll({ isSteady, local }: TaskInput, scheduler: TaskScheduler): void {
     if (local.server !== "up") return;
     const { data, member } = local;
-    const [primary] = isSteady && !isCoordinatingPrimary(member) ? primariesOf(member) : [];
-    if (primary === undefined) {
-      this.#failure.succeeded();
-      this.#mismatch = isSteady && data?.isMisnumbered ? data.conflict : "";
-      return;
-    }
+    // A misnumbered secondary leaves the group, and is then reported as "Diverged" instead.
+    const isReported = data?.isMisnumbered === true && isPrimary(member);
+    this.#findings = isReported ? [misnumberedPrimaryFinding(data.conflict)] : [];
+    const peer = isSteady && !data?.isMisnumbered ? choosePeer(member) : undefined;
+    if (peer === undefined) return this.#failure.succeeded();
     // GTID numbering can go wrong only during a join, and every join starts a new Group Replication
     // view. So one successful check per view is enough.
-    const view = `${member.viewId} ${primary.uuid}`;
+    const view = `${member.viewId} ${peer.uuid}`;
     if (view === this.#views.checked) return;
     if (view !== this.#views.seen) scheduler.hurry();
     this.#views.seen = view;
     scheduler.startIfDue(async () => {
-      if (await this.#check(addressOf(primary))) this.#views.checked = view;
+      const isChecked = await this.#check(addressOf(peer), isCoordinatingPrimary(member));
+      if (isChecked) this.#views.checked = view;
       return CHECK_INTERVAL_MS;
     });
   }
 
-  /** Returns true if the check confirms that this member assigns the same GTIDs as the primary. */
-  async #check(address: string): Promise<boolean> {
+  /** Compares this member with the peer at `address`. Returns false if that was inconclusive. */
+  async #check(address: string, isLocalPrimary: boolean): Promise<boolean> {
     const { local, log } = this.#options;
-    let primary: Session | undefined;
+    let opened: Session | undefined;
     try {
-      const peer = primary = await openPeerSession(address, this.#options);
-      const gtids = await local.withSession((session) => this.#probe(session, peer));
+      const peer = opened = await openPeerSession(address, this.#options);
+      const gtids = await local.withSession((own) =>
+        isLocalPrimary ? this.#probe(own, peer) : this.#probe(peer, own)
+      );
       this.#failure.succeeded();
-      return gtids !== undefined && await this.#judge(gtids);
+      if (gtids === undefined) return false;
+      if (isLocalPrimary) await this.#markIfHigher(gtids.onPrimary, gtids.onReplica);
+      else await this.#markIfHigher(gtids.onReplica, gtids.onPrimary);
+      return true;
     } catch (error) {
       // A lost connection does not count as a failed comparison.
       if (sqlErrno(error) !== undefined) this.#failure.failed(error);
-      log.debug("cannot compare this member's GTIDs with the primary's", {
-        err: describeError(error),
-      });
+      log.debug("cannot compare this member's GTIDs with a peer's", { err: describeError(error) });
       return false;
     } finally {
-      primary?.close();
+      opened?.close();
     }
   }
 
@@ -112,54 +115,52 @@ export class GtidMismatchDetector implements Task {
   // gave it. Returns undefined if the test is skipped or inconclusive.
   // The test is skipped if both servers have the same GTID set. A member that had applied a
   // transaction twice would have an extra GTID once it had caught up.
-  async #probe(session: Session, primary: Session): Promise<ProbeGtids | undefined> {
+  async #probe(primary: Session, replica: Session): Promise<ProbeGtids | undefined> {
     const { clock } = this.#options;
-    if (await readExecutedGtids(session) === await readExecutedGtids(primary)) return undefined;
-    const ownStart = await readBinlogPosition(session);
+    if (await readExecutedGtids(replica) === await readExecutedGtids(primary)) return undefined;
+    const replicaStart = await readBinlogPosition(replica);
     const primaryStart = await readBinlogPosition(primary);
     const member = await readMemberFacts(primary);
     if (!isPrimary(member) || member.superReadOnly) return undefined;
     const id = Math.floor(clock.random() * Number.MAX_SAFE_INTEGER);
     await commitProbeTransaction(primary, id);
-    const theirs = await findProbeTransactionGtid(primary, id, primaryStart);
-    if (theirs === undefined) return undefined;
-    await waitForExecutedGtids(session, formatGtid(theirs), APPLY_TIMEOUT_SECONDS);
+    const onPrimary = await findProbeTransactionGtid(primary, id, primaryStart);
+    if (onPrimary === undefined) return undefined;
+    await waitForExecutedGtids(replica, formatGtid(onPrimary), APPLY_TIMEOUT_SECONDS);
     for (let search = 0; search < PROBE_SEARCHES; search++) {
-      const own = await findProbeTransactionGtid(session, id, ownStart);
-      if (own !== undefined) return { own, primary: theirs };
+      const onReplica = await findProbeTransactionGtid(replica, id, replicaStart);
+      if (onReplica !== undefined) return { onPrimary, onReplica };
       await clock.sleep(SEARCH_INTERVAL_MS, new AbortController().signal);
     }
     return undefined;
   }
 
-  async #judge({ own, primary }: ProbeGtids): Promise<boolean> {
+  // If the peer's GTID is the higher one, the peer is misnumbered, and its own agent finds that out.
+  async #markIfHigher(own: Gtid, peer: Gtid): Promise<void> {
+    if (own.number <= peer.number) return;
     const { local, log, misnumbering } = this.#options;
-    if (formatGtid(own) === formatGtid(primary)) {
-      this.#mismatch = "";
-      return true;
-    }
-    const gtids = { own: formatGtid(own), primary: formatGtid(primary) };
-    log.warn("the member and the primary gave one transaction different GTIDs", gtids);
-    if (own.number < primary.number) {
-      this.#mismatch = "the primary applied a transaction twice while joining the group. Since " +
-        "then, each transaction gets a higher GTID on the primary than on this member";
-      return false;
-    }
-    // Write the marker file that makes this member leave the group. The status shows the file's
-    // text after the words "this member needs a clone and stays outside the group:".
+    const gtids = { own: formatGtid(own), peer: formatGtid(peer) };
+    log.warn("this member gave a transaction a higher GTID than its peer did", gtids);
+    // The status quotes the marker file's text.
     await misnumbering.write(
-      `it applied a transaction twice when it joined, and gave the primary's transaction ` +
-        `${gtids.primary} the GTID ${gtids.own}`,
+      `it applied a transaction twice when it joined, and gave the group's transaction ` +
+        `${gtids.peer} the GTID ${gtids.own}. Take a new backup, and do not use a backup made ` +
+        "since that join for point-in-time recovery",
     );
     local.invalidateData();
-    return false;
   }
 }
 
-function mismatchFinding(evidence: string): Finding {
+/** The member to compare with: the primary or, on the primary itself, another ONLINE member. */
+function choosePeer(member: MemberFacts): ViewMember | undefined {
+  if (!isCoordinatingPrimary(member)) return primariesOf(member)[0];
+  return member.members.find(({ state, uuid }) => state === "ONLINE" && uuid !== member.uuid);
+}
+
+function misnumberedPrimaryFinding(evidence: string): Finding {
   return {
     reason: "ErrantTransactions",
-    message: `The members assign different GTIDs to the same transactions: ${evidence}. ` +
-      "Switch over to another member, replace the former primary's data with a clone, and take a new backup",
+    message: `The primary needs a clone: ${evidence}. Switch over to another member; the former ` +
+      "primary then leaves the group and offers a recovery plan",
   };
 }
