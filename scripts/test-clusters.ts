@@ -3,7 +3,10 @@
 import process from "node:process";
 import { add, command, type Count, failed, run, runFiles } from "./test-files.ts";
 
-/** These files create their own Clusters, so they can run in parallel. */
+/**
+ * These files create their own Clusters, so they can run in parallel. Together they start a dozen
+ * servers at once, so they get twice their usual timeouts. None of them asserts a duration.
+ */
 const INDEPENDENT = [
   "certificates",
   "shapes",
@@ -35,7 +38,8 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
   const files = { ...FILES, limitSeconds: Math.max(1800, 600 * Number(HISTORY_SEEDS)) };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
-    const total = await runFiles({ ...files, patterns: INDEPENDENT.map(file), jobs: 3 });
+    const env = { ...CLUSTER, E2E_TIMEOUT_FACTOR: "2" };
+    const total = await runFiles({ ...files, env, patterns: INDEPENDENT.map(file), jobs: 3 });
     add(total, await runFiles({ ...files, patterns: MOSTLY_WAIT.map(file), jobs: 3 }));
     whenLast();
     add(total, await runFiles({ ...files, patterns: SERIAL.map(file) }));

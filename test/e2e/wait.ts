@@ -1,7 +1,11 @@
 // Waiting for a fact, with a limit and with what was last seen in the error. Nothing here waits for
 // time to pass: a probe that succeeds at once costs nothing.
 
+import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
+
+/** scripts/test-clusters.ts lengthens the timeouts of files that share the CPU with each other. */
+const TIMEOUT_FACTOR = Number(process.env["E2E_TIMEOUT_FACTOR"] ?? 1);
 
 /** What a probe says: `true` when the fact holds, otherwise what it saw instead. */
 export type Seen = true | string;
@@ -16,12 +20,13 @@ export async function waitFor(
   probe: () => Promise<Seen>,
   everyMs = 300,
 ): Promise<void> {
-  const end = Date.now() + limitMs;
+  const timeoutMs = limitMs * TIMEOUT_FACTOR;
+  const end = Date.now() + timeoutMs;
   let seen: Seen = "nothing yet";
   while (Date.now() < end) {
     seen = await probe().catch((error: unknown) => String(error));
     if (seen === true) return;
     await pause(everyMs);
   }
-  throw new Error(`${fact}: not within ${limitMs / 1000} s; last seen: ${seen}`);
+  throw new Error(`${fact}: not within ${timeoutMs / 1000} s; last seen: ${seen}`);
 }
