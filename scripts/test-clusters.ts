@@ -3,10 +3,7 @@
 import process from "node:process";
 import { add, command, type Count, failed, run, runFiles } from "./test-files.ts";
 
-/**
- * These files create their own Clusters, so they can run in parallel. Together they start a dozen
- * servers at once, so they get twice their usual timeouts. None of them asserts a duration.
- */
+/** These files create their own Clusters, so they can run in parallel. */
 const INDEPENDENT = [
   "certificates",
   "shapes",
@@ -38,9 +35,11 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
   const files = { ...FILES, limitSeconds: Math.max(1800, 600 * Number(HISTORY_SEEDS)) };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
-    const env = { ...CLUSTER, E2E_TIMEOUT_FACTOR: "2" };
-    const total = await runFiles({ ...files, env, patterns: INDEPENDENT.map(file), jobs: 3 });
-    add(total, await runFiles({ ...files, patterns: MOSTLY_WAIT.map(file), jobs: 3 }));
+    // Three files start up to a dozen servers at once, so their waits get twice the usual timeout.
+    // Bounds on measured durations, such as write pauses, stay as they are.
+    const parallel = { ...files, jobs: 3, env: { ...CLUSTER, E2E_TIMEOUT_FACTOR: "2" } };
+    const total = await runFiles({ ...parallel, patterns: INDEPENDENT.map(file) });
+    add(total, await runFiles({ ...parallel, patterns: MOSTLY_WAIT.map(file) }));
     whenLast();
     add(total, await runFiles({ ...files, patterns: SERIAL.map(file) }));
     return total;
