@@ -173,7 +173,7 @@ function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): Plugin
     return { text: `there is no plan ${hash}: ${waiting}\n`, code: 1 };
   }
   annotate(kubectl, name, `${APPROVE_PLAN_ANNOTATION}=${hash}`);
-  return { text: `plan approved; follow the recovery with kubectl mysql status ${name}\n` };
+  return { text: `approved; follow the recovery with kubectl mysql status ${name}\n` };
 }
 
 function backUp(
