@@ -4,6 +4,7 @@
 // UPDATE leaves it ONLINE with errant GTIDs.
 
 import t, { type Test } from "tap";
+import type { Row } from "../../fixtures/mysqld/client.ts";
 import { withNoOpWritesDuringJoin } from "../../src/agent/act/join-heartbeat.ts";
 import { ErrantTransactionObserver } from "../../src/agent/tasks/drift/errant-transactions.ts";
 import { GtidMisnumberingMarkerFile } from "../../src/agent/observe/misnumbering.ts";
@@ -44,10 +45,15 @@ async function joins(stage: Stage, pulsing: boolean, write = "INSERT INTO app.ro
   );
   release();
   const own = "performance_schema.replication_group_members WHERE MEMBER_ID = @@server_uuid";
-  await stage.eventuallySome(4102, `${own} AND MEMBER_STATE IN ('ONLINE', 'ERROR')`);
-  const [row] = await joiner.query(
-    `SELECT MEMBER_STATE state, GTID_SUBTRACT(@@global.gtid_executed, '${executed}') beyond FROM ${own}`,
-  );
+  // A server that enters ERROR closes connections, so the result is read inside the wait.
+  let row: Row | undefined;
+  await stage.until("the joining member is ONLINE or in ERROR", async () => {
+    [row] = await joiner.query(
+      `SELECT MEMBER_STATE state, GTID_SUBTRACT(@@global.gtid_executed, '${executed}') beyond
+         FROM ${own} AND MEMBER_STATE IN ('ONLINE', 'ERROR')`,
+    );
+    return row !== undefined;
+  });
   return { state: row?.state, beyond: row?.beyond };
 }
 

@@ -39,7 +39,7 @@ import { isComplete, lastScheduled, scheduled } from "./scheduled.ts";
 import { findLeakedSecrets } from "./secrets.ts";
 import { undoes } from "./undo.ts";
 import { saysWhatIsWrong } from "./unusable.ts";
-import { waitFor } from "./wait.ts";
+import { expectWithin, waitFor } from "./wait.ts";
 import { everyRowIsEverywhere, missingRows, startWriter } from "./writer.ts";
 
 const MEMBERS = 2;
@@ -74,7 +74,7 @@ t.test("a Cluster starts from the backup of another", async (t) => {
   for (
     const [name, cause] of [["wrong-keys", "SignatureDoesNotMatch"], ["no-bucket", "NoSuchBucket"]]
   ) {
-    await waitFor(`the cause in ${name}`, 60_000, async () => {
+    await expectWithin(`the cause in ${name}`, 60_000, async () => {
       const { status } = await getBackup(database, name ?? "");
       const { message = "" } = findCondition(status?.conditions, "Complete") ?? {};
       return message.includes(cause ?? "") || message;

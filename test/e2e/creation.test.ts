@@ -11,7 +11,7 @@ import { killAgent } from "./faults.ts";
 import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { killOperator, leader, leaseHolder, operatorPods } from "./operator.ts";
-import { waitFor } from "./wait.ts";
+import { expectWithin, waitFor } from "./wait.ts";
 
 const SEEDS = Number(process.env["CREATION_SEEDS"] ?? 1);
 const FIRST = Number(process.env["CREATION_FIRST_SEED"] ?? 1);
@@ -39,11 +39,12 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
 /** Whoever leads now may have found everything done. */
 async function leaderWorks(t: Test, namespace: string): Promise<void> {
   await kubectl(["-n", namespace, "delete", "service", "main-replicas"]);
-  await waitFor("who leads now makes the Service again", 60_000, async () => {
+  await waitFor("the re-created Service, and the leader's log of its work", 60_000, async () => {
+    await kubectl(["-n", namespace, "get", "service", "main-replicas"]);
     const name = (await leader())?.metadata.name ?? "";
     return WORKED.test(await logs(name)) || `${name} has applied nothing`;
   });
-  t.ok(await kubectl(["-n", namespace, "get", "service", "main-replicas"]), "the Service is back");
+  t.pass("the Service is back");
 }
 
 /** The leader, at two moments; until then the other replica has only watched. */
@@ -66,7 +67,7 @@ async function killOperators(t: Test, chance: Chance): Promise<void> {
     });
     const start = Date.now();
     // The standby or the killed one's replacement: whoever sees first that the Lease has run out.
-    await waitFor("another replica leads", 30_000, async () => {
+    await expectWithin("another replica leads", 30_000, async () => {
       const now = await leaseHolder();
       return now !== "" && now !== holder || `leader is "${now}"`;
     });

@@ -20,7 +20,7 @@ import { wholeAt } from "./healing.ts";
 import { apply, kubectlJson } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { standingCluster } from "./standing.ts";
-import { waitFor } from "./wait.ts";
+import { expectWithin, waitFor } from "./wait.ts";
 import { countOf, type Writer } from "./writer.ts";
 
 /** A server that waits for room looks again once a minute, and then has all to catch up with that was written meanwhile. */
@@ -154,7 +154,7 @@ async function anotherIsPrimary(
   { database, pod, writer }: { database: Database; pod: string; writer: Writer },
 ): Promise<void> {
   const start = Date.now();
-  await waitFor(`another primary than ${pod}`, 60_000, async () => {
+  await expectWithin(`another primary than ${pod}`, 60_000, async () => {
     const now = await primaryOf(database);
     return now !== pod || `${now} still is`;
   });

@@ -7,7 +7,7 @@ import { changeStored, s3ForPods, secretsOf, storage } from "./backups.ts";
 import { condition, getCluster, manifest } from "./database.ts";
 import { apply } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { waitFor } from "./wait.ts";
+import { expectWithin } from "./wait.ts";
 
 /** Two backups that nobody needs any more: they are changed in their places. */
 export type Spoilt = { readonly encrypted: string; readonly readable: string };
@@ -43,7 +43,7 @@ export async function saysWhatIsWrong(t: Test, server: S3Server, spoilt: Spoilt)
     ...rows.map(([name, spec]) => manifest({ namespace, name }, { members: 1, ...spec })),
   );
   for (const [name, , said] of rows) {
-    await waitFor(`what is wrong with ${name}`, began + 60_000 - Date.now(), async () => {
+    await expectWithin(`what is wrong with ${name}`, began + 60_000 - Date.now(), async () => {
       const { message = "" } = condition(await getCluster({ namespace, name }), "Ready") ?? {};
       return said.test(message) || message;
     });

@@ -10,17 +10,27 @@ const TIMEOUT_FACTOR = Number(process.env["E2E_TIMEOUT_FACTOR"] ?? 1);
 /** What a probe says: `true` when the fact holds, otherwise what it saw instead. */
 export type Seen = true | string;
 
-/**
- * Asks `probe` until it answers `true`. A probe that throws counts as not yet true.
- * @throws Error that names the fact, the limit and what was seen last
- */
-export async function waitFor(
+/** Like `expectWithin`, for a timeout that only guards against a hang and may be lengthened. */
+export function waitFor(
   fact: string,
   limitMs: number,
   probe: () => Promise<Seen>,
+  everyMs?: number,
+): Promise<void> {
+  return expectWithin(fact, limitMs * TIMEOUT_FACTOR, probe, everyMs);
+}
+
+/**
+ * Calls `probe` until it returns `true`. A probe that throws counts as not yet true. Use this where
+ * the product promises a time, because the timeout is never lengthened.
+ * @throws Error that names the fact, the timeout and what was seen last
+ */
+export async function expectWithin(
+  fact: string,
+  timeoutMs: number,
+  probe: () => Promise<Seen>,
   everyMs = 300,
 ): Promise<void> {
-  const timeoutMs = limitMs * TIMEOUT_FACTOR;
   const end = Date.now() + timeoutMs;
   let seen: Seen = "nothing yet";
   while (Date.now() < end) {

@@ -30,8 +30,9 @@ t.test("the window is published, and a schedule protects it", async (t) => {
     LIMIT_MS,
     async () => (await world.list(pods, namespace)).length > 0 || "none",
   );
-  await world.pretendBootstrapped(namespace);
   const now = Date.now();
+  // Creation times are rounded down to seconds, and retention keeps backups older than the group.
+  await world.pretendBootstrapped(namespace, now - 10_000);
   const restoredTo = { time: formatTime(now) };
   const patch = { body: { status: { restoredTo } }, subresource: "status" };
   await client.of(clusters).patch({ namespace, name: "main" }, patch, LIMIT);

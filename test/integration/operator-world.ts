@@ -217,8 +217,8 @@ export class World {
   }
 
   /** What agent 0 writes when it has created the group. */
-  async pretendBootstrapped(namespace: string): Promise<void> {
-    const at = new Date().toISOString();
+  async pretendBootstrapped(namespace: string, timeMs = Date.now()): Promise<void> {
+    const at = new Date(timeMs).toISOString();
     const bootstrap = { instance: "main-0", serverUuid: "u", intentAt: at, groupName: "g", at };
     const options = { body: { status: { bootstrap } }, subresource: "status" };
     await this.client.of(clusters).patch({ namespace, name: "main" }, options, LIMIT);
