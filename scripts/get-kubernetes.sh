@@ -33,8 +33,8 @@ build() {
     >"$LOG" 2>&1 & builder=$!
   trap 'kill "$builder" 2>/dev/null; exit 130' INT TERM
   progress "$builder" & local reporter=$!
-  wait "$builder" || { kill "$teller" 2>/dev/null || true; die "go build failed, see the end of $LOG"; }
-  kill "$teller" 2>/dev/null || true
+  wait "$builder" || { kill "$reporter" 2>/dev/null || true; die "go build failed, see the end of $LOG"; }
+  kill "$reporter" 2>/dev/null || true
 }
 
 complete() { local p; for p in "${PROGRAMS[@]}"; do [ -x "$1/$p" ] || return 1; done; }
