@@ -215,7 +215,12 @@ const HEARD = /ERROR 1\d\d\d/;
 
 /** All of this test goes through a list of addresses; somebody else's Pods are not in it. */
 async function onlyListedConnect(t: Test, from: Database, to: Database): Promise<void> {
-  t.match(await connectTo(from, from), HEARD, "it is heard where everybody may connect");
+  // A busy server can miss the client's short connect timeout.
+  await waitFor("an answer from the server without a list", 60_000, async () => {
+    const heard = await connectTo(from, from);
+    return HEARD.test(heard) || heard;
+  });
+  t.pass("it is heard where everybody may connect");
   t.match(await connectTo(to, from), /ERROR 200[23]/, "and kept out where it is not listed");
 }
 

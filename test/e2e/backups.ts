@@ -137,8 +137,18 @@ export function* storedIn({ folder }: S3Server): Generator<Place> {
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
     const where = join(entry.parentPath, entry.name);
-    const data = readFileSync(where);
-    yield { where, text: unpacked(data).toString("latin1") };
+    const data = readIfPresent(where);
+    if (data !== undefined) yield { where, text: unpacked(data).toString("latin1") };
+  }
+}
+
+/** Archiving and retention continue, so a listed file may be gone when it is read. */
+function readIfPresent(file: string): Buffer | undefined {
+  try {
+    return readFileSync(file);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
   }
 }
 

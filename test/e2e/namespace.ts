@@ -18,6 +18,11 @@ export async function makeNamespace(name: string): Promise<void> {
     return true;
   });
   await kubectl(["label", "namespace", name, RESTRICTED]);
+  await waitForServiceAccount(name);
+}
+
+/** The API server refuses Pods in a new namespace until its default ServiceAccount exists. */
+export async function waitForServiceAccount(name: string): Promise<void> {
   await waitFor(`the default ServiceAccount of ${name}`, 20_000, async () => {
     await read(`/api/v1/namespaces/${name}/serviceaccounts/default`);
     return true;

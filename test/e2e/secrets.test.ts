@@ -4,6 +4,7 @@
 import { randomBytes } from "node:crypto";
 import t from "tap";
 import { apply, kubectl } from "./kubectl.ts";
+import { waitForServiceAccount } from "./namespace.ts";
 import { findLeakedSecrets } from "./secrets.ts";
 import { waitFor } from "./wait.ts";
 
@@ -12,6 +13,7 @@ t.test("planted secrets are found", async (t) => {
   const value = randomBytes(12).toString("hex");
   await kubectl(["create", "namespace", namespace]);
   t.teardown(() => kubectl(["delete", "namespace", namespace, "--wait=false"]));
+  await waitForServiceAccount(namespace);
   const meta = (name: string) => ({ name, namespace });
   await apply(
     { apiVersion: "v1", kind: "Secret", metadata: meta("s"), stringData: { password: value } },

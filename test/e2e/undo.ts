@@ -3,6 +3,7 @@
 
 import type { Test } from "tap";
 import type { S3Server } from "../../fixtures/objectstore/s3-server.ts";
+import { SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
 import { safety } from "../safety.ts";
 import { backup, storage, waitUntilComplete } from "./backups.ts";
 import { type Database, getCluster, sql, waitUntilRight } from "./database.ts";
@@ -33,9 +34,14 @@ export async function undoes(t: Test, database: Database, server: S3Server): Pro
     const next = primary === `${name}-0` ? `${name}-1` : `${name}-0`;
     const wish = `mysql.oracle.com/set-primary=${next}`;
     await kubectl(["-n", namespace, "annotate", "mysqlcluster", name, wish]);
-    await waitFor(`${next} as the primary`, 60_000, async () => {
-      const { status } = await getCluster(database);
-      return status?.primary === next || `it is ${status?.primary}`;
+    await waitFor(`${next} as a writable primary, and the request removed`, 60_000, async () => {
+      const { metadata, status } = await getCluster(database);
+      if (status?.primary !== next) return `it is ${status?.primary}`;
+      const { annotations = {} } = metadata as { annotations?: object };
+      if (SET_PRIMARY_ANNOTATION in annotations) return "the request is still there";
+      // The status names a new primary while its server is still read-only.
+      const [readOnly] = await sql(database, next, "SELECT @@super_read_only");
+      return readOnly === "0" || `super_read_only is ${readOnly}`;
     });
     primary = next;
   }

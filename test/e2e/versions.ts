@@ -7,7 +7,7 @@ import { read } from "./api.ts";
 import type { Database } from "./database.ts";
 import { cluster, kubectl, ROOT, run } from "./kubectl.ts";
 import { waitFor } from "./wait.ts";
-import { CLUSTER_LABEL } from "../../src/api/labels.ts";
+import { AGENT_BEFORE_UPGRADE_ANNOTATION, CLUSTER_LABEL } from "../../src/api/labels.ts";
 
 /** A version: its manifests, and the image that they name for operator and agents. */
 export type Version = { readonly overlay: string; readonly image: string };
@@ -63,9 +63,9 @@ export async function hasTakenOver(
 type Container = { name: string; image: string };
 /** The agent is a sidecar: an init container that goes on. */
 type PodSpec = { containers: Container[]; initContainers?: Container[] };
-type ContainerStatus = { name: string; restartCount: number };
+type ContainerStatus = { name: string; restartCount: number; ready: boolean; containerID?: string };
 type Pod = {
-  metadata: { name: string; uid: string };
+  metadata: { name: string; uid: string; annotations?: Record<string, string> };
   spec: PodSpec;
   status: { containerStatuses?: ContainerStatus[]; initContainerStatuses?: ContainerStatus[] };
 };
@@ -86,10 +86,22 @@ export async function agents({ namespace, name }: Database): Promise<Record<stri
   );
 }
 
-/** Waits until all members have an agent of this version. */
+/**
+ * Whether the agent in the Pod's spec is running and ready. After its image is changed, the previous
+ * container runs on, and the Cluster stays Ready, until the kubelet replaces that container.
+ */
+function runsSpecifiedAgent({ metadata, spec, status }: Pod): boolean {
+  const agent = status.initContainerStatuses?.find(({ name }) => name === "agent");
+  const before = metadata.annotations?.[AGENT_BEFORE_UPGRADE_ANNOTATION] ?? "";
+  const [containerId, image] = before.split(" ");
+  return agent?.ready === true && (agent.containerID !== containerId || image === agentOf(spec));
+}
+
+/** Waits until all members run an agent of this version. */
 export async function haveAgentsOf({ image }: Version, database: Database): Promise<void> {
   await waitFor(`${database.name}'s agents of ${image}`, 180_000, async () => {
-    const images = Object.values(await agents(database));
+    const pods = await podsOf(database.namespace, `${CLUSTER_LABEL}=${database.name}`);
+    const images = pods.map((pod) => runsSpecifiedAgent(pod) ? agentOf(pod.spec) : "restarting");
     return images.every((each) => each === image) || images.join();
   });
 }
