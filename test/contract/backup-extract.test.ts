@@ -10,6 +10,7 @@ import { startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { findServerRoot, programCommand } from "../../fixtures/mysqld/server-root.ts";
 import { ACCESS_KEY, SECRET_KEY, startS3Server } from "../../fixtures/objectstore/s3-server.ts";
 import { deriveEncryptionKey } from "../../src/objectstore/seal.ts";
+import { waitFor } from "../e2e/wait.ts";
 import { safety } from "../safety.ts";
 import { executed, Recovery, write } from "./recovery-stage.ts";
 
@@ -69,6 +70,15 @@ t.test("an encrypted backup in a bucket is restored without Kubernetes", async (
     "SET GLOBAL group_replication_local_address = '127.0.0.1:13853'",
     "SET GLOBAL group_replication_bootstrap_group = ON",
     "START GROUP_REPLICATION",
+  );
+  // A member refuses commits while it is RECOVERING.
+  await waitFor("the source to be ONLINE", 60_000, async () => {
+    const [row] = await source.query(
+      "SELECT MEMBER_STATE state FROM performance_schema.replication_group_members",
+    );
+    return row?.state === "ONLINE" || String(row?.state);
+  });
+  await execute(
     "SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF",
     "CREATE DATABASE mysql_innodb_cluster_metadata",
     "CREATE TABLE mysql_innodb_cluster_metadata.instances (id INT PRIMARY KEY)",

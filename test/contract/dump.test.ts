@@ -21,6 +21,7 @@ import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-even
 import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { storage } from "../e2e/backups.ts";
 import { safety } from "../safety.ts";
+import { caughtUp } from "./caught-up.ts";
 import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -39,7 +40,7 @@ t.test("a dump brings databases back", async (t) => {
   await primary.query("CREATE VIEW shop.broken AS SELECT id FROM shop.gone");
   await primary.query("DROP TABLE shop.gone");
   await withSession(primary, reenableScheduledEventsOnPrimary);
-  await stage.eventuallySome(4102, "information_schema.VIEWS WHERE TABLE_NAME = 'broken'");
+  await caughtUp(stage, 4102); // the dump is taken from the secondary
 
   const folder = t.testdir({
     bin: {},

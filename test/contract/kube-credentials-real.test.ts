@@ -33,6 +33,7 @@ async function account(name: string) {
     roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "cluster-admin" },
     subjects: [{ kind: "ServiceAccount", name, namespace }],
   });
+  await untilAuthorized(namespace, name);
   const uid = made.metadata.uid ?? "";
   const file = join(server.dir, `token-${name}`);
   return {
@@ -58,6 +59,20 @@ function post(path: string, body: unknown): Promise<unknown> {
     { method: "POST", path, query: {}, headers, body: JSON.stringify(body) },
     limit(),
   );
+}
+
+/** The server authorizes from a cache, which learns of a new RoleBinding after a delay. */
+async function untilAuthorized(namespace: string, name: string): Promise<void> {
+  const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
+  const spec = {
+    user: `system:serviceaccount:${namespace}:${name}`,
+    resourceAttributes: { namespace, verb: "list", resource: "configmaps" },
+  };
+  for (const signal = limit(); !signal.aborted; await clock.sleep(50, signal)) {
+    const { status } = await post(path, { spec }) as { status: { allowed: boolean } };
+    if (status.allowed) return;
+  }
+  throw new Error("the RoleBinding never took effect");
 }
 
 /** Of a token that runs out in a test: a busy machine takes its time to open the first watch with it. */

@@ -20,6 +20,7 @@ import { setGroupSettings } from "../../src/mysql/config/group-settings.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { FolderStore } from "../../src/objectstore/folder.ts";
 import { waitFor } from "../e2e/wait.ts";
+import { caughtUp } from "./caught-up.ts";
 import { login as root, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 import { pollTask } from "../unit/agent/poll-task.ts";
@@ -177,6 +178,7 @@ await t.test("the relay log of a server without max_relay_log_size is rotated", 
     await churn(17);
     for (const agent of agents) await until("the share", fits(agent));
   }
+  await caughtUp(stage, 4102);
   await until("a new relay log", async () => await secondary.volume.relayLogBytes() < 16 * MIB);
   const [mine, theirs] = await Promise.all(
     servers.map((one) => withSession(one, readExecutedGtids)),
@@ -190,6 +192,7 @@ await t.test("the relay log of a server without max_relay_log_size is rotated", 
 await t.test("every member keeps what the archive needs", async (t) => {
   storage.isAway = true;
   await churn(24);
+  await caughtUp(stage, 4102);
   for (const agent of agents) {
     await says(agent, /BinaryLogsRetained: .* the archive still needs/);
     t.ok(await agent.logMebibytes() > 24);
@@ -211,6 +214,7 @@ await t.test("a backup lock is named", async (t) => {
 });
 
 await t.test("an absent member's logs stay until the volume is at risk", async (t) => {
+  await caughtUp(stage, 4102);
   await second.query("STOP GROUP_REPLICATION");
   await churn(24);
   await says(primary, /BinaryLogsRetained: .* main-1 still needs/);

@@ -26,6 +26,10 @@ const isIn = (state: string): string =>
   `performance_schema.replication_group_members
     WHERE MEMBER_ID = @@server_uuid AND MEMBER_STATE = '${state}'`;
 
+/** A member reports ERROR before it enters offline_mode, which closes new connections. */
+const HAS_FAILED = `${isIn("ERROR")}
+  AND (@@global.offline_mode = 1 OR @@global.group_replication_exit_state_action <> 'OFFLINE_MODE')`;
+
 /** What an applier executes as it was written, each on a server where something is there, or missing, that was not elsewhere. */
 const OTHERWISE = [
   "INSERT INTO app.t VALUES (1, 1)",
@@ -90,7 +94,7 @@ await t.test("a member with other rows", async (t) => {
 
   await byHand(stage, "INSERT INTO app.t VALUES (3, 30)");
   await primary.query("INSERT INTO app.t VALUES (3, 3)");
-  await stage.eventuallySome(4102, isIn("ERROR"));
+  await stage.eventuallySome(4102, HAS_FAILED);
   t.match(await conflict(stage), /^error 1062: .*Duplicate entry '3' for key 't.PRIMARY'/);
   await member.query("STOP GROUP_REPLICATION");
   t.match(await conflict(stage), /^error 1062: /, "it is still known");
@@ -114,7 +118,7 @@ await t.test("a member with other rows", async (t) => {
   await stage.eventuallySome(4102, isIn("ONLINE"));
   t.equal(await conflict(stage), "");
   await primary.query("UPDATE app.t SET n = 20 WHERE id = 2");
-  await stage.eventuallySome(4102, isIn("ERROR"));
+  await stage.eventuallySome(4102, HAS_FAILED);
   t.match(await conflict(stage), /^error 1032: /, "a row that is missing");
 
   await member.query("STOP GROUP_REPLICATION");
@@ -134,7 +138,7 @@ await t.test("a member that is to start the group again, and cannot apply what i
   await stage.eventuallySome(4102, "information_schema.TABLES WHERE TABLE_SCHEMA = 'app'");
   await byHand(stage, "INSERT INTO app.t VALUES (1)");
   await primary.query("INSERT INTO app.t VALUES (1)");
-  await stage.eventuallySome(4102, isIn("ERROR"));
+  await stage.eventuallySome(4102, HAS_FAILED);
   await primary.kill();
   await member.query("STOP GROUP_REPLICATION");
   const { executed, received } = await dataOf(member);

@@ -34,10 +34,7 @@ await t.test("offline_mode", async (t) => {
     const refused = await ask();
     t.ok([3032, 6400].includes(refused as number), `refused with ${refused}`);
     await joiner.query("START GROUP_REPLICATION");
-    await stage.eventuallySome(
-      4101,
-      `performance_schema.replication_group_members WHERE MEMBER_STATE = 'ONLINE' AND MEMBER_PORT = ${joiner.port}`,
-    );
+    await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 2);
     t.same(await joiner.query(STATE), [{ state: "ONLINE", offline: 1 }]);
     t.equal(await ask(), refused);
     await joiner.query("SET GLOBAL offline_mode = OFF");

@@ -14,6 +14,7 @@ import { silentLogger as log } from "../../src/base/log.ts";
 import { Secret } from "../../src/base/secret.ts";
 import { openSession as open } from "../../src/mysql/session.ts";
 import * as a from "../unit/agent/builders.ts";
+import { caughtUp } from "./caught-up.ts";
 import { openStage, type Stage } from "./mysqlsh-stage.ts";
 
 t.setTimeout(800_000);
@@ -63,6 +64,7 @@ await t.test("a member that was down", async (t) => {
   const stage = await openStage(t, 12_910);
   await stage.formCluster([4101, 4102]);
   for (const port of [4101, 4102]) await stage.manualStart(port);
+  await caughtUp(stage, 4102);
 
   await t.test("while nobody joined", async (t) => {
     await stage.server(4102).restart();
