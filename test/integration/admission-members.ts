@@ -13,6 +13,31 @@ export function containerIn({ spec }: Pod, name: string): Container | undefined 
   return [...spec.initContainers ?? [], ...spec.containers].find((one) => one.name === name);
 }
 
+/**
+ * Keeps a Pod terminating until `releasePod`. A Pod without a node would vanish at once. If the
+ * disruption controller does not see it terminating, it counts the successor as disrupted for two
+ * minutes.
+ */
+export function holdPod(world: World, metadata: Pod["metadata"]): Promise<void> {
+  return setFinalizers(world, metadata, ["test.example/kubelet"]);
+}
+
+/** Lets a terminating Pod go, if the disruption controller has seen it. */
+export async function releasePod(world: World, { metadata }: Pod): Promise<void> {
+  const [budget] = await world.list(podDisruptionBudgets, metadata.namespace ?? "");
+  if (budget?.status?.disruptedPods?.[metadata.name] !== undefined) return;
+  await setFinalizers(world, metadata, []);
+}
+
+async function setFinalizers(
+  world: World,
+  metadata: Pod["metadata"],
+  finalizers: readonly string[],
+): Promise<void> {
+  const body = { metadata: { uid: metadata.uid, finalizers } };
+  await world.client.of(pods).patch(metadata, { body }, LIMIT);
+}
+
 export class Members {
   /** Such as `main-2 mysqld` or `main-2 agent`, in their order. */
   readonly restarts: string[] = [];
@@ -49,26 +74,11 @@ export class Members {
     const before = this.#primary;
     this.#primary = cluster?.metadata.annotations?.[UPGRADE_SWITCHOVER_ANNOTATION] ?? before;
     for (const pod of all) {
-      if (pod.metadata.deletionTimestamp !== undefined) await this.#terminate(pod);
+      if (pod.metadata.deletionTimestamp !== undefined) await releasePod(world, pod);
       else if (NAMES.includes(pod.metadata.name)) await this.#run(pod, before !== this.#primary);
       else await this.#setStatus(pod, { phase: "Succeeded" });
     }
     return all.filter(({ metadata }) => NAMES.includes(metadata.name));
-  }
-
-  /**
-   * A Pod without a node would vanish at once. If the disruption controller does not see it
-   * terminating, it counts the successor as disrupted for two minutes.
-   */
-  async #terminate({ metadata }: Pod): Promise<void> {
-    const [budget] = await this.#world.list(podDisruptionBudgets, this.#namespace);
-    if (budget?.status?.disruptedPods?.[metadata.name] !== undefined) return;
-    await this.#setFinalizers(metadata, []);
-  }
-
-  async #setFinalizers(metadata: Pod["metadata"], finalizers: readonly string[]): Promise<void> {
-    const body = { metadata: { uid: metadata.uid, finalizers } };
-    await this.#world.client.of(pods).patch(metadata, { body }, LIMIT);
   }
 
   async #run(pod: Pod, isSwitchover: boolean): Promise<void> {
@@ -79,7 +89,7 @@ export class Members {
       ? "mysqld"
       : known.agent !== agent && "agent";
     if (!restarted && !isSwitchover) return;
-    await this.#setFinalizers(pod.metadata, ["test.example/kubelet"]);
+    await holdPod(this.#world, pod.metadata);
     await this.#world.pretendOnline(this.#namespace, name, {
       role: name === this.#primary ? "primary" : "secondary",
       serverVersion: /:(\d+\.\d+\.\d+)/.exec(server)?.[1] ?? "",

@@ -12,7 +12,13 @@ import { LIMIT, waitFor, type World } from "./operator-world.ts";
 export const FORM_MS = 120_000;
 export const HEAL_MS = 90_000;
 
-export type Member = { pod: string; state: string; role: string | undefined };
+export type Member = {
+  pod: string;
+  state: string;
+  /** The Pod's label, which the primary's agent may write before the member's own agent reports. */
+  role: string | undefined;
+  reportedRole: string | undefined;
+};
 
 export async function startInstances(
   t: { teardown(run: () => Promise<void>): void },
@@ -61,6 +67,7 @@ export async function membersOf(world: World, namespace: string): Promise<Member
       pod: pod.metadata.name,
       state: `${report?.state}${report?.readOnly ? " read-only" : ""}${waiting}`,
       role: pod.metadata.labels?.[ROLE_LABEL],
+      reportedRole: report?.role,
     };
   }).toSorted((a, b) => a.pod < b.pod ? -1 : 1);
 }
@@ -81,8 +88,9 @@ export async function untilHealthy(
         LIMIT,
       );
       primary = service?.spec.selector?.["statefulset.kubernetes.io/pod-name"] ?? "";
-      const right = members.every(({ pod, role, state }) =>
-        state === "Online" && role === (pod === primary ? "primary" : "secondary")
+      const right = members.every(({ pod, reportedRole, role, state }) =>
+        state === "Online" && reportedRole === role &&
+        role === (pod === primary ? "primary" : "secondary")
       );
       return (right && primary !== "") || JSON.stringify({ members, primary });
     },
@@ -113,6 +121,50 @@ export async function untilIdle(world: World, namespace: string): Promise<void> 
     );
     return actions.length === 0 || JSON.stringify(actions);
   });
+}
+
+/** Waits until a primary accepts writes. It has its role a moment earlier. */
+export async function untilWritable(instance: Instance): Promise<void> {
+  await waitFor(`${instance.pod} takes writes`, HEAL_MS, async () => {
+    const [row] = await instance.sql("SELECT @@super_read_only readOnly");
+    return row?.readOnly === 0 || "read-only";
+  });
+}
+
+/** Waits until a member admits clients. It is ONLINE before it has applied its backlog. */
+export async function untilReady(instance: Instance): Promise<void> {
+  await waitFor(
+    `${instance.pod} admits clients`,
+    HEAL_MS,
+    async () => (await fetch(await instance.url("/ready"))).ok || "not ready",
+  );
+}
+
+/** Waits until each member has applied what `source` has executed by now. */
+export async function untilApplied(source: Instance, members: readonly Instance[]): Promise<void> {
+  const [executed] = await source.sql("SELECT @@global.gtid_executed gtids");
+  for (const member of members) {
+    await waitFor(`${member.pod} has caught up with ${source.pod}`, HEAL_MS, async () => {
+      const [row] = await member.sql(
+        `SELECT GTID_SUBTRACT('${executed?.gtids}', @@global.gtid_executed) missing,
+                GTID_SUBSET('${executed?.gtids}', @@global.gtid_executed) applied`,
+      );
+      return row?.applied === 1 || `it lacks ${row?.missing}`;
+    });
+  }
+}
+
+/**
+ * The first answer of a member that has just left its group. Fencing closes its connections, also
+ * those of root, so a read may get no answer.
+ */
+export async function firstAnswer<T>(read: () => Promise<T>): Promise<T> {
+  let answer: T | undefined;
+  await waitFor("the fenced member answers", HEAL_MS, async () => {
+    answer = await read();
+    return true;
+  });
+  return answer as T;
 }
 
 /** How many members an instance sees ONLINE. */

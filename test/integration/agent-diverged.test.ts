@@ -7,12 +7,17 @@ import { safety } from "../safety.ts";
 import { approve, isProven, noteStopped, planOf, untilPlan } from "./agent-plans.ts";
 import {
   actionsSince,
+  firstAnswer,
   FORM_MS,
   groupStart,
   HEAL_MS,
+  onlineIn,
   rowsOf,
   startInstances,
   untilHealthy,
+  untilIdle,
+  untilReady,
+  untilWritable,
 } from "./agent-cluster.ts";
 import type { Instance } from "./agent-instance.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
@@ -27,6 +32,7 @@ t.test("three members", async (t) => {
   const [first, , third] = instances as [Instance, Instance, Instance];
   const ref = { namespace, name: "main" };
   await untilHealthy(world, namespace, FORM_MS);
+  await untilIdle(world, namespace);
   await first.sql("CREATE DATABASE app");
   await first.sql("CREATE TABLE app.t (id INT PRIMARY KEY)");
   await operator.stop(); // what it would prove is written by the test
@@ -35,7 +41,8 @@ t.test("three members", async (t) => {
     await diverge(third, "errant");
     const plan = await untilPlan(world, namespace, ({ action }) => action === "Reclone");
     t.match(plan.members, [{ name: third.pod, fate: "Reclone", beyond: String }]);
-    t.same(await third.sql("SELECT @@super_read_only ro"), [{ ro: 1 }], safety("it is fenced"));
+    const fence = await firstAnswer(() => third.sql("SELECT @@super_read_only ro"));
+    t.same(fence, [{ ro: 1 }], safety("it is fenced"));
     await approve(world, namespace, plan);
     await untilHealthy(world, namespace, HEAL_MS);
     t.same(await third.sql("SHOW DATABASES LIKE 'errant'"), []);
@@ -47,6 +54,7 @@ t.test("three members", async (t) => {
   });
 
   await t.test("the same with recovery.diverged: Reclone: saved and cloned, nobody is asked", async (t) => {
+    await untilIdle(world, namespace);
     const body = { spec: { recovery: { diverged: "Reclone" } } };
     await world.client.of(clusters).patch(ref, { body }, LIMIT);
     const since = third.lines.length;
@@ -62,13 +70,16 @@ t.test("three members", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const [writes] = instances.filter(({ pod }) => pod === primary) as [Instance];
     const [other] = instances.filter(({ pod }) => pod !== primary) as [Instance];
+    await untilIdle(world, namespace);
     const since = other.lines.length;
     await apart(other, ["SET SESSION sql_log_bin = 0", "INSERT INTO app.t VALUES (-2)"]);
+    await untilRejoined(other);
     await untilHealthy(world, namespace, HEAL_MS);
     await writes.sql("INSERT INTO app.t VALUES (-2)");
     const plan = await untilPlan(world, namespace, ({ members: [one] }) => one?.fate === "Differs");
     t.match(plan, { action: "Reclone", members: [{ name: other.pod }] });
-    t.ok((await rowsOf(other)).has(-2), safety("its row stays until the approval"));
+    const rows = await firstAnswer(() => rowsOf(other));
+    t.ok(rows.has(-2), safety("its row stays until the approval"));
     t.same(
       actionsSince(other, since),
       ["start-group-replication"],
@@ -87,7 +98,9 @@ t.test("three members", async (t) => {
     const primary = await untilHealthy(world, namespace, HEAL_MS);
     const [writes] = instances.filter(({ pod }) => pod === primary) as [Instance];
     const [left] = instances.filter(({ pod }) => pod !== primary) as [Instance];
+    await untilIdle(world, namespace);
     await apart(left, ["SET SESSION sql_log_bin = 0", "INSERT INTO app.t VALUES (-3)"]);
+    await untilRejoined(left);
     await untilHealthy(world, namespace, HEAL_MS);
     await writes.sql("INSERT INTO app.t VALUES (-3)");
     await untilPlan(world, namespace, ({ members: [one] }) => one?.fate === "Differs");
@@ -113,11 +126,8 @@ t.test("three members", async (t) => {
       const start = await groupStart(left);
       return start !== "" && start !== before || start;
     });
-    await waitFor(
-      "clients are let in",
-      HEAL_MS,
-      async () => (await fetch(await left.url("/ready"))).ok || "not ready",
-    );
+    await untilReady(left);
+    await untilWritable(left);
     await left.sql("INSERT INTO app.t VALUES (-4)"); // its GTID may be that of the one that was given up
     t.ok((await rowsOf(left)).has(-4), safety("an acknowledged row is there"));
   });
@@ -135,6 +145,14 @@ async function apart(instance: Instance, statements: string[]): Promise<void> {
   await instance.sql("SET GLOBAL super_read_only = OFF");
   await instance.session(statements);
   await instance.startAgent();
+}
+
+/** Asks the server, because its Pod may still have the report of the agent that `apart` stopped. */
+async function untilRejoined(instance: Instance): Promise<void> {
+  await waitFor(`${instance.pod} has rejoined`, HEAL_MS, async () => {
+    const online = await onlineIn(instance);
+    return online === 3 || `${online} ONLINE`;
+  });
 }
 
 /** What an agent saved of its diverged member, by its log from line `since` on. */

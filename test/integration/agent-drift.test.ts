@@ -18,6 +18,7 @@ import {
   HEAL_MS,
   onlineIn,
   startInstances,
+  untilApplied,
   untilHealthy,
   untilIdle,
 } from "./agent-cluster.ts";
@@ -107,6 +108,7 @@ t.test("two members", async (t) => {
     ]);
     await client("mysql", [], dump);
     await untilNoFinding();
+    await untilApplied(primary, [secondary]);
     const rows = await secondary.sql("SELECT COUNT(*) n FROM shop.orders");
     t.same(rows, [{ n: 900 }], safety("the remedy has brought every row to the secondary"));
   });

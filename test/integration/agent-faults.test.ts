@@ -4,7 +4,14 @@
 import t from "tap";
 import { purgeBinaryLogs } from "../../fixtures/mysqld/mod.ts";
 import { silentLogger } from "../../src/base/log.ts";
-import { FORM_MS, HEAL_MS, onlineIn, startInstances, untilHealthy } from "./agent-cluster.ts";
+import {
+  FORM_MS,
+  HEAL_MS,
+  onlineIn,
+  startInstances,
+  untilHealthy,
+  untilIdle,
+} from "./agent-cluster.ts";
 import { waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(900_000);
@@ -49,6 +56,14 @@ t.test("a group forms although MySQL Shell is killed again and again", async (t)
   });
 
   await t.test("without the API server a member comes back", async () => {
+    // A killed add may leave an ONLINE member out of the metadata, and adding it needs the Lease.
+    await waitFor("the metadata has the new server", HEAL_MS, async () => {
+      const rows = await second.sql(
+        "SELECT 1 FROM mysql_innodb_cluster_metadata.instances WHERE mysql_server_uuid = @@server_uuid",
+      );
+      return rows.length === 1 || "not yet";
+    });
+    await untilIdle(world, namespace);
     await world.server.killApiServer();
     await second.stopServer();
     second.startServer();

@@ -13,6 +13,7 @@ import {
   startInstances,
   untilHealthy,
   untilIdle,
+  untilReady,
   untilRestarted,
 } from "./agent-cluster.ts";
 import { type Instance, PASSWORDS } from "./agent-instance.ts";
@@ -165,6 +166,7 @@ t.test("complete outages with unapplied backlogs", async (t) => {
       const ofSeed = actions[0]?.filter((action) => action !== "set-label");
       if (scenario.tie) t.same(ofSeed, ["apply-received", "reboot-cluster"], "main-0 is the seed");
       for (const instance of instances) {
+        await untilReady(instance);
         const rows = await rowsOf(instance);
         const lost = acknowledged.filter((id) => !rows.has(id));
         t.same(lost, [], safety(`${instance.pod} has every acknowledged row`));

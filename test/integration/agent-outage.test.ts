@@ -12,7 +12,9 @@ import {
   HEAL_MS,
   rowsOf,
   startInstances,
+  untilApplied,
   untilHealthy,
+  untilIdle,
   untilRestarted,
 } from "./agent-cluster.ts";
 import type { Instance } from "./agent-instance.ts";
@@ -67,6 +69,7 @@ t.test("three members", async (t) => {
   const [first, second, third] = instances as [Instance, Instance, Instance];
   const ref = { namespace, name: "main" };
   await untilHealthy(world, namespace, FORM_MS);
+  await untilIdle(world, namespace);
   await first.sql("CREATE DATABASE app");
   await first.sql("CREATE TABLE app.t (id INT PRIMARY KEY)");
 
@@ -85,7 +88,8 @@ t.test("three members", async (t) => {
     await untilRestarted(world, { namespace, instances, before });
     t.comment(`all ONLINE after ${Date.now() - startedAt} ms`);
     const acknowledged = await writer.stop();
-    await untilHealthy(world, namespace, HEAL_MS);
+    const primary = await untilHealthy(world, namespace, HEAL_MS);
+    await untilApplied(instances.find(({ pod }) => pod === primary) as Instance, instances);
     for (const instance of instances) {
       const rows = await rowsOf(instance);
       t.same(acknowledged.filter((id) => !rows.has(id)), [], `${instance.pod} lost nothing`);
@@ -110,7 +114,14 @@ t.test("three members", async (t) => {
     await third.stopAgent();
     const before = await groupStart(first);
     await killAll(present);
-    const early = await untilPlan(world, namespace, ({ action }) => action === "RestartGroup");
+    // While one of the two servers still starts, the other has a plan without it and another hash.
+    const early = await untilPlan(
+      world,
+      namespace,
+      ({ action, members }) =>
+        action === "RestartGroup" &&
+        members.every(({ fate, name }) => fate !== "Absent" || name === third.pod),
+    );
     t.match(early.members.find(({ name }) => name === third.pod), {
       fate: "Absent",
       stopped: false,

@@ -6,7 +6,7 @@ import { clusters } from "../../src/api/group.ts";
 import { configMaps, pods } from "../../src/api/kinds.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { leases } from "../../src/kube/resource.ts";
-import { FORM_MS, HEAL_MS, startInstances, untilHealthy } from "./agent-cluster.ts";
+import { FORM_MS, HEAL_MS, startInstances, untilHealthy, untilIdle } from "./agent-cluster.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 t.setTimeout(800_000);
@@ -17,6 +17,7 @@ t.test("a Cluster made again takes up its data", async (t) => {
   const namespace = "again";
   const instances = await startInstances(t, world, { namespace, members: 2, port: 15151 });
   const primary = await untilHealthy(world, namespace, FORM_MS);
+  await untilIdle(world, namespace);
   const writer = instances.find(({ pod }) => pod === primary);
   await writer?.sql("CREATE DATABASE app");
   const ref = { namespace, name: "main" };

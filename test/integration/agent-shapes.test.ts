@@ -3,7 +3,14 @@
 import t from "tap";
 import { ROLE_LABEL } from "../../src/api/labels.ts";
 import { pods } from "../../src/api/kinds.ts";
-import { FORM_MS, HEAL_MS, startInstances, untilHealthy } from "./agent-cluster.ts";
+import {
+  FORM_MS,
+  HEAL_MS,
+  startInstances,
+  untilApplied,
+  untilHealthy,
+  untilWritable,
+} from "./agent-cluster.ts";
 import { drain } from "./agent-drain.ts";
 import { waitFor, World } from "./operator-world.ts";
 
@@ -27,16 +34,15 @@ t.test("shapes", async (t) => {
     const [first, second, third] = instances;
     await first?.sql("CREATE DATABASE app");
     await first?.sql("CREATE TABLE app.t (id INT PRIMARY KEY)");
+    await untilApplied(first!, instances);
+    await untilWritable(second!);
     await second?.sql("INSERT INTO app.t VALUES (2)");
     await third?.killServer();
     await waitFor("it is seen", HEAL_MS, async () => await allPrimary() !== true || "not yet");
     await first?.sql("INSERT INTO app.t VALUES (1)");
     await waitFor("all are primaries again", HEAL_MS, allPrimary);
     // The group makes a member ONLINE a moment before it makes it writable.
-    await waitFor("it takes writes again", HEAL_MS, async () => {
-      const [row] = await third?.sql("SELECT @@super_read_only readOnly") ?? [];
-      return row?.readOnly === 0 || "read-only";
-    });
+    await untilWritable(third!);
     await third?.sql("INSERT INTO app.t VALUES (3)");
     t.match(await drain(first!), /multi-primary/);
   });

@@ -142,6 +142,8 @@ t.test("the operator runs Clusters and says that backups are off", async (t) => 
       const reasons = run("get", "myc,mybs", "-o", "jsonpath={..conditions[*].reason}");
       return !reasons.includes("BackupsDisabled") || reasons;
     });
-    t.match(log(), /"msg":"backups are on"/);
+    // kubectl blocks the event loop, so the operator's output may not have been read yet.
+    const isLogged = async () => log().includes('"msg":"backups are on"') || log();
+    await t.resolves(waitFor("the log line", LIMIT_MS, isLogged));
   });
 });

@@ -167,7 +167,7 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
     await kubectl("wait", "--for=condition=Ready=Unknown", "node/node1", "--timeout=40s");
     const seconds = (Date.now() - began) / 1000;
     t.ok(seconds <= 30, `NotReady after ${seconds} s`);
-    t.rejects(runOnNode("node1", ["true"]), /node1 is not running/);
+    await t.rejects(runOnNode("node1", ["true"]), /node1 is not running/);
     await cluster(["start-node", "node1"]);
     await until(
       "the Pod's data again",

@@ -120,6 +120,8 @@ t.test("changes of a Cluster", async (t) => {
     await world.create(namespace, { members: 1 });
     await world.untilCondition(namespace, "Ready", "False Creating");
     await world.pretendBootstrapped(namespace);
+    // An operator that has not seen the group yet would rightly generate the Secret again.
+    await world.untilCondition(namespace, "Available", "False NoReport");
     const ref = { namespace, name: "main-root-password" };
     const before = await world.client.of(secrets).get(ref, LIMIT);
     await world.client.of(secrets).delete(ref, {}, LIMIT);

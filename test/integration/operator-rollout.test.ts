@@ -3,12 +3,13 @@
 
 import t from "tap";
 import { clusters } from "../../src/api/group.ts";
-import { events, pods, secrets, statefulSets } from "../../src/api/kinds.ts";
+import { events, podDisruptionBudgets, pods, secrets, statefulSets } from "../../src/api/kinds.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { silentLogger as log } from "../../src/base/log.ts";
 import { performWrites } from "../../src/controllers/write/apply.ts";
 import { WebhookMutationCache } from "../../src/controllers/write/overruled.ts";
 import { WriteResponseCache } from "../../src/controllers/write/recent-writes.ts";
+import { holdPod, releasePod } from "./admission-members.ts";
 import { LIMIT, waitFor, World } from "./operator-world.ts";
 
 const SECONDS = 60_000;
@@ -27,10 +28,14 @@ t.test("members are restarted for a change", async (t) => {
   let tried = 0;
   const uids = async () =>
     new Map(
-      (await world.list(pods, namespace)).map(({ metadata: { name, uid = "" } }) => [name, uid]),
+      (await world.list(pods, namespace))
+        .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+        .map(({ metadata: { name, uid = "" } }) => [name, uid]),
     );
   const join = async (name: string) => {
-    seen.set(name, (await uids()).get(name) ?? "");
+    const uid = (await uids()).get(name) ?? "";
+    seen.set(name, uid);
+    await holdPod(world, { namespace, name, uid });
     await world.pretendOnline(namespace, name, {
       role: name === "main-0" ? "primary" : "secondary",
       viewId: "1:3",
@@ -64,6 +69,9 @@ t.test("members are restarted for a change", async (t) => {
       let next: string | undefined;
       await waitFor("another Pod is made anew", SECONDS, async () => {
         await passTrial();
+        for (const pod of await world.list(pods, namespace)) {
+          if (pod.metadata.deletionTimestamp !== undefined) await releasePod(world, pod);
+        }
         const now = await uids();
         const others = NAMES.filter((name) => now.get(name) !== seen.get(name));
         t.ok(others.length <= 1, "one at a time");
@@ -86,10 +94,11 @@ t.test("members are restarted for a change", async (t) => {
   const body = { spec: { template: { metadata: { annotations } } } };
   await world.client.of(statefulSets).patch({ namespace, name: "main" }, { body }, LIMIT);
   t.strictSame(await restarts(3), ["main-2", "main-1", "main-0"]);
-  const told = (await world.list(events, namespace)).filter(({ reason }) =>
-    reason === "MemberRestarted"
-  );
-  t.equal(told.length, 6, "each was told");
+  const told = async () =>
+    (await world.list(events, namespace)).filter(({ reason }) => reason === "MemberRestarted")
+      .length;
+  await waitFor("the Events", SECONDS, async () => await told() >= 6 || "fewer than 6");
+  t.equal(await told(), 6, "each was told");
   t.equal(tried, 2, "each change was tried first");
   const left = await world.client.of(pods).get({ namespace, name: "main-trial" }, LIMIT);
   t.equal(left, undefined, "and nothing is left of that");
@@ -109,6 +118,10 @@ t.test("members are restarted for a change", async (t) => {
   await world.client.of(secrets).create({ ...found, data: lost?.data ?? {} }, LIMIT);
   t.strictSame(await restarts(3), ["main-2", "main-1", "main-0"], "with it they are");
 
+  await waitFor("the budget allows an eviction again", SECONDS, async () => {
+    const [budget] = await world.list(podDisruptionBudgets, namespace);
+    return budget?.status?.disruptionsAllowed === 1 || JSON.stringify(budget?.status ?? {});
+  });
   // Refused for its version, it would count as one that is under way, and nobody could be evicted for two minutes.
   const ref = { namespace, name: "main-1" };
   const seenPod = await world.client.of(pods).get(ref, LIMIT);

@@ -94,7 +94,8 @@ t.test("the window is published, and a schedule protects it", async (t) => {
   });
   const drills = { body: { spec: { drill: "* * * * *" } } };
   await client.of(backupSchedules).patch(metadata, drills, LIMIT);
-  await waitFor("the schedule's status", LIMIT_MS, async () => {
+  // The first drill is due at the next full minute.
+  await waitFor("the schedule's status", 60_000 + LIMIT_MS, async () => {
     const { status } = await client.of(backupSchedules).get(metadata, LIMIT) ?? {};
     return findCondition(status?.conditions, "MatchesArchive")?.status === "True" &&
         status?.lastDrill !== undefined ||
