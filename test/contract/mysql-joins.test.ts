@@ -35,16 +35,9 @@ async function joins(stage: Stage, pulsing: boolean, write = "INSERT INTO app.ro
   const start = () => joiner.query("START GROUP_REPLICATION");
   const server = { host: primary.host, port: primary.port };
   const options = { open: openSession, login: () => Promise.resolve(login), clock };
-  const gtids = async () => (await primary.query("SELECT @@global.gtid_executed gtids"))[0]?.gtids;
-  const before = await gtids();
-  // On a busy machine, the join can otherwise begin before the first heartbeat is written.
-  const startAfterHeartbeat = async () => {
-    await stage.until("a heartbeat", async () => await gtids() !== before);
-    return await start();
-  };
-  await (pulsing ? withNoOpWritesDuringJoin(options, server, startAfterHeartbeat) : start());
+  await (pulsing ? withNoOpWritesDuringJoin(options, server, start) : start());
   for (let n = 0; n < 5; n++) await primary.query(write);
-  const executed = await gtids();
+  const [{ executed } = {}] = await primary.query("SELECT @@global.gtid_executed executed");
   await stage.eventuallySome(
     4102,
     `performance_schema.replication_connection_status WHERE CHANNEL_NAME = 'group_replication_recovery'

@@ -72,9 +72,11 @@ export async function callMysqlShell(
 ): Promise<void> {
   const joins = JOINING_CALLS.has(shellCall.type);
   if (joins) await options.local.withSession(suspendEventScheduler);
-  assertLeaseHeld(permit);
   const server = parseAddress(via);
-  const run = () => options.shell.run(shellCall, server, permit.signal);
+  const run = () => {
+    assertLeaseHeld(permit);
+    return options.shell.run(shellCall, server, permit.signal);
+  };
   const outcome = await (joins ? withNoOpWritesDuringJoin(options.heartbeat, server, run) : run());
   if (outcome.ok || outcome.failure.kind === "alreadyMember") return;
   const { code, kind, message } = outcome.failure;

@@ -39,7 +39,8 @@ const MAX_FAILED_WRITES = 5;
 
 /**
  * Runs `join`, and meanwhile writes heartbeats (no-op transactions) on the server `primary`.
- * Heartbeats are written only while that server is a primary. Rethrows errors from `join`.
+ * Heartbeats are written only while that server is a primary. `join` starts after the first
+ * attempt, because a slow login could otherwise outlast the join. Rethrows errors from `join`.
  */
 export async function withNoOpWritesDuringJoin<T>(
   options: PeerConnectionOptions,
@@ -47,8 +48,10 @@ export async function withNoOpWritesDuringJoin<T>(
   join: () => Promise<T>,
 ): Promise<T> {
   const done = new AbortController();
-  const heartbeats = writeHeartbeats(options, primary, done.signal);
+  const attempted = Promise.withResolvers<void>();
+  const heartbeats = writeHeartbeats(options, primary, done.signal, attempted.resolve);
   try {
+    await attempted.promise;
     return await join();
   } finally {
     done.abort();
@@ -84,6 +87,7 @@ async function writeHeartbeats(
   options: PeerConnectionOptions,
   server: Endpoint,
   signal: AbortSignal,
+  afterAttempt?: () => void,
 ): Promise<void> {
   const { clock, login, open } = options;
   const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
@@ -110,6 +114,7 @@ async function writeHeartbeats(
       session = undefined;
       return RETRY_DELAY_MS;
     });
+    afterAttempt?.();
     await clock.sleep(delayMs, signal).catch(() => {}); // an abort ends the loop
   }
   session?.close();

@@ -74,6 +74,14 @@ t.test("a heartbeat follows each tagged transaction within 20 ms", async (t) => 
   t.equal(server.written, 2, "none after the join");
 });
 
+t.test("the join starts after the first heartbeat, or after the attempt has failed", async (t) => {
+  const { options, server } = world();
+  const join = () => Promise.resolve(server.written);
+  t.equal(await withNoOpWritesDuringJoin(options, PRIMARY, join), 1);
+  server.refuses = true;
+  t.equal(await withNoOpWritesDuringJoin(options, PRIMARY, join), 1, "no second heartbeat");
+});
+
 t.test("a server without tagged transactions gets no heartbeat", async (t) => {
   const { pass, server, startJoin } = world();
   server.tagged = 0;
