@@ -239,9 +239,9 @@ const LEAVE_TIMEOUT_MS = 10_000;
 async function leaveGroup(local: LocalServerObserver): Promise<void> {
   await local.withSession(async (session) => {
     await enterOfflineMode(session);
-    await stopGroupReplication(session, LEAVE_TIMEOUT_MS);
-  }).catch((error: unknown) => {
-    if (sqlErrno(error) !== undefined) throw error;
+    await stopGroupReplication(session, LEAVE_TIMEOUT_MS).catch((error: unknown) => {
+      if (sqlErrno(error) !== undefined) throw error;
+    });
   });
 }
 

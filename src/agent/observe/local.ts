@@ -33,8 +33,9 @@ export type MemberStateObservation = { readonly at: number; readonly member: Mem
 
 const CONNECT_TIMEOUT_MS = 2_000;
 /**
- * The connect timeout for an overloaded server. The agent switches to it when a login times out
- * although mysqld is running. It switches back after the next fast login.
+ * The connect timeout for an overloaded server. Actions and background tasks always use it.
+ * Observations switch to it when a login times out although mysqld is running, and switch back
+ * after the next fast login.
  */
 const SLOW_CONNECT_TIMEOUT_MS = 6_000;
 const QUERY_TIMEOUT_MS = 3_000;
@@ -95,7 +96,7 @@ export class LocalServerObserver {
 
   /** Runs `work` on a separate session, for statements that may be slow. @throws SqlError */
   async withSession<T>(work: (session: Session) => Promise<T>): Promise<T> {
-    const session = await this.open();
+    const session = await this.open(this.#options.login, SLOW_CONNECT_TIMEOUT_MS);
     try {
       return await work(session);
     } finally {
@@ -104,13 +105,13 @@ export class LocalServerObserver {
   }
 
   /** Opens a separate session, by default with the agent's account. @throws SqlError */
-  async open(login = this.#options.login): Promise<Session> {
+  async open(login = this.#options.login, connectTimeoutMs = this.#connectMs): Promise<Session> {
     const { clock, open, server } = this.#options;
     const startedAt = clock.monotonic();
     const session = await open({
       server,
       login: await login(),
-      connectTimeoutMs: this.#connectMs,
+      connectTimeoutMs,
       queryTimeoutMs: QUERY_TIMEOUT_MS,
       clock,
     });

@@ -16,6 +16,7 @@ import { out } from "./situations.ts";
 async function leave(
   stopped: (limitMs: number) => Promise<unknown>,
   member = a.member(0),
+  loggedIn = () => Promise.resolve(),
 ): Promise<string[]> {
   const told: string[] = [];
   const query = async (sql: string, _values: unknown, limitMs: number) => {
@@ -24,7 +25,8 @@ async function leave(
     return [];
   };
   const session = { query } as unknown as Session;
-  const withSession = (use: (session: Session) => Promise<unknown>) => use(session);
+  const withSession = (use: (session: Session) => Promise<unknown>) =>
+    loggedIn().then(() => use(session));
   const identity = { endpointOf: () => ({ host: "main-0", port: 3306 }) };
   const options = { local: { withSession }, identity } as unknown as ActionDependencies;
   const permit = { isStillHeld: () => true, signal: new AbortController().signal };
@@ -41,6 +43,11 @@ t.test("leave-group sends the clients away before another member can be elected"
   const unanswered = () => Promise.reject(new SqlError("no answer within 10000 ms", {}));
   t.same(await leave(unanswered), expected, "it goes on without us");
   await t.rejects(leave(() => Promise.reject(new SqlError("refused", { errno: 3092 }))), /refused/);
+});
+
+t.test("leave-group fails if STOP was never sent", async (t) => {
+  const timedOut = () => Promise.reject(new SqlError("connect ETIMEDOUT", { timedOut: true }));
+  await t.rejects(leave(() => Promise.resolve(), a.member(0), timedOut), /ETIMEDOUT/);
 });
 
 t.test("leave-group of a member in ERROR is done when the server says so, which takes half a minute", async (t) => {
