@@ -4,6 +4,7 @@
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
+import { read } from "./api.ts";
 import { checkedLoad } from "./checked.ts";
 import {
   condition,
@@ -17,7 +18,7 @@ import {
 } from "./database.ts";
 import { type End, fillDisk, freezeDisk } from "./disk.ts";
 import { wholeAt } from "./healing.ts";
-import { apply, kubectlJson } from "./kubectl.ts";
+import { apply } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { standingCluster } from "./standing.ts";
 import { expectWithin, waitFor } from "./wait.ts";
@@ -43,6 +44,10 @@ t.test("disks", { jobs: 2 }, async (t) => {
     const name = `frozen under the primary for ${FROZEN_SECONDS} s`;
     await t.test(name, (t) => frozen(t, database, writer, FROZEN_SECONDS));
     await t.test("full under all", (t) => fullEverywhere(t, database, writer));
+    const errant = (await eventsOf(database)).filter(({ reason }) =>
+      reason === "ErrantTransactions"
+    );
+    t.strictSame(errant, [], "commits that hang on the primary are not reported as errant");
     await end();
   });
 });
@@ -138,15 +143,19 @@ async function says(database: Database, pod: string, reason: string): Promise<vo
 
 /** So does an Event; not asked for every time, as the API's clients send few of one object in a short time. */
 async function saysInEvent(database: Database, pod: string, reason: string): Promise<void> {
-  type Events = { items: { reason: string; message: string }[] };
   await waitFor(`an Event of ${pod} with ${reason}`, 30_000, async () => {
-    const { items } = await kubectlJson<Events>(["-n", database.namespace, "get", "events"]);
+    const items = await eventsOf(database);
     const found = items.some((event) =>
       event.reason === "InstanceStuck" && event.message.startsWith(`${pod} is `) &&
       event.message.includes(`${reason}: `)
     );
     return found || `${items.length} others`;
   });
+}
+
+async function eventsOf({ namespace }: Database) {
+  type Events = { items: { reason: string; message: string }[] };
+  return (await read<Events>(`/api/v1/namespaces/${namespace}/events`)).items;
 }
 
 async function anotherIsPrimary(

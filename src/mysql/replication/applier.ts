@@ -128,3 +128,18 @@ export async function readGtidsUnknownToServer(session: Session, gtids: string):
   );
   return normaliseGtidSet(String(row?.unknown_gtids ?? ""));
 }
+
+/**
+ * Whether a commit on this server has been waiting for at least `seconds`, as on a full or stalled
+ * disk. The other members may already have applied that transaction.
+ * @throws SqlError
+ */
+export async function hasStalledCommit(session: Session, seconds: number): Promise<boolean> {
+  const rows = await session.query(
+    `SELECT 1 FROM performance_schema.threads
+      WHERE PROCESSLIST_STATE IN ('waiting for handler commit', 'Waiting for disk space')
+        AND PROCESSLIST_TIME >= ? LIMIT 1`,
+    [seconds],
+  );
+  return rows.length > 0;
+}

@@ -44,6 +44,7 @@ type Server = {
   lags?: boolean;
   /** The peer's transactions that this server lacks, at each check. */
   lacks?: () => string;
+  hasStalledCommit?: boolean;
 };
 
 const TWO = [row(0), row(1)];
@@ -65,6 +66,7 @@ function world(...servers: Server[]) {
     if (sql.includes("metadata.instances")) return instances?.map((address) => ({ address })) ?? [];
     if (sql.includes("gtid_purged")) return [{ groupName: GROUP, userSchemas: 1 }];
     if (sql.includes("clone_progress")) return server.isCloning ? [{ stage: "DROP DATA" }] : [];
+    if (sql.includes("handler commit")) return server.hasStalledCommit ? [{}] : [];
     if (sql.includes("gtid_owned")) return [{ unknown_gtids: server.lacks?.() }];
     if (sql.includes("GTID_SUBTRACT(?, ?)")) return [{ rest: set === within ? "" : set }];
     if (sql.includes("Com_")) return [{ Value: ddl }];
@@ -147,6 +149,20 @@ t.test("only transactions that the primary keeps lacking are errant", async (t) 
   primary.lacks = () => `${GROUP}:${number}`;
   t.strictSame(await after(30, task, secondary), ["ErrantTransactions"]);
   t.strictSame(await after(1, task, up(outside(1))), [], "outside the group it is Diverged");
+});
+
+t.test("transactions whose commit hangs on the primary are not errant", async (t) => {
+  const primary: Server = { lacks: () => `${GROUP}:154-179`, hasStalledCommit: true };
+  const { after, parts } = world(primary, {});
+  const task = new ErrantTransactionObserver(parts);
+  const secondary = up(member(1, { members: TWO }));
+  t.strictSame(await after(120, task, secondary), []);
+  primary.hasStalledCommit = false;
+  t.strictSame(
+    await after(30, task, secondary),
+    ["ErrantTransactions"],
+    "unless they stay missing",
+  );
 });
 
 t.test("members of different versions are compared by names only", async (t) => {

@@ -4,7 +4,7 @@
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
 import { readExecutedGtids } from "../../../mysql/binlog/binary-logs.ts";
-import { readGtidsUnknownToServer } from "../../../mysql/replication/applier.ts";
+import { hasStalledCommit, readGtidsUnknownToServer } from "../../../mysql/replication/applier.ts";
 import { readMemberFacts, subtractGtids } from "../../../mysql/queries.ts";
 import { type Session, sqlErrno } from "../../../mysql/session.ts";
 import type { ContextFields } from "../../context.ts";
@@ -28,6 +28,8 @@ const CHECK_INTERVAL_MS = 30_000;
  * delay, the primary has committed it too.
  */
 const RECHECK_DELAY_MS = 10_000;
+/** A comparison is inconclusive while a commit on the primary has been waiting this long. */
+const STALLED_COMMIT_SECONDS = 5;
 
 export class ErrantTransactionObserver implements Task {
   readonly name = "errant-transactions";
@@ -74,6 +76,8 @@ export class ErrantTransactionObserver implements Task {
     try {
       const executed = await readExecutedGtids(session);
       primary = await openPeerSession(address, this.#options);
+      // Checked first: if the stall ends between the two queries, the GTIDs are known by then.
+      if (await hasStalledCommit(primary, STALLED_COMMIT_SECONDS)) return RECHECK_DELAY_MS;
       const unknown = await readGtidsUnknownToServer(primary, executed);
       if (!isCoordinatingPrimary(await readMemberFacts(primary))) return RECHECK_DELAY_MS;
       const arrived = await subtractGtids(session, this.#suspects, unknown);
