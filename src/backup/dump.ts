@@ -14,6 +14,7 @@ import { buildStatementsToEnableEvents } from "../mysql/scheduled-events.ts";
 import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { MULTIPART_PART_BYTES, type ObjectStore, StoreError } from "../objectstore/object-store.ts";
+import { waitForDonorCatchUp } from "./create/catch-up.ts";
 import { chooseDonor, choosePrimary } from "./create/donor.ts";
 import {
   assertDumpComplete,
@@ -59,6 +60,7 @@ export async function dumpDatabases(
   const { clock, databases, log, path } = options;
   await checkStorageReachable(options, signal);
   const { member, primary } = await findMember(options, (rows) => chooseDonor(rows));
+  await waitForDonorCatchUp(options, member, primary);
   const readEvents = () =>
     withMemberSession(
       options,

@@ -21,7 +21,6 @@ import { reenableScheduledEventsOnPrimary } from "../../src/mysql/scheduled-even
 import { renderOptionFile } from "../../src/mysql/accounts/accounts.ts";
 import { storage } from "../e2e/backups.ts";
 import { safety } from "../safety.ts";
-import { caughtUp } from "./caught-up.ts";
 import { login, withSession } from "./mysql-session.ts";
 import { openStage } from "./mysqlsh-stage.ts";
 
@@ -36,11 +35,12 @@ t.test("a dump brings databases back", async (t) => {
   await stage.formCluster([4101, 4102]);
   const primary = stage.server(4101);
   for (const sql of EVERY_KIND) await primary.query(sql);
+  // The dump is taken from the secondary, which lags from here until the dump waits for it.
+  const endLag = await stage.server(4102).hold("LOCK INSTANCE FOR BACKUP");
   await primary.query("CREATE TABLE shop.gone (id INT PRIMARY KEY)");
   await primary.query("CREATE VIEW shop.broken AS SELECT id FROM shop.gone");
   await primary.query("DROP TABLE shop.gone");
   await withSession(primary, reenableScheduledEventsOnPrimary);
-  await caughtUp(stage, 4102); // the dump is taken from the secondary
 
   const folder = t.testdir({
     bin: {},
@@ -64,7 +64,11 @@ t.test("a dump brings databases back", async (t) => {
   const looks = [CHECKSUMS, WHAT_IS_THERE, EVENTS];
   const look = () => Promise.all(looks.map((sql) => primary.query(sql)));
   const before = await look();
-  const result = await dumpDatabases(options, signal);
+  const waiting = "information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT WAIT_FOR_EXECUTED%'";
+  const [result] = await Promise.all([
+    dumpDatabases(options, signal),
+    stage.eventuallySome(4102, waiting).finally(endLag),
+  ]);
   t.match(result, { location: PATH, version: /^9\./, leftOut: ["shop.broken"] });
   t.ok(result.bytes > 1_000_000 && result.storedBytes < result.bytes, "compressed");
 

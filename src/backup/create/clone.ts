@@ -10,6 +10,7 @@ import { enableScheduledEvents } from "../../mysql/scheduled-events.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
+import { waitForDonorCatchUp } from "./catch-up.ts";
 import { logCloneProgress } from "./clone-progress.ts";
 import {
   readScheduledEventVersions,
@@ -58,7 +59,6 @@ const CLONE_TIMEOUT_MS = 86_400_000;
 const DONOR_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 5_000;
 const ELECTION_TIMEOUT_MS = 120_000;
-const CATCH_UP_TIMEOUT_SECONDS = 50; // must be shorter than the query timeout
 const CLONE_STATUS_SQL =
   "SELECT STATE state, ERROR_NO errno, ERROR_MESSAGE message FROM performance_schema.clone_status";
 const SERVER_INFO_SQL = `SELECT VERSION() version, @@GLOBAL.gtid_executed gtids,
@@ -181,45 +181,6 @@ async function readScheduledEventsFromPrimary(
     }
     await clock.sleep(POLL_INTERVAL_MS, signal);
   }
-}
-
-const LAST_APPLIED_TIME_SQL = `
-  SELECT IFNULL(MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP)), 0) seconds
-    FROM performance_schema.replication_applier_status_by_worker`;
-
-/**
- * Waits until the donor has applied the transactions that the primary has committed. Returns the
- * time up to which the donor has every acknowledged write, in milliseconds since 1970.
- */
-async function waitForDonorCatchUp(
-  options: CloneOptions,
-  donor: GroupMemberRow,
-  primary: GroupMemberRow,
-): Promise<number> {
-  const startedAt = options.clock.now();
-  const [{ gtids } = {}] = await withMemberSession(
-    options,
-    primary,
-    (session) => session.query(SERVER_INFO_SQL),
-  );
-  const [{ late } = {}] = await withMemberSession(
-    options,
-    donor,
-    (session) =>
-      session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [
-        String(gtids),
-        CATCH_UP_TIMEOUT_SECONDS,
-      ]),
-  );
-  if (Number(late) === 0) return startedAt;
-  // Clone the lagging donor anyway, because a backup of older data is better than no backup.
-  options.log.warn("cloning a member that lags behind the primary", { from: donor.host });
-  const [row] = await withMemberSession(
-    options,
-    donor,
-    (session) => session.query(LAST_APPLIED_TIME_SQL),
-  );
-  return Number(row?.seconds) * 1000;
 }
 
 /**

@@ -1,0 +1,44 @@
+// Makes a backup from a secondary include the writes that were acknowledged before it began.
+
+import { type GroupConnectionOptions, withMemberSession } from "../group.ts";
+import type { GroupMemberRow } from "./donor.ts";
+
+const CATCH_UP_TIMEOUT_SECONDS = 50; // must be shorter than the query timeout
+const LAST_APPLIED_TIME_SQL = `
+  SELECT IFNULL(MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP)), 0) seconds
+    FROM performance_schema.replication_applier_status_by_worker`;
+
+/**
+ * Waits until the donor has applied the transactions that the primary has committed. Returns the
+ * time up to which the donor has every acknowledged write, in milliseconds since 1970.
+ */
+export async function waitForDonorCatchUp(
+  options: GroupConnectionOptions,
+  donor: GroupMemberRow,
+  primary: GroupMemberRow,
+): Promise<number> {
+  const startedAt = options.clock.now();
+  const [{ gtids } = {}] = await withMemberSession(
+    options,
+    primary,
+    (session) => session.query("SELECT @@GLOBAL.gtid_executed gtids"),
+  );
+  const [{ late } = {}] = await withMemberSession(
+    options,
+    donor,
+    (session) =>
+      session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [
+        String(gtids),
+        CATCH_UP_TIMEOUT_SECONDS,
+      ]),
+  );
+  if (Number(late) === 0) return startedAt;
+  // Use the lagging donor anyway, because a backup of older data is better than no backup.
+  options.log.warn("backing up a member that lags behind the primary", { from: donor.host });
+  const [row] = await withMemberSession(
+    options,
+    donor,
+    (session) => session.query(LAST_APPLIED_TIME_SQL),
+  );
+  return Number(row?.seconds) * 1000;
+}
