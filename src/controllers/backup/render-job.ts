@@ -2,6 +2,7 @@
 // of the members' version on a scratch volume. The backup program (src/backup) clones a member into
 // that server, stops it and uploads its files.
 
+import { SKIP_TIME_ZONES_OPTION } from "../../api/agent/pod-paths.ts";
 import { type BackupSpec, isLogicalDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
@@ -67,7 +68,8 @@ export function renderBackupJob(
     initContainers: [
       program("check", ["check"]).container, // test the storage before starting a server
       mysqldConfigInitContainer(template, cluster.metadata.name, JOB_RESOURCES),
-      containerInTemplate(template, "initialize"),
+      // The clone replaces this data, including the time zone tables.
+      { ...containerInTemplate(template, "initialize"), args: [SKIP_TIME_ZONES_OPTION] },
       temporaryServerContainer(template),
     ],
     containers: [container],
