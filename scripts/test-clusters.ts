@@ -1,7 +1,7 @@
 // Runs the end-to-end tests on a local three-node cluster that is created for them.
 
 import process from "node:process";
-import { add, command, type Count, failed, run, runFiles } from "./test-files.ts";
+import { add, command, type Count, failed, NODE, run, runFiles } from "./test-files.ts";
 
 /** These files create their own Clusters, so they can run in parallel. */
 const INDEPENDENT = [
@@ -28,7 +28,9 @@ const SERIAL = [`!(${[...INDEPENDENT, ...MOSTLY_WAIT, ...LAST].join("|")})`, ...
 
 /** A separate cluster name, so that a demo can run at the same time. */
 const CLUSTER = { PREFIX: process.env["PREFIX"] ?? "e2e" };
-const FILES = { runtime: { name: "node", argv: ["node"] }, jobs: 1, env: CLUSTER };
+/** Long waits poll less often, because polling takes CPU from the servers that they wait for. */
+const TEST_ENV = { ...CLUSTER, E2E_MAX_POLL_INTERVAL_MS: "1000" };
+const FILES = { runtime: NODE, jobs: 1, env: TEST_ENV };
 
 export async function endToEnd(whenLast: () => void): Promise<Count> {
   const { E2E, HISTORY_SEEDS = "1" } = process.env;
@@ -37,7 +39,7 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
     // Three files start up to a dozen servers at once, so their waits get twice the usual timeout.
     // Bounds on measured durations, such as write pauses, stay as they are.
-    const parallel = { ...files, jobs: 3, env: { ...CLUSTER, E2E_TIMEOUT_FACTOR: "2" } };
+    const parallel = { ...files, jobs: 3, env: { ...TEST_ENV, E2E_TIMEOUT_FACTOR: "2" } };
     const total = await runFiles({ ...parallel, patterns: INDEPENDENT.map(file) });
     add(total, await runFiles({ ...parallel, patterns: MOSTLY_WAIT.map(file) }));
     whenLast();
@@ -58,7 +60,7 @@ export async function longFaults(): Promise<Count> {
     DISK_FROZEN_SECONDS: "300",
     API_DOWN_SECONDS: "600",
   };
-  const env = { ...longer, ...process.env as Record<string, string>, ...CLUSTER };
+  const env = { ...longer, ...process.env as Record<string, string>, ...TEST_ENV };
   const files = { ...FILES, limitSeconds: 3600, env };
   const onThreeNodes = await inCluster(async () => {
     const mostlyWait = ["history", "creation", "disk"].map(file);
@@ -94,7 +96,8 @@ function file(name: string): string {
 
 /** Starts the cluster, runs `work`, and removes the cluster. */
 async function inCluster(work: () => Promise<Count>): Promise<Count> {
-  const options = { env: CLUSTER };
+  // With few cores, Go programs waste CPU on waking their other threads.
+  const options = { env: { ...CLUSTER, GOMAXPROCS: "1" } };
   const images = ["operator-deno", "exporter"];
   const up = await run(["fixtures/kubernetes/prepare.sh", "3", ...images], options);
   if (up.code !== 0) return failed([], "the local cluster for the end-to-end tests did not start");

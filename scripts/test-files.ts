@@ -24,6 +24,8 @@ export type Files = {
   readonly env?: Environment;
 };
 
+export const NODE: Runtime = { name: "node", argv: ["node"] };
+
 /** Files that passed only on a retry, each with its first failure and the reason for the retry. */
 export const flaky: string[] = [];
 /** The failures to repeat at the end of the run. */

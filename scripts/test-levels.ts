@@ -10,6 +10,7 @@ import {
   type Count,
   failed,
   type Files,
+  NODE,
   run,
   runFiles,
   type Runtime,
@@ -29,7 +30,11 @@ const ON_ALL_RUNTIMES = "test/contract/{kube,runtime}-*.test.ts";
 const LONGEST = ["test/contract/kube-history-real.test.ts", "test/contract/kube-soak.test.ts"];
 /** This test allows 2 s to reconnect, so it must not run while other files start API servers. */
 const SILENCE = "test/contract/kube-silence-real.test.ts";
-const NODE: Runtime = { name: "node", argv: ["node"] };
+/** For the tests that open thousands of connections to mysqld. */
+const NODE_WITH_FAST_TLS: Runtime = {
+  name: "node",
+  argv: ["node", "--import=./scripts/fast-tls-preload.ts"],
+};
 const DENO: Runtime = {
   name: "deno",
   argv: ["deno", "run", "-A", "--quiet", "--preload", "scripts/deno-tap-preload.ts"],
@@ -149,7 +154,12 @@ async function contract(whenLast: () => void): Promise<Count> {
     "test/contract/{replay,mysql-offline,backup-kills}.test.ts",
     NO_REPLAYS,
   ];
-  const count = await onServers({ ...MOSTLY_WAIT, patterns, runtime: NODE, whenLast });
+  const count = await onServers({
+    ...MOSTLY_WAIT,
+    patterns,
+    runtime: NODE_WITH_FAST_TLS,
+    whenLast,
+  });
   if (count.failed === 0) notePassed?.();
   return count;
 }
@@ -161,7 +171,7 @@ function integration(whenLast: () => void): Promise<Count> {
     "test/integration/agent.test.ts",
     "test/integration/agent-*.test.ts",
   ];
-  return onServers({ ...SERVERS, patterns, runtime: NODE, whenLast });
+  return onServers({ ...SERVERS, patterns, runtime: NODE_WITH_FAST_TLS, whenLast });
 }
 
 function operator(whenLast: () => void): Promise<Count> {

@@ -55,7 +55,7 @@ t.test("a Cluster starts from the backup of another", async (t) => {
     encryptionKeySecret: { name: "encryption" },
     intervalSeconds: 2,
   };
-  enforcePolicies(t);
+  await enforcePolicies(t);
   await apply(manifest(database, { members: MEMBERS, archive, ipAllowlist: ["10.200.0.0/24"] }));
   await waitUntilRight(database, MEMBERS, 240_000);
   const primary = await primaryOf(database);

@@ -6,6 +6,9 @@ import { setTimeout as pause } from "node:timers/promises";
 
 /** scripts/test-clusters.ts lengthens the timeouts of files that share the CPU with each other. */
 const TIMEOUT_FACTOR = Number(process.env["E2E_TIMEOUT_FACTOR"] ?? 1);
+const POLL_INTERVAL_MS = 300;
+/** If set, the default poll interval grows to a tenth of the time waited, up to this limit. */
+const MAX_POLL_INTERVAL_MS = Number(process.env["E2E_MAX_POLL_INTERVAL_MS"] ?? POLL_INTERVAL_MS);
 
 /** What a probe says: `true` when the fact holds, otherwise what it saw instead. */
 export type Seen = true | string;
@@ -29,14 +32,15 @@ export async function expectWithin(
   fact: string,
   timeoutMs: number,
   probe: () => Promise<Seen>,
-  everyMs = 300,
+  everyMs?: number,
 ): Promise<void> {
-  const end = Date.now() + timeoutMs;
+  const start = Date.now();
   let seen: Seen = "nothing yet";
-  while (Date.now() < end) {
+  while (Date.now() - start < timeoutMs) {
     seen = await probe().catch((error: unknown) => String(error));
     if (seen === true) return;
-    await pause(everyMs);
+    const grownMs = Math.max(POLL_INTERVAL_MS, (Date.now() - start) / 10);
+    await pause(everyMs ?? Math.min(grownMs, MAX_POLL_INTERVAL_MS));
   }
   throw new Error(`${fact}: not within ${timeoutMs / 1000} s; last seen: ${seen}`);
 }

@@ -23,6 +23,7 @@ export const ARCHIVE_INTERVAL_SECONDS = 1;
 export const STEP_TIMEOUT_MS = 360_000;
 const TICK_MS = 200;
 const POLL_MS = 500;
+const WINDOW_POLL_MS = 2000;
 /** A new primary enables its events within 15 s. */
 const EVENTS_TIMEOUT_MS = 60_000;
 const HARMLESS = ["SingleMember", "EvenMembers", "NoBackup", "ArchiveLate"];
@@ -189,7 +190,7 @@ export class History implements Past {
         this.note(`  window of ${epoch}: ${earliest ?? "no backup"} to ${latest}`);
         if (earliest) this.windows.push({ from: Date.parse(earliest), to: Date.parse(latest) });
       }
-      await pause(POLL_MS);
+      await pause(WINDOW_POLL_MS);
     }
   }
 }
