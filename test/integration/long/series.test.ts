@@ -110,7 +110,9 @@ t.test("a group goes from series to series", { timeout: 1_200_000 }, async (t) =
   for (const instance of instances) {
     const [row] = await instance.sql("SELECT COUNT(*) n FROM app.t");
     t.equal(row?.n, 6, `after a complete outage ${instance.pod} has every row`);
-    const repairs = instance.lines.filter(({ msg }) => String(msg).startsWith("account repair"));
+    const repairs = instance.lines.filter(({ msg }) =>
+      String(msg).startsWith("ran the account repair")
+    );
     t.same(repairs, [], "and nothing on the way has looked like a damaged account");
   }
 });
