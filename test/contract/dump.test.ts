@@ -110,7 +110,7 @@ t.test("a dump brings databases back", async (t) => {
     },
   );
 
-  await t.test("a dump with GTIDs of another server", async () => {
+  await t.test("a dump with GTIDs of another server", async (t) => {
     const old = [
       "SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN;",
       "SET @@SESSION.SQL_LOG_BIN= 0;",
@@ -125,7 +125,7 @@ t.test("a dump brings databases back", async (t) => {
     mkdirSync(`${folder}/store/old`);
     writeFileSync(`${folder}/store/old/a.sql.gz`, gzipSync(old.join("\n")));
     await loadDump({ ...options, path: "old/a.sql.gz" }, signal);
-    await stage.eventuallySome(4102, "old.t");
+    await t.resolves(stage.eventuallySome(4102, "old.t"), "its rows are replicated");
   });
 
   await t.test("what cannot be done is told in the programs' own words", async (t) => {

@@ -19,7 +19,7 @@ import {
   stat,
 } from "node:fs/promises";
 import { shortHash } from "../../base/hash.ts";
-import { parseGtidSet } from "../../mysql/replication/gtid.ts";
+import { gtidOfEvent, parseGtidSet } from "../../mysql/replication/gtid.ts";
 import {
   listBinaryLogs,
   readBinaryLogEvents,
@@ -129,7 +129,7 @@ async function listTransactions(
   const lines = [`\n# ${name}`];
   let keep = false;
   for await (const { type, info } of readBinaryLogEvents(session, name)) {
-    const gtid = /GTID_NEXT\s*=\s*'([^']+)'/.exec(info)?.[1];
+    const gtid = gtidOfEvent(info);
     const [one] = gtid === undefined ? [] : parseGtidSet(gtid) ?? [];
     if (gtid !== undefined) {
       keep = one !== undefined &&

@@ -3,7 +3,7 @@
 // member's binary log.
 
 import { readBinaryLogEvents } from "../queries.ts";
-import { parseGtidSet } from "../replication/gtid.ts";
+import { gtidOfEvent, parseGtidSet } from "../replication/gtid.ts";
 import type { Gtid } from "../replication/gtid-set.ts";
 import type { Session } from "../session.ts";
 import { binlogFileName, type BinlogPosition, readBinlogPosition } from "./binary-logs.ts";
@@ -50,6 +50,6 @@ function probeStatement(id: number): string {
 }
 
 function parseGtidEvent(info: string): Gtid | undefined {
-  const [gtid] = parseGtidSet(/'([^']+)'/.exec(info)?.[1] ?? "") ?? [];
+  const [gtid] = parseGtidSet(gtidOfEvent(info) ?? "") ?? [];
   return gtid && { source: gtid.source, number: gtid.first };
 }

@@ -100,3 +100,8 @@ export function describeGtidSet(text: string): string {
   const more = parts.length > 3 ? ` and ${parts.length - 3} more sources` : "";
   return parts.slice(0, 3).join(",") + more;
 }
+
+/** Returns the GTID that a row of SHOW BINLOG EVENTS assigns, or undefined for other events. */
+export function gtidOfEvent(info: string): string | undefined {
+  return /GTID_NEXT\s*=\s*'([^']+)'/.exec(info)?.[1];
+}
