@@ -135,9 +135,11 @@ export async function readGtidsUnknownToServer(session: Session, gtids: string):
  * @throws SqlError
  */
 export async function hasStalledCommit(session: Session, seconds: number): Promise<boolean> {
+  // Background threads are left out, because they keep the state of their last commit while idle.
   const rows = await session.query(
     `SELECT 1 FROM performance_schema.threads
-      WHERE PROCESSLIST_STATE IN ('waiting for handler commit', 'Waiting for disk space')
+      WHERE NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker')
+        AND PROCESSLIST_STATE IN ('waiting for handler commit', 'Waiting for disk space')
         AND PROCESSLIST_TIME >= ? LIMIT 1`,
     [seconds],
   );
