@@ -93,6 +93,8 @@ const STATEMENTS: readonly [RegExp, Statement][] = [
       subtractSets(String(values[2 * i]), String(values[2 * i + 1]));
     answer([Object.fromEntries(names.map((name, i) => [name, rest(i)]))]);
   }],
+  // A simulated primary never commits later than its peers.
+  [/'waiting for handler commit'/, (_, answer) => answer([])],
   [/ unknown_gtids\b/, ({ server: { volume }, values }, answer) => {
     const notExecuted = subtractSets(String(values[0]), volume.executed.text);
     answer([{ unknown_gtids: subtractSets(notExecuted, volume.relay.text) }]);
