@@ -33,7 +33,7 @@ case "$end" in
 esac
 `;
 
-function place(t: Tap) {
+function place(t: Tap): { root: string; run(script: string): ReturnType<typeof start> } {
   const root = t.testdir({
     bin: { mysqld: MYSQLD },
     volume: {},
@@ -46,13 +46,13 @@ function place(t: Tap) {
   const places = { volumeDirectory: join(root, "volume"), runDirectory: join(root, "run") };
   writeFileSync(join(root, "initialize.sh"), renderDataDirectoryInitScript(places, MARK));
   writeFileSync(join(root, "mysqld.sh"), renderMysqldWrapperScript(places));
-  return { root, run: (script: string, ...args: string[]) => start(root, script, args) };
+  return { root, run: (script) => start(root, script) };
 }
 
 type Tap = Pick<typeof t, "testdir">;
 
-function start(root: string, script: string, args: string[] = []) {
-  const child = spawn("/bin/sh", [join(root, script), ...args], {
+function start(root: string, script: string) {
+  const child = spawn("/bin/sh", [join(root, script)], {
     cwd: root,
     env: { PATH: `${join(root, "bin")}:/usr/bin:/bin` },
     timeout: LIMIT_MS,
@@ -78,15 +78,6 @@ t.test("initialize.sh makes the data directory once", async (t) => {
   t.match(await run("initialize.sh").ended, { code: 0 });
   t.equal(read(root, "runs").trim().split("\n").length, 1, "the second run does nothing");
 });
-
-for (const [args, isLoaded] of [[[], true], [["--skip-time-zones"], false]] as const) {
-  t.test(`initialize.sh ${isLoaded ? "loads" : "can skip"} the time zones`, async (t) => {
-    const { root, run } = place(t);
-    writeFileSync(join(root, "bin/mysql_tzinfo_to_sql"), "#!/bin/sh\n: > zones\n", { mode: 0o755 });
-    t.match(await run("initialize.sh", ...args).ended, { code: 0 });
-    t.equal(existsSync(join(root, "zones")), isLoaded && existsSync("/usr/share/zoneinfo"));
-  });
-}
 
 t.test("initialize.sh starts over after a failure", async (t) => {
   const { root, run } = place(t);

@@ -22,7 +22,6 @@ import {
   RESTORE_REQUEST_FILE,
   RESTORED_BACKUP_INFO_FILE,
   restoredDataDirectory,
-  SKIP_TIME_ZONES_OPTION,
 } from "../../api/agent/pod-paths.ts";
 import type { PreviousDataPolicy } from "../../api/backup/restore.ts";
 import { renderWaitForDrainShellFunction } from "./stop-signal.ts";
@@ -207,12 +206,12 @@ fi
 rm -f ${places.volumeDirectory}/${RESTORED_BACKUP_INFO_FILE} ${places.volumeDirectory}/${RESTORE_REQUEST_FILE}
 rm -rf "$new" || refuse "cannot remove the remains of an earlier attempt in $new"
 [ -w ${places.volumeDirectory} ] || refuse "${places.volumeDirectory} is not writable for user $(id -u)"
-# Load the named time zones, if the image has them. They are not replicated, so each member loads its own.
+# Time zones by their names, where the image knows them. Here they are in no binary log: each member has its own.
 statements=${places.runDirectory}/initialize.sql
 (
   umask 077
   cat ${places.runDirectory}/init.sql > "$statements" || exit 1
-  if [ "\${1-}" != ${SKIP_TIME_ZONES_OPTION} ] && [ -d /usr/share/zoneinfo ] && command -v mysql_tzinfo_to_sql > /dev/null; then
+  if [ -d /usr/share/zoneinfo ] && command -v mysql_tzinfo_to_sql > /dev/null; then
     echo "USE mysql;" >> "$statements"
     mysql_tzinfo_to_sql /usr/share/zoneinfo 2> /dev/null >> "$statements"
   fi

@@ -69,6 +69,3 @@ export const MYSQL_PORT = 3306;
 export const AGENT_PORT = 10_512;
 /** Prometheus' mysqld_exporter serves /metrics on this port. */
 export const EXPORTER_PORT = 9104;
-
-/** Makes initialize.sh skip the time zone tables, which take half of its time. */
-export const SKIP_TIME_ZONES_OPTION = "--skip-time-zones";

@@ -2,7 +2,6 @@
 // of the members' version on a scratch volume. The backup program (src/backup) clones a member into
 // that server, stops it and uploads its files.
 
-import { SKIP_TIME_ZONES_OPTION } from "../../api/agent/pod-paths.ts";
 import { type BackupSpec, isLogicalDump } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
@@ -68,8 +67,7 @@ export function renderBackupJob(
     initContainers: [
       program("check", ["check"]).container, // test the storage before starting a server
       mysqldConfigInitContainer(template, cluster.metadata.name, JOB_RESOURCES),
-      // The clone replaces this data, including the time zone tables.
-      { ...containerInTemplate(template, "initialize"), args: [SKIP_TIME_ZONES_OPTION] },
+      containerInTemplate(template, "initialize"),
       temporaryServerContainer(template),
     ],
     containers: [container],
