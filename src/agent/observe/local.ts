@@ -33,9 +33,8 @@ export type MemberStateObservation = { readonly at: number; readonly member: Mem
 
 const CONNECT_TIMEOUT_MS = 2_000;
 /**
- * The connect timeout for an overloaded server. Actions and background tasks always use it.
- * Observations switch to it when a login times out although mysqld is running, and switch back
- * after the next fast login.
+ * The connect timeout for an overloaded server. `withSession` always uses it. Other logins switch
+ * to it when one times out although mysqld is running, and switch back after the next fast login.
  */
 const SLOW_CONNECT_TIMEOUT_MS = 6_000;
 const QUERY_TIMEOUT_MS = 3_000;

@@ -1,4 +1,4 @@
-// Makes a backup from a secondary include the writes that were acknowledged before it began.
+// Gives the secondary that a backup is taken from a limited time to catch up with the primary.
 
 import { type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import type { GroupMemberRow } from "./donor.ts";
