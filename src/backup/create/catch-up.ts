@@ -1,5 +1,7 @@
 // Gives the secondary that a backup is taken from a limited time to catch up with the primary.
 
+import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
+import { waitForExecutedGtids } from "../../mysql/replication/applier.ts";
 import { type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import type { GroupMemberRow } from "./donor.ts";
 
@@ -18,21 +20,13 @@ export async function waitForDonorCatchUp(
   primary: GroupMemberRow,
 ): Promise<number> {
   const startedAt = options.clock.now();
-  const [{ gtids } = {}] = await withMemberSession(
-    options,
-    primary,
-    (session) => session.query("SELECT @@GLOBAL.gtid_executed gtids"),
-  );
-  const [{ late } = {}] = await withMemberSession(
+  const gtids = await withMemberSession(options, primary, readExecutedGtids);
+  const hasCaughtUp = await withMemberSession(
     options,
     donor,
-    (session) =>
-      session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [
-        String(gtids),
-        CATCH_UP_TIMEOUT_SECONDS,
-      ]),
+    (session) => waitForExecutedGtids(session, gtids, CATCH_UP_TIMEOUT_SECONDS),
   );
-  if (Number(late) === 0) return startedAt;
+  if (hasCaughtUp) return startedAt;
   // Use the lagging donor anyway, because a backup of older data is better than no backup.
   options.log.warn("backing up a member that lags behind the primary", { from: donor.host });
   const [row] = await withMemberSession(

@@ -43,13 +43,17 @@ export async function readApplierBacklog(session: Session): Promise<ApplierBackl
   return { gtids: normaliseGtidSet(String(row?.backlog ?? "")), isApplying: row?.state === "ON" };
 }
 
-/** Returns when the server has executed `gtids`, or after `seconds`. @throws SqlError */
+/** Waits until the server has executed `gtids`. Returns false after `seconds`. @throws SqlError */
 export async function waitForExecutedGtids(
   session: Session,
   gtids: string,
   seconds: number,
-): Promise<void> {
-  await session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)", [gtids, seconds]);
+): Promise<boolean> {
+  const [row] = await session.query("SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) late", [
+    gtids,
+    seconds,
+  ]);
+  return Number(row?.late) === 0;
 }
 
 /**
