@@ -54,11 +54,12 @@ t.test("the window is published, and a schedule protects it", async (t) => {
       spec: { ...backupTemplate, cluster: { name: "none" } },
     };
     await client.of(backups).create(backup, LIMIT);
-    await waitFor(
-      `the operator's status of ${name}`,
-      LIMIT_MS,
-      async () => (await client.of(backups).get(metadata, LIMIT))?.status !== undefined || "none",
-    );
+    // The operator's first write would replace the conditions below. The CRD gives every Backup a
+    // default status, so only the conditions show that this write is done.
+    await waitFor(`the operator's conditions of ${name}`, LIMIT_MS, async () => {
+      const { status } = await client.of(backups).get(metadata, LIMIT) ?? {};
+      return status?.conditions !== undefined || JSON.stringify(status);
+    });
     const time = formatTime(now + (index + 1) * 1000 - 5_000);
     const complete = {
       type: "Complete",
