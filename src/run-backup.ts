@@ -39,8 +39,8 @@ export type BackupOptions = BackupCommandConfig & {
 type Deps = { readonly log: Logger; readonly clock: Clock };
 
 /**
- * Error text is cut to this length, because the kubelet drops the start of a long termination
- * message.
+ * Error text is truncated to this length to fit in the container's termination message. If that
+ * message were too long, the kubelet would drop its beginning.
  */
 const MAX_ERROR_LENGTH = 2_000;
 
@@ -78,7 +78,10 @@ export async function runBackupSubcommand(
   }
 }
 
-/** Returns mysqld's own error if the temporary server in this Pod has logged one and exited. */
+/**
+ * Returns the error that this Pod's temporary mysqld logged before it exited. Returns undefined if
+ * that mysqld has not failed or has logged no error.
+ */
 async function readTemporaryServerError(
   { runDirectory }: BackupOptions,
 ): Promise<Error | undefined> {
@@ -90,8 +93,8 @@ async function readTemporaryServerError(
   const cause = errors.map(failureCauseFromLog).join(" ").trim().replace(/\.$/, "");
   if (code === "" || code === "0" || cause === "") return undefined;
   const message = `mysqld cannot run on the backup's data and exited with code ${code}: ${cause}`;
-  // Exit code 1 is a permanent failure. Any other code means a crash or a signal, so a retry may
-  // work.
+  // mysqld exits with code 1 on an error that a retry cannot fix. Any other code means a crash or a
+  // signal, so a retry may work.
   return code === "1" ? new TerminalError(message) : new Error(message);
 }
 
@@ -124,8 +127,8 @@ async function readTargetServer(options: BackupOptions): Promise<RestoreTargetSe
 }
 
 /**
- * Reads the backup's recovery point, which identifies the moment that its data reflects. The
- * restore has saved it in a file on the volume.
+ * Reads the point in time that the restored data corresponds to (the recovery point). The restore
+ * has saved it in a file on the volume.
  */
 async function readRecoveryPoint({ volumeDirectory }: BackupOptions): Promise<string> {
   const point = parseRecoveryPoint(
@@ -198,8 +201,8 @@ async function create(options: BackupOptions & Deps, signal: AbortSignal): Promi
 }
 
 /**
- * Returns the connection details of the temporary mysqld in this Job's Pod. When that mysqld exits,
- * its container writes the exit code to a file.
+ * Returns the address and login of the temporary mysqld in this Job's Pod, and a function that
+ * reads its exit code. The mysqld container writes that code to a file when mysqld exits.
  */
 async function temporaryServerOf(options: BackupOptions & Deps): Promise<TemporaryServer> {
   const { clock, port, runDirectory } = options;

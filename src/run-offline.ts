@@ -16,7 +16,8 @@ type Deps = { readonly log: Logger; readonly clock: Clock };
 
 /**
  * Runs `backup list` or `backup extract`, and returns the text for standard output.
- * @throws an error whose message names command-line flags instead of resource fields
+ * @throws if the command fails. The message is reworded for command-line users: it names flags
+ * instead of fields of Kubernetes resources.
  */
 export async function runOfflineBackupCommand(
   command: OfflineBackupCommand,

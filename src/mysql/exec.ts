@@ -67,9 +67,9 @@ export class BoundedTextBuffer {
 }
 
 /**
- * Sends a signal to the child process without using child.kill(). After child.kill(), Deno treats
- * the process as exited at once. A later SIGKILL would then not be sent, and the exit code would be
- * lost.
+ * Sends a signal to the child process. It avoids child.kill(), because Deno treats the child as
+ * exited as soon as that method is called. Deno would then skip a later SIGKILL and lose the exit
+ * code.
  */
 function sendSignal(child: ChildProcess, name: "SIGINT" | "SIGKILL"): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -122,9 +122,10 @@ export function createExec(clock: Clock): Exec {
 const MAX_LOG_BYTES = 1 << 20;
 
 /**
- * Wraps `exec` so that it deletes the log file `file` before a run if the file is too large. MySQL
- * Shell's log grows with every failure, and could fill the memory-backed volume that also holds
- * mysqld's socket. Deleting the file loses nothing, because the agent logs the same messages.
+ * Wraps `exec` to limit the size of MySQL Shell's log, `file`. Before each run, the log is deleted
+ * if it is too large. The log grows with every failure, and could fill the memory-backed volume
+ * that also holds mysqld's socket. No information is lost, because the agent logs the same
+ * messages.
  */
 export function withLogFileSizeLimit(exec: Exec, file: string): Exec {
   return async (request, signal) => {

@@ -29,7 +29,10 @@ export type MemberFacts = {
   readonly serverId: number;
   readonly superReadOnly: boolean;
   readonly offlineMode: boolean;
-  /** True if `init_connect` rejects clients, regardless of offline_mode (client-fencing.ts). */
+  /**
+   * True if the agent has fenced the server by making `init_connect` fail for new clients. This
+   * fence works even while offline_mode is off (see client-fencing.ts).
+   */
   readonly refusing: boolean;
   /**
    * The Group Replication view ID, which changes when a member joins or leaves. "" outside a group.
@@ -42,8 +45,7 @@ export type MemberFacts = {
   readonly members: readonly ViewMember[];
   /**
    * Set if the group has expelled this server, but this server has not noticed yet. The value is
-   * the ID of a newer Group Replication view that no longer contains this server. It is read from
-   * another member.
+   * the ID of a newer group view, read from a peer, in which this server is no longer a member.
    */
   readonly expelledIn?: string | undefined;
 };
@@ -76,9 +78,9 @@ export type DataFacts = {
    */
   readonly conflict: string;
   /**
-   * True if this server assigns a different GTID to a transaction than the other members do. The
-   * field `conflict` then describes the mismatch. This field is set only for the agent's local
-   * server, never for a peer.
+   * True if the same transaction has one GTID on this server and a different GTID on the other
+   * members. The field `conflict` then describes the mismatch. The agent checks this only for its
+   * local server, never for a peer.
    */
   readonly isMisnumbered?: boolean;
   /**
@@ -203,9 +205,9 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
   };
 }
 
-// The MySQL errors that mean that the server has no AdminAPI metadata: unknown schema, unknown
-// table and invalid view. Any other error, such as a missing privilege, must never be mistaken for
-// missing metadata.
+// These MySQL errors show that the server has no AdminAPI metadata: unknown schema, unknown table
+// and invalid view. Other errors, such as a missing privilege, do not show whether the metadata
+// exists.
 const NO_METADATA_ERRORS = [1049, 1146, 1356];
 
 const CLUSTERS_SQL =
@@ -299,12 +301,13 @@ export async function subtractGtidSetsPairwise(
 }
 
 /**
- * Reads the credentials that this server uses for distributed recovery, or undefined if it has
+ * Reads the credentials that this server uses for distributed recovery. Returns undefined if it has
  * none.
  *
- * MySQL Shell gives all members new recovery passwords whenever it adds or rejoins an instance. A
- * member that was offline at that time still has its old password. On such a member, START
- * GROUP_REPLICATION retries the login for a minute and then fails.
+ * The agent tests these credentials, because they can be outdated. MySQL Shell changes all members'
+ * recovery passwords whenever it adds or rejoins an instance, and an offline member misses that
+ * change. With an outdated password, START GROUP_REPLICATION retries the login for a minute and
+ * then fails.
  * @throws SqlError
  */
 export async function readRecoveryChannelCredentials(session: Session): Promise<Login | undefined> {

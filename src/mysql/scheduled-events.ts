@@ -21,9 +21,12 @@ const DISABLED_EVENTS_SQL =
 
 /**
  * Enables the scheduled events that were enabled on the previous primary, and returns their names.
- * A tag in the AdminAPI's metadata lists the events that must stay disabled, and this function also
- * updates that tag. If the tag does not exist yet, no event is enabled. The session needs the EVENT
- * privilege and the privilege to set any definer.
+ *
+ * The previous primary has listed its disabled events in a tag in the AdminAPI's metadata. Those
+ * events stay disabled. If the tag does not exist yet, all disabled events stay disabled. Finally,
+ * this function writes the current list to the tag.
+ *
+ * The session needs the EVENT privilege and the privilege to set any definer.
  * @throws SqlError
  */
 export async function reenableScheduledEventsOnPrimary(session: Session): Promise<string[]> {
@@ -57,9 +60,9 @@ export async function enableScheduledEvents(
 }
 
 /**
- * Returns an ALTER EVENT ... ENABLE statement for each scheduled event in `databases` that is
- * enabled on this server. A dump taken from a replica needs these statements, because all events in
- * such a dump are disabled.
+ * Returns an ALTER EVENT ... ENABLE statement for each enabled scheduled event in `databases`.
+ * `session` must be connected to the primary. A dump taken from a replica has all events disabled,
+ * and these statements enable the right ones again.
  * @throws SqlError
  */
 export async function buildStatementsToEnableEvents(
@@ -81,9 +84,9 @@ export async function readScheduledEventStates(session: Session): Promise<Schedu
 }
 
 /**
- * Enables or disables each scheduled event, to match its status in the original cluster at `time`.
- * Call this after replaying binary logs. An event whose original status is unknown stays disabled.
- * Returns the names of those events.
+ * After a replay of binary logs, gives each scheduled event the status (enabled or disabled) that
+ * it had in the original cluster at `time`. If an event's original status is unknown, the event
+ * stays disabled. Returns the names of the events with unknown status.
  * @throws SqlError
  */
 export async function restoreScheduledEventStates(

@@ -30,7 +30,10 @@ const SESSION_SETUP_SQL =
 const SYSTEM_SCHEMAS = "'mysql', 'sys', 'information_schema', 'performance_schema', " +
   ["", "_bkp", "_previous"].map((end) => `'mysql_innodb_cluster_metadata${end}'`).join(", ");
 
-/** An information_schema view, with the SQL expressions that describe each object that it lists. */
+/**
+ * An information_schema view to compute checksums from. The fields other than `view` are SQL
+ * expressions that select an object's kind, schema, name and definition details.
+ */
 type DictionaryView = {
   readonly view: string;
   readonly kind: string;
@@ -59,7 +62,9 @@ const VIEWS_FOR_DEFINITIONS: readonly DictionaryView[] = [
 ];
 
 /**
- * Overrides the server's global query limits for this session. Call it before reading checksums.
+ * Prepares a session for the checksum queries. It overrides settings such as max_execution_time and
+ * sql_select_limit, because a user's global values could abort those queries or truncate their
+ * results.
  * @throws SqlError
  */
 export async function setSessionLimitsForChecksums(session: Session): Promise<void> {
@@ -142,8 +147,8 @@ export function parseSchemaObjectKey(key: string): SchemaObject {
 }
 
 /**
- * Builds a query that returns one row per schema object, per column and per index column. Each row
- * has a CRC checksum.
+ * Builds a query that returns a CRC32 checksum for each schema object. With the scope
+ * "definitions", it also returns one for each table column and for each column of an index.
  */
 function checksumRowsSql(
   depth: SchemaChecksumScope,

@@ -95,8 +95,9 @@ export class Session {
   readonly #options: SessionOptions;
   #broken = false;
   /**
-   * Holds one function per pending statement. Calling it rejects that statement's promise. This is
-   * needed because mysql2 never runs a statement's callback after the connection is destroyed.
+   * For each pending statement, a function that rejects the statement's promise. After the
+   * connection is destroyed, mysql2 never runs the statement's callback, so the promise would
+   * otherwise hang.
    */
   readonly #abandon = new Set<() => void>();
 
@@ -223,9 +224,9 @@ function connectionOptions(options: SessionOptions): ConnectionOptions {
 }
 
 function toSqlError(error: QueryError): SqlError {
-  // Keep `errno` only if the error came from the server, and not from the driver or the network. A
-  // server error is recognised by its sqlState. The one server error without an sqlState is "too
-  // many connections", because the server sends it before the handshake.
+  // Keep `errno` only if the error came from the server, rather than from the driver or the
+  // network. Server errors are recognised by their sqlState. "Too many connections" is an
+  // exception: the server sends it before the handshake, without an sqlState.
   const hasState = typeof error.sqlState === "string" && error.sqlState !== "";
   const errno = hasState || error.errno === TOO_MANY_CONNECTIONS ? error.errno : undefined;
   return new SqlError(error.message || error.code, {

@@ -66,9 +66,9 @@ export async function waitUntilCaughtUpWithGroup(session: Session): Promise<void
 }
 
 /**
- * The group_replication_member_weight that makes a member the last choice for primary. Users are
- * not expected to set this exact value. If a restarted agent finds it, the agent therefore assumes
- * that it lowered the weight itself, and may restore the normal weight.
+ * The group_replication_member_weight that makes a member the last choice for primary. The value
+ * also acts as a marker, because users are unlikely to choose it. An agent that finds this value
+ * after a restart assumes that it lowered the weight earlier, and may restore the normal weight.
  */
 const LOWERED_ELECTION_WEIGHT = 1;
 
@@ -98,13 +98,13 @@ export async function startGroupReplication(session: Session): Promise<void> {
 }
 
 /**
- * Starts Group Replication on an expelled member, after changing the letter case of
- * group_replication_local_address. The change is not persisted.
+ * Starts Group Replication on an expelled member. It first changes the letter case of
+ * group_replication_local_address, without persisting the change.
  *
- * This avoids a stall. The other members keep trying to reconnect to the expelled member's address,
- * and wait a second longer after each attempt. If the member rejoined with the same address, writes
- * would stall until their next attempt. In different letter case the address looks new to them, so
- * they connect at once.
+ * The new spelling prevents a write stall. The other members keep trying to reconnect to the
+ * expelled member's address, and their delay between attempts grows by a second each time. If the
+ * member rejoined with the same spelling, writes would stall until their next attempt. They treat a
+ * new spelling as a new address, and connect to it at once.
  * @throws SqlError
  */
 export async function startGroupReplicationWithRandomAddressCase(session: Session): Promise<void> {
@@ -145,8 +145,9 @@ export async function disablePasswordExpiry(session: Session): Promise<void> {
 }
 
 /**
- * Commits an empty transaction, which uses up the group's next GTID. Run it on a primary only: a
- * server outside the group logs it as an errant transaction, even with super_read_only.
+ * Commits a transaction that changes no data but uses up the group's next GTID. Run it on a primary
+ * only. On a server outside the group it would create an errant transaction, because
+ * super_read_only does not block this statement.
  * @throws SqlError
  */
 export async function writeEmptyTransaction(session: Session): Promise<void> {
@@ -192,12 +193,12 @@ export async function discardRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Undoes an interrupted `dba.createCluster()`, so that the call can run again. This resets
- * gtid_executed: to the GTID set `restored` if the server was restored from a backup, and otherwise
- * to the empty set.
+ * Undoes an interrupted `dba.createCluster()`, so that the call can run again. It also resets
+ * gtid_executed to the empty set. On a server restored from a backup, it resets gtid_executed to
+ * the backup's GTID set, `restored`, instead.
  *
- * Call this only if the group's creation has never been recorded as complete. After that point
- * clients may have written to the group, and the reset would erase the GTIDs of their transactions.
+ * Call this only while the Cluster's status.bootstrap.at is unset. Once that field is set, clients
+ * may have written to the group, and the reset would erase the GTIDs of their transactions.
  * @throws SqlError
  */
 export async function undoCreateCluster(
@@ -231,7 +232,7 @@ export async function undoCreateCluster(
 
 const ER_REPLICA_CHANNEL_DOES_NOT_EXIST = 3074;
 const ER_NO_SUCH_THREAD = 1094; // the connection has already closed
-const KILL_DENIED_ERRORS = [1095, 1227]; // the connection to be killed has SYSTEM_USER
+const KILL_DENIED_ERRORS = [1095, 1227]; // KILL is denied, because the target connection's account has SYSTEM_USER
 
 /**
  * Kills the applications' connections, and returns their number. Spares the connections of the

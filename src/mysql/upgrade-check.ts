@@ -37,8 +37,8 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
     }. ` +
     "Give each column an integer type: ALTER TABLE ... MODIFY ... BIGINT AUTO_INCREMENT",
 }, {
-  // An empty column list, as in PARTITION BY KEY (), is a special case. For such a table, MySQL 8.4
-  // rejects a prefix index on any column.
+  // MySQL 8.4 rejects a prefix index on a column listed in PARTITION BY KEY (...). If that list is
+  // empty, it rejects a prefix index on any column of the table.
   sql: `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
           FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
          WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')

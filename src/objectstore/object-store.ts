@@ -4,7 +4,10 @@
 
 import { sha256 } from "../base/hash.ts";
 
-/** The content of an object to upload, with its SHA-256, so that the hash is computed only once. */
+/**
+ * The content of an object to upload. It carries its SHA-256, so that the hash is computed only
+ * once.
+ */
 export type UploadBody = { readonly data: Buffer; readonly sha256: string };
 
 export const toUploadBody = (data: Buffer): UploadBody => ({ data, sha256: sha256(data) });

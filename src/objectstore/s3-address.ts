@@ -56,8 +56,8 @@ export function resolveSafeRedirect(
 }
 
 /**
- * Classifies a network error by its message, `seen`. Returns whether a retry may help, and a remedy
- * to show to the user.
+ * Classifies a network error. `seen` is the error's message. Returns whether a retry may help, and
+ * a remedy to show to the user.
  */
 export function classifyNetworkError(
   seen: string,

@@ -30,8 +30,8 @@ export type S3Failure = {
   readonly seen: string;
   readonly remedy: string | undefined;
   /**
-   * True for a 404 response without an S3 error code. Such a response may come from a proxy, so it
-   * does not prove that the object is missing.
+   * True if the object may be missing, but the response does not prove it. This applies to a 404
+   * without an S3 error code, which may come from a proxy instead of the storage.
    */
   readonly mayBeMissing?: boolean;
   readonly cause?: unknown;

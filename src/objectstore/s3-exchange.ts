@@ -1,5 +1,6 @@
-// Sends one HTTP request to S3 and reads the complete response. It uses an idle timeout, so a dead
-// connection is noticed within seconds while a large object may take minutes on a slow link.
+// Sends one HTTP request to S3 and reads the complete response. The request times out when no data
+// moves for a while (an idle timeout). This detects a dead connection within seconds, but still
+// lets a large object take minutes on a slow link.
 
 import type { Agent } from "undici";
 import { type Clock, startDeadline } from "../base/clock.ts";

@@ -149,7 +149,9 @@ function fieldsOf(json: string): Record<string, string> {
   try {
     return { ...JSON.parse(json) };
   } catch {
-    return {}; // the parser's error could quote credentials, so checkCredentials() reports the failure instead
+    // Drop the JSON error, because its message could quote credentials. checkCredentials() then
+    // reports that the response has no complete credentials.
+    return {};
   }
 }
 

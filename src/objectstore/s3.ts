@@ -223,9 +223,8 @@ export class S3Store implements ObjectStore {
   }
 
   /**
-   * Confirms that an object is missing: returns true if the bucket's listing does not contain it. A
-   * 404 response alone is not always proof, because the 404 may come from a proxy instead of the
-   * storage.
+   * Returns true if a listing of the bucket confirms that the object is missing. It is called after
+   * an ambiguous 404 response, which may have come from a proxy instead of the storage.
    */
   async #isUnlisted(key: string, thisTry: Attempt): Promise<boolean> {
     const verdict = await this.#attempt(listCall({ prefix: key }), thisTry);

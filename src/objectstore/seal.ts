@@ -1,6 +1,6 @@
 // Compresses data for backup storage and, if there is an encryption key, encrypts it. The result is
-// called "sealed" data. Decryption also checks the object's name, so one encrypted object cannot be
-// swapped for another.
+// called "sealed" data. The encryption also authenticates the object's name, so decryption fails if
+// one encrypted object has been swapped for another.
 
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
@@ -53,10 +53,11 @@ export async function compressAndEncrypt(
 const ZSTD_MAGIC = 0xfd2fb528;
 
 /**
- * Decrypts the data with whichever of the given keys works, and decompresses it. Unencrypted data
- * is only decompressed. Returns undefined if the data is damaged or no key works. The files of one
- * binary log archive can have different keys, because users can add, change or remove the key at
- * any time.
+ * Decrypts and decompresses the data, trying each key in turn. Unencrypted data is only
+ * decompressed. Returns undefined if the data is damaged or no key works.
+ *
+ * Several keys may be needed for one binary log archive, because users can add, change or remove
+ * its encryption key at any time.
  */
 export async function decryptAndDecompressWithAnyKey(
   data: Buffer,

@@ -105,9 +105,10 @@ function status(kubectl: Kubectl, [name = ""]: readonly string[]): PluginCommand
 }
 
 /**
- * A shell script that writes the MySQL credentials to a private file in the Pod. A file is used
- * because every process can read command-line arguments. PROMPT_SCRIPT, below, opens the file,
- * deletes it, and passes the open file descriptor to the mysql client.
+ * Two shell scripts that run in the Pod to open a mysql prompt. STORE_LOGIN_SCRIPT writes the MySQL
+ * credentials to a private file. PROMPT_SCRIPT opens that file, deletes it, and passes the open
+ * file descriptor to the mysql client. This keeps the password out of the command line, which every
+ * process can read.
  */
 const STORE_LOGIN_SCRIPT =
   "umask 077; file=$(mktemp /run/mysql-operator/login.XXXXXX); cat >$file; echo $file";
@@ -162,8 +163,8 @@ function annotate(kubectl: Kubectl, cluster: string, annotation: string): void {
 }
 
 /**
- * Approves a recovery plan. Rejects a hash that matches no pending plan, because the agents would
- * silently ignore a mistyped hash.
+ * Approves the pending recovery plan that has the given hash. Fails if there is no such plan.
+ * Without this check, the agents would silently ignore a mistyped hash.
  */
 function approve(kubectl: Kubectl, [name = "", hash]: readonly string[]): PluginCommandResult {
   const plans = getCluster(kubectl, name).status?.plans ?? [];

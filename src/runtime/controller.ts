@@ -1,9 +1,10 @@
-// The controller loop. Each change to a cached object is mapped to keys, which workers take from a
-// workqueue. The loop is level-triggered: the reconcile function gets a key and reads the current
-// state from the stores (caches). Workers start when all stores that they need are synced.
+// The controller loop. When a cached object changes, the keys of the objects to reconcile are added
+// to a workqueue, from which workers take them. The loop is level-triggered: the reconcile function
+// gets only a key, and reads the current state from the stores (caches). Workers start when all
+// stores that they need are synced.
 //
-// classifyReconcileOutcome() decides when a key is retried. A reconcile that fails can shorten its backoff
-// with retryWithin().
+// classifyReconcileOutcome() decides when a key is retried. A failing reconcile can call
+// retryWithin() to be retried sooner than its backoff allows.
 
 import { startDeadline, untilAborted } from "../base/clock.ts";
 import { errorLogFields, isProgrammingError, TerminalError } from "../base/errors.ts";
@@ -31,8 +32,8 @@ type ReconcileContext = {
 export interface WatchSource<T extends KubeObject = KubeObject> {
   type: ResourceType<T>;
   /**
-   * Returns the keys to reconcile when this object changes. This is declared as a method, because
-   * TypeScript then accepts a WatchSource<Pod> where a general WatchSource is expected.
+   * Returns the keys to reconcile when this object changes. Keep the method syntax: with a function
+   * property, TypeScript would reject a WatchSource<Pod> where a WatchSource is expected.
    */
   keys(object: T): readonly string[];
 }

@@ -37,7 +37,8 @@ export async function startHealthServer({ address: host, port, handle }: HealthS
     running.add(abortRequest);
     response.once("close", () => {
       running.delete(abortRequest);
-      // Abort only if the response is unfinished. abort() is slow, because it builds a stack trace.
+      // Skip abort() for a finished response. It is not needed then, and it is slow because it
+      // builds a stack trace.
       if (!response.writableEnded) abortRequest.abort();
     });
     const ready = await answer(request, (parsed) => handle(parsed, abortRequest.signal))

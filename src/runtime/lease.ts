@@ -1,16 +1,16 @@
 // A lock on a Kubernetes Lease. The operator uses it for leader election. The agents use it so that
 // only one of them changes the replication group at a time.
 //
-// A Lease does not fence its holder, so the holder must stop by itself before another process may
-// take over. Three rules ensure that:
-// 1. The holder measures a renewal's age from just before it sent the renewal request.
+// Kubernetes does not stop a process whose Lease has expired. So the holder must stop its work by
+// itself before another process may take over. Three rules ensure this:
+// 1. The holder counts a renewal's age from when it sent the request, not from the response.
 // 2. The holder stops when its last successful renewal is `renewDeadlineMs` old. Other processes
 //    wait for the longer `leaseDurationMs` before they take over.
 // 3. The holder stops at once if its machine was suspended.
 //
 // Lease requests use their own connection, and every update is conditional on the resourceVersion.
-// Clocks of different processes are never compared. A holder counts as alive while the Lease's spec
-// keeps changing.
+// Clocks of different processes are never compared. Instead, a waiting process uses its own clock:
+// it treats the Lease as expired once the spec has not changed for the lease duration.
 
 import { type Clock, formatMicroTime, startDeadline, startStopwatch } from "../base/clock.ts";
 import { createAbortError } from "../base/errors.ts";
@@ -45,7 +45,10 @@ export type LeaseOptions = Partial<typeof DEFAULTS> & {
 export interface HeldLease {
   /** Aborted when the Lease is lost. The protected work must then stop at once. */
   readonly lost: AbortSignal;
-  /** True while this process holds the Lease. Check it right before every irreversible step. */
+  /**
+   * True while this process holds the Lease and the signal that it was acquired with is not
+   * aborted. Check it right before every irreversible step.
+   */
   isStillHeld(): boolean;
   /** Stops renewing, and releases the Lease unless it was already lost. */
   release(): Promise<void>;
@@ -145,7 +148,9 @@ export class LeaseLock {
       ending.abort();
       await renewed;
       if (this.held) {
-        this.#sinceSent = undefined; // give up the Lease before the write, because another process can take over right after it
+        // Mark the Lease as not held before sending the release. Another process can take over as
+        // soon as the API server has stored the release.
+        this.#sinceSent = undefined;
         this.#action = "";
         const time = formatMicroTime(clock.now());
         // A failure is only logged, because an unreleased Lease expires by itself.
@@ -183,9 +188,9 @@ export class LeaseLock {
     return wrote;
   }
 
-  // Writes the Lease's spec, unless another process holds the Lease. The request's timeout is half
-  // of `renewDeadlineMs`, which leaves time for a second attempt. If this process holds the Lease
-  // and its renew deadline comes sooner, the request times out at that deadline.
+  // Writes the Lease's spec, unless another process holds the Lease. The write times out after half
+  // of `renewDeadlineMs`, which leaves time for a second attempt. For the holder, it times out
+  // sooner if the renew deadline comes first.
   async #write(render: RenderLeaseSpec, parent?: AbortSignal): Promise<boolean> {
     const { clock, identity, renewDeadlineMs } = this.#options;
     const limitMs = Math.min(renewDeadlineMs / 2, this.held ? this.#leftMs : Infinity);
@@ -235,9 +240,9 @@ export class LeaseLock {
 }
 
 /**
- * Records a Lease that was just read, together with the time when its spec last changed. If the
- * spec differs from the previous read (`before`), that time is `now`. Otherwise the time from
- * `before` is kept.
+ * Returns the Lease that was just read, with the time when this process first saw its current spec.
+ * `before` is the result for the previous read. If the spec has changed since then, the time is
+ * `now`.
  */
 export function trackLeaseSpecChange(
   before: ObservedLease | undefined,
@@ -256,9 +261,9 @@ export function canAcquireLease(view: ObservedLease, identity: string, now: numb
 }
 
 /**
- * Returns the Lease spec to write in order to acquire or renew the Lease. `time` is the current
- * time in MicroTime format. It is written to `renewTime`, but expiry is never computed from that
- * field.
+ * Returns the spec that acquires or renews the Lease. `time` is the current time in MicroTime
+ * format, for the field `renewTime`. That field is not used to compute expiry, because the clocks
+ * of different processes may disagree.
  */
 export function buildHeldLeaseSpec(
   record: LeaseSpec,

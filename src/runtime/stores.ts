@@ -23,8 +23,9 @@ export interface WatchedKind<T extends KubeObject = KubeObject> {
   labelSelector?: string;
   indexes?: IndexFunctions<T>;
   /**
-   * If true, an object's spec and status are parsed only when the object is read from the store.
-   * Index functions and WatchSource.keys() run before that, so they get only the object's metadata.
+   * If true, an object's spec and status are parsed lazily, when the object is read from the store.
+   * Index functions and WatchSource.keys() run when the object arrives, so they see only its
+   * metadata.
    */
   deferred?: boolean;
   /**
@@ -130,7 +131,7 @@ export class Stores {
     };
     if (cache.watched.after) await Promise.race([cache.watched.after, untilAborted(signal)]);
     await watch(options, signal).catch((error: unknown) => {
-      if (!signal.aborted) throw error; // a watch ends only when aborted
+      if (!signal.aborted) throw error; // an abort is the normal way for a watch to end
     });
   }
 }

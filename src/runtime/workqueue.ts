@@ -32,7 +32,7 @@ export class Workqueue {
   /** The monotonic due time and the timer of each delayed key. */
   readonly #delayed = new Map<string, { dueAt: number; cancel: () => void }>();
   readonly #debounceMs: number;
-  readonly #debouncing = new Map<string, () => void>(); // keys that are waiting for `debounceMs` to pass, each with a function that cancels its timer
+  readonly #debouncing = new Map<string, () => void>(); // maps each key in its debounce delay to a function that cancels the delay's timer
   readonly #failures = new Map<string, number>(); // consecutive failures per key
   readonly #waiters: ((key: string | undefined) => void)[] = []; // pending get() calls
   readonly #drained = Promise.withResolvers<void>();

@@ -1,7 +1,7 @@
 // Pure: finds the variables that SET GLOBAL, SET PERSIST or SET PERSIST_ONLY has overridden, and
-// builds the statements that restore the option file's values. Other variables are not compared
-// with the option file. Such a comparison would give false alarms, because mysqld adjusts some
-// configured values in undocumented ways.
+// builds the statements that restore the option file's values. A variable is checked only if a SET
+// statement has changed it. Checking every variable would give false alarms, because mysqld itself
+// adjusts some configured values in undocumented ways.
 
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../client-fencing.ts";
@@ -29,15 +29,18 @@ export type VariableOverrideCheckInput = {
 type ExpectedValue = {
   readonly value: string;
   /**
-   * The variable's value in the option file that the server started with, or undefined if that file
-   * did not set it. If undefined, the running value is not checked, because a newly added setting
-   * takes effect only after the Pod restarts.
+   * The variable's value in the option file that the server started with. Undefined if that file
+   * did not set the variable. The running value is then not checked, because the setting was added
+   * later and takes effect only after the Pod restarts.
    */
   readonly started: string | undefined;
   readonly by: "the spec says" | "the operator requires";
 };
 
-/** The agent, MySQL Shell and Group Replication change these in normal operation. */
+/**
+ * Variables that are never reported as overridden. The agent, MySQL Shell and Group Replication
+ * change them in normal operation.
+ */
 const STATE_VARIABLES = new Set([
   "offline_mode",
   "read_only",
@@ -45,9 +48,9 @@ const STATE_VARIABLES = new Set([
   "clone_valid_donor_list",
 ]);
 /**
- * Variables that the agent itself changes at run time. Those changes are not reported as overrides.
- * A fixed list is needed because variables_info.SET_USER does not reliably show who set a global
- * value: that column also changes when an account sets only its session value.
+ * Variables that the agent tunes at run time. A change to one of them is not reported if
+ * variables_info.SET_USER names the agent. For other variables that column is ignored: it also
+ * names the agent if the agent has set only its own session's value.
  */
 const AGENT_TUNED_VARIABLES = new Set([
   "event_scheduler",
@@ -126,7 +129,10 @@ function expectedValues(
   return expected;
 }
 
-/** The value that each variable gets from these options; the last one wins. */
+/**
+ * Maps each variable to the value that these options give it. If several options set the same
+ * variable, the last one wins.
+ */
 function variableValuesFromOptions(
   options: readonly { name: string; value: string | undefined }[],
   known: ReadonlySet<string>,
@@ -176,7 +182,8 @@ function describeOverride(
 ): string {
   const { name, persisted = "", source } = variable;
   const isPublic = !SENSITIVE_VARIABLE_NAME.test(name);
-  // Show only numbers and ON or OFF. Any other value that a statement has set may be a secret.
+  // The message quotes the overriding value only if it is a number, ON or OFF. Any other value
+  // could be a secret.
   const actual = now ? variable.value : persisted;
   const shown = isPublic && /^([\d.]+|ON|OFF)$/.test(actual) ? actual : "another value";
   const wanted = isPublic && PRINTABLE_VALUE.test(expected.value)

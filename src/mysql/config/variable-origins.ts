@@ -6,8 +6,8 @@ export type VariableWithOrigin = {
   readonly name: string;
   readonly value: string;
   /**
-   * The column VARIABLE_SOURCE. It is PERSISTED or DYNAMIC if a SET statement has changed the
-   * variable, even if only for one session.
+   * Where the value came from (variables_info.VARIABLE_SOURCE). PERSISTED or DYNAMIC means that a
+   * SET statement has changed the variable. MySQL also reports a SET SESSION in this column.
    */
   readonly source: string;
   /** The user who last set the variable (the column SET_USER). */

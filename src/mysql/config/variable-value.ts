@@ -22,8 +22,8 @@ const VARIABLES_ROUNDED_TO_MIB = new Set(["innodb_redo_log_capacity", "innodb_lo
 /** Matches the variables whose values must be compared exactly, including case and punctuation. */
 const FREE_TEXT_VARIABLE = /^init_|_file$|_path$|dir$|password|_pwd$|^ssl_(ca|cert|key)$/;
 /**
- * The sql_mode values that stand for several modes. The server shows such a value together with the
- * modes that it expands to.
+ * The sql_mode combination modes, each with the modes that it includes. If one is set, the server
+ * reports both its name and the included modes.
  */
 const COMBINATION_SQL_MODES: Readonly<Record<string, string>> = {
   ANSI: "REAL_AS_FLOAT,PIPES_AS_CONCAT,ANSI_QUOTES,IGNORE_SPACE,ONLY_FULL_GROUP_BY",
@@ -45,8 +45,9 @@ export function isEquivalentVariableValue(
   const y = parseSizeWithSuffix(b);
   if (x !== undefined && y !== undefined) return isSameInteger(type, x, y);
   if (isDecimal(a) && isDecimal(b)) return Math.abs(Number(a) - Number(b)) < 1e-6;
-  // An option file may give an enum value as its index, and a set as a bit mask. The server does
-  // not expose those numbers, so assume that the values are equal.
+  // An option file may give an enum value as its index, or a set value as a bit mask. The server
+  // reports names instead, and does not expose which number each name has. The two forms cannot be
+  // compared, so treat them as equal.
   if (/^\d+$/.test(wanted) || /^\d+$/.test(actual)) return true;
   if (type.name === "time_zone") return normalizeUtcOffset(a) === normalizeUtcOffset(b);
   if (/^optimizer_(switch|trace|trace_features)$/.test(type.name)) return hasWantedFlags(a, b);
@@ -80,8 +81,8 @@ function isSameInteger(type: VariableTypeInfo, wanted: bigint, actual: bigint): 
 function clamp({ max, min }: VariableTypeInfo, value: bigint): bigint {
   const lowest = parseSizeWithSuffix(min) ?? 0n;
   const highest = parseSizeWithSuffix(max) ?? 0n;
-  // Do not clamp if the reported maximum is not above the minimum. That can happen because the
-  // server reports a negative minimum as a large unsigned number.
+  // Skip clamping if the server reports an invalid range. For example, the server reports a
+  // negative minimum as a large unsigned number, which can exceed the maximum.
   if (highest <= lowest) return value;
   return value < lowest ? lowest : value > highest ? highest : value;
 }

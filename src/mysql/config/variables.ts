@@ -8,7 +8,10 @@ export type GlobalVariable = {
   readonly isUsers: boolean;
 };
 
-/** An SQL condition on variables_info: true if this session's account set the variable last. */
+/**
+ * An SQL condition for performance_schema.variables_info. It is true if the variable was last set
+ * by this session's user.
+ */
 export const IS_SET_BY_CURRENT_USER_SQL = "SET_USER <=> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)";
 
 /** Reads the named variables. Those that the server does not have are left out. @throws SqlError */

@@ -75,10 +75,10 @@ async function readChannelLag(session: Session, channel: string): Promise<number
 }
 
 /**
- * Describes how far this server has caught up with the group, or returns undefined if it is not
- * catching up. The text gives the stage and percentage of a clone, or the lag of incremental
- * recovery, or says that the relay log is being applied. The numbers are rounded coarsely, because
- * every change of the text causes a write to the Kubernetes API.
+ * Returns a short text that describes this server's progress in catching up with the group. Returns
+ * undefined if the server is not catching up. There are three phases: a clone (with stage and
+ * percentage), incremental recovery (with lag), and applying the relay log. The numbers are rounded
+ * coarsely, because every change of the text causes a write to the Kubernetes API.
  * @throws SqlError
  */
 export async function readJoinProgress(session: Session): Promise<string | undefined> {
@@ -139,7 +139,8 @@ export async function readGtidsUnknownToServer(session: Session, gtids: string):
  * @throws SqlError
  */
 export async function hasStalledCommit(session: Session, seconds: number): Promise<boolean> {
-  // Background threads are left out, because they keep the state of their last commit while idle.
+  // Check only the threads of clients and scheduled events. An idle background thread still shows
+  // the state of its last commit, so it would look stalled.
   const rows = await session.query(
     `SELECT 1 FROM performance_schema.threads
       WHERE NAME IN ('thread/sql/one_connection', 'thread/sql/event_worker')

@@ -101,7 +101,10 @@ export function describeGtidSet(text: string): string {
   return parts.slice(0, 3).join(",") + more;
 }
 
-/** Returns the GTID that a row of SHOW BINLOG EVENTS assigns, or undefined for other events. */
+/**
+ * Extracts the GTID from the Info column of a SHOW BINLOG EVENTS row. Returns undefined if the row
+ * is not a GTID event.
+ */
 export function gtidOfEvent(info: string): string | undefined {
   return /GTID_NEXT\s*=\s*'([^']+)'/.exec(info)?.[1];
 }

@@ -1,8 +1,8 @@
 // Pure: orders Group Replication view IDs. The agents and the operator must use the same order.
 
 /**
- * Parses a view ID of the form `timestamp:counter`. Only the counter is monotonic. Returns
- * undefined for other text, such as the empty ID of a server outside a group.
+ * Parses a view ID of the form `timestamp:counter`. Returns undefined for any other text, such as
+ * the empty ID of a server outside a group.
  */
 function parseViewId(viewId: string): readonly [bigint, bigint] | undefined {
   const match = /^(\d+):(\d+)$/.exec(viewId);
@@ -10,9 +10,10 @@ function parseViewId(viewId: string): readonly [bigint, bigint] | undefined {
 }
 
 /**
- * Returns true if the Group Replication view ID `a` is certainly older than `b`. Views from before
- * and after a reboot of the group cannot be ordered, so the result is then false. Their IDs differ
- * in the timestamp part, which is unreliable because a server's clock may be wrong by hours.
+ * Returns true if the Group Replication view ID `a` is certainly older than `b`. A view ID has the
+ * form `timestamp:counter`, and the timestamp changes when the group is rebooted. IDs with the same
+ * timestamp are ordered by their counters. For different timestamps the result is always false,
+ * because a server's clock may be wrong by hours.
  */
 export function isOlderView(a: string, b: string): boolean {
   if (a === b) return false; // the common case

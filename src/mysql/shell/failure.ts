@@ -14,7 +14,7 @@ import { parseShellOutput, type ShellOutput } from "./output.ts";
 export type ShellFailureKind =
   | "alreadyMember" // the instance is already in the cluster
   | "diverged" // the instance has errant transactions
-  | "incompatible" // version, configuration or certificates: a retry cannot help
+  | "incompatible" // wrong version, configuration or certificates: a retry cannot help
   | "denied"
   | "unreachable" // a server is down or at its connection limit: nothing was changed
   | "usage" // a bug in the agent, or an unsupported MySQL Shell version
@@ -48,8 +48,8 @@ const KIND_BY_ERROR_TEXT: readonly [RegExp, ShellFailureKind][] = [
   [/unknown option --|is the last member of the cluster|is in Multi-Primary mode/, "usage"],
 ];
 /**
- * Matches the text of TLS error 2026 if the server died during the handshake. Such an error does
- * not mean that the certificates are wrong.
+ * TLS error 2026 usually means that the certificates are wrong. If its text matches this pattern,
+ * the cause is different: the server died during the handshake.
  */
 const HANDSHAKE_INTERRUPTED = /error:00000000:|unexpected eof while reading/;
 const LABEL_IN_USE = /^Instance '(.+)' is already using label /;
@@ -69,9 +69,9 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
   const output = parseShellOutput(result.stdout);
   const { code, message } = lastError(output, result);
   const known = code === undefined ? {} : { code };
-  // The error "already using label" names the instance that owns the AdminAPI label. If the owner
-  // is the instance being added (`target`), that instance is already a member. If another instance
-  // owns the label, a retry cannot help.
+  // The error "already using label" names the instance that already has the requested AdminAPI
+  // label. If it names `target`, then `target` is already a member. If it names another instance,
+  // the label is taken and a retry cannot help.
   const owner = LABEL_IN_USE.exec(message)?.[1];
   const kind = owner === undefined
     ? classifyFailure(result, code, message)
@@ -96,9 +96,9 @@ function classifyFailure(
   return kinds.find((kind) => ERROR_CODES_BY_KIND[kind].includes(code)) ?? "other";
 }
 
-// Matches the MySQL Shell messages that give the cause of a failure. MySQL Shell prints such a
-// message before its final error, and the final error does not repeat the cause. The affected
-// tables may be listed in the next message.
+// For some failures, MySQL Shell's final error omits the cause, which appears only in an earlier
+// message. This pattern matches those earlier messages. The message after a match may list the
+// affected tables.
 const FAILURE_CAUSE_PATTERN =
   /do not have a Primary Key or equivalent column:|^Found unexpected replication channel/;
 

@@ -1,7 +1,7 @@
 // Pure: parses the result of MySQL Shell's `cluster status`, which describes each instance in the
 // AdminAPI's metadata. An unknown member state is returned unchanged, and callers treat it as
-// unhealthy. If the result is missing or invalid, callers must repeat the call. They must not
-// conclude that there is no cluster.
+// unhealthy. A missing or invalid result does not prove that the cluster is gone, so callers must
+// run `cluster status` again.
 
 import { z } from "zod";
 import type { ShellOutput } from "./output.ts";

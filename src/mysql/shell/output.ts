@@ -1,8 +1,11 @@
 // Pure: parses the output of MySQL Shell with --json=raw, which is one JSON object per line. An
 // object with a key such as "info" or "error" is a message. Any other object is the call's result.
-// The key "status" can mean either: it occurs in messages, and in the result of `dba
-// check-instance-configuration`. Successful runs can also print error messages, so only the exit
-// code shows a failure.
+//
+// The key "status" is ambiguous. It usually marks a message, but the result of `dba
+// check-instance-configuration` also has it.
+//
+// An error message does not prove that the run failed, because successful runs can print them too.
+// Only the exit code shows a failure.
 
 import { parseJson } from "../../base/json.ts";
 

@@ -2,9 +2,10 @@
 // `ShellCall` lists every possible call, so no other command can run and user input never becomes
 // an option name.
 //
-// The password is passed only in the option file, which must be the first argument. Prompts are
-// off. Options with free text carry the type suffix `:str`, because MySQL Shell would otherwise
-// read "123" as a number and "true" as a boolean. No positional argument begins with "-".
+// The password is passed only in an option file. That file is named by --defaults-file, which must
+// be the first argument. MySQL Shell's interactive prompts are disabled. Options with free text
+// carry the type suffix `:str`, because MySQL Shell would otherwise read "123" as a number and
+// "true" as a boolean. No positional argument begins with "-", so none is mistaken for an option.
 // ../README.md explains the options.
 
 import type { ExecRequest } from "../exec.ts";
@@ -98,7 +99,7 @@ const TIMEOUT_MS_BY_CALL: Record<ShellCallType, number> = {
   "remove-instance": 5 * MINUTE_MS,
   "set-primary-instance": 2 * MINUTE_MS,
   "set-label": MINUTE_MS,
-  // A reboot also rejoins the other members.
+  // This timeout is long, because rebooting the group also rejoins the other members.
   "reboot-cluster": 60 * MINUTE_MS,
   status: 90_000,
 };
