@@ -1,7 +1,9 @@
-// The agent's identity, and the settings that it reads at startup from cluster.json in the
-// operator's ConfigMap. Values that can change while the agent runs come from the Cluster instead
-// (ClusterFacts, in observe/cluster.ts). Members' host names are built only here, so a test can
-// replace `endpointOf` to run members on other addresses.
+// The agent's identity and its startup settings. The settings come from the file cluster.json in
+// the operator's ConfigMap. Values that can change while the agent runs are read from the Cluster
+// resource instead (see observe/cluster.ts).
+//
+// Only this file builds the members' host names. A test can therefore run members on other
+// addresses by replacing `endpointOf`.
 
 import { z } from "zod";
 import { instanceHost, MAX_MEMBERS, ordinalOf, podName } from "../api/names.ts";

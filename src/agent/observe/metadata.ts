@@ -1,6 +1,6 @@
-// Reports when the local copy of the InnoDB Cluster metadata was dropped, or replaced by another
-// Cluster's. The group keeps running without it, but no member can join or rejoin, and switchovers
-// fail.
+// Reports a problem if the local copy of the InnoDB Cluster metadata has been dropped, or has been
+// replaced by another Cluster's metadata. Group Replication keeps running without valid metadata,
+// but joins, rejoins and switchovers fail.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { MAX_MEMBERS } from "../../api/names.ts";

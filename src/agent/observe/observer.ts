@@ -77,8 +77,8 @@ export class ObservationCollector {
   }
 
   /**
-   * The part of the observed state that needs no network request: the local server's last
-   * observation and the cached Cluster.
+   * Returns the part of the observed state that is available without a network request. It comes
+   * from the last poll of the local server and from the cached Cluster resource.
    */
   localFacts(local: LocalServerState, history: ActionFailureHistory): Facts {
     const { clock, cluster, disk } = this.#options;
@@ -94,8 +94,9 @@ export class ObservationCollector {
   }
 
   /**
-   * Observes everything that a decision may need, including the peers. `fresh` reconnects to every
-   * peer.
+   * Collects the agent's full observed state, including the state of the peers. If `fresh` is set,
+   * it reconnects to every peer. If `readCluster` is set, it rereads the Cluster from the API
+   * server.
    * @throws only if `fresh` or `readCluster` is set
    */
   async allFacts(
@@ -172,9 +173,9 @@ export class ObservationCollector {
         errant: await findDiscardedGtids(session, { uuid, mine, theirs }, restarts) ||
           await subtractGtids(session, mine, theirs),
         missing: await subtractGtids(session, theirs, mine),
-        // Report purged transactions only if no member can still send everything that the local
-        // server needs. One such member is enough, because distributed recovery tries each donor in
-        // turn.
+        // `gaps` has one entry per ONLINE member: the transactions that the local server needs but
+        // that member has purged. If any entry is empty, report nothing as purged. One complete
+        // donor is enough, because distributed recovery tries each donor in turn.
         purged: gaps.includes("") ? "" : gaps[0] ?? "",
         accountsCurrent: await this.#accountsCurrent(group),
       };
@@ -199,9 +200,9 @@ export class ObservationCollector {
     const holding = (address: string, uuid: string, data: DataFacts) => {
       if (!hasData(data)) return [];
       const all = unionGtidSets(data.executed, data.received);
-      // Count a server's received transactions only if it can still apply them. It cannot in two
-      // cases: its applier has failed, or its GTID set was reset for a clone. After such a reset,
-      // the server still lists the transactions as received, but no longer has them.
+      // Count a server's received transactions only if the server can still apply them. A server
+      // cannot apply them after its applier has failed. Nor can it after its GTID set was reset for
+      // a clone: the transactions are then still listed as received, but are gone.
       const canApply = data.conflict === "" && data.executed !== "";
       const gtids = canApply ? all : unionGtidSets(data.executed);
       return [{ address, uuid, all, gtids }];

@@ -1,6 +1,7 @@
-// Queries the other members' servers (the peers) over SQL, in parallel and with short timeouts,
-// only while a decision needs them. After a timeout, a peer is skipped for a while, so that it does
-// not delay every iteration of the agent's main loop.
+// Queries the other members' servers (the peers) over SQL. The agent does this only when it needs
+// their state to choose an action. The queries run in parallel and have short timeouts. A peer that
+// has timed out is skipped for a while, so that it does not delay every iteration of the agent's
+// main loop.
 
 import { describeError } from "../../base/errors.ts";
 import { readGtidsAndMetadata, readMemberFacts } from "../../mysql/queries.ts";

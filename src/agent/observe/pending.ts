@@ -1,6 +1,6 @@
-// Finds the mysqld settings that have changed since my.cnf was written, and so need a restart.
-// Kubernetes updates a mounted ConfigMap within two minutes, but my.cnf is written only when the
-// Pod is created.
+// Finds the changed mysqld settings that need a Pod restart. my.cnf is written only once, when the
+// Pod is created. Later changes reach only the mounted ConfigMap, which Kubernetes updates within
+// two minutes. So this file compares my.cnf with the mounted configuration.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -14,8 +14,8 @@ export type MyCnfFile = {
   /** The content of the option file. */
   readonly text: string;
   /**
-   * The operator's built-in mysqld settings at the time that `text` was rendered. Undefined in Pods
-   * created by early operator versions, which did not record them.
+   * The operator's built-in mysqld settings, without the user's, as they were when `text` was
+   * generated. Undefined in Pods created by early operator versions, which did not record them.
    */
   readonly own?: string | undefined;
 };

@@ -1,11 +1,12 @@
-// Finds transactions that a server still has, although a reboot of the group has discarded them.
+// Finds transactions that a reboot from complete outage has discarded, but that a server still has.
 // The rebooted group reuses their GTIDs for new transactions, so comparing GTID sets does not
 // reveal them. The server would then rejoin with rows that no other member has.
 //
 // The check relies on marker transactions. Before a reboot, MySQL Shell creates an account on the
-// member that reboots the group. This writes transactions (the markers) under that member's own
-// server_uuid. A server that was left out of the reboot and has none of the markers still has the
-// data from before the reboot.
+// member that reboots the group, and the resulting transactions are the markers. Their GTIDs
+// contain that member's server_uuid instead of the group's UUID, so they cannot be confused with
+// the reused GTIDs. If a server missed the reboot and has no marker, its data is from before the
+// reboot.
 
 import type { GroupRebootRecord } from "../../api/cluster/cluster.ts";
 import {
@@ -35,9 +36,10 @@ export async function findDiscardedGtids(
 ): Promise<string> {
   const parts: string[] = [];
   for (const { gtids, serverUuid, without } of restarts) {
-    // Skip this reboot unless the server was left out of it. Checking other servers could give a
-    // false alarm. A joining server can briefly have the group's new transactions but not yet the
-    // reboot's marker transactions (see the top of this file).
+    // Check only servers that missed this reboot (listed in `without`). The code below treats a
+    // server as outdated if it lacks the transactions written at the reboot (`markers`). That could
+    // be a false alarm for other servers, because a joining server can receive the group's newer
+    // transactions before the markers.
     if (!without.includes(uuid)) continue;
     const markers = filterGtidsBySource(await subtractGtids(session, theirs, gtids), serverUuid);
     const missingMarkers = await subtractGtids(session, markers, mine);

@@ -52,7 +52,7 @@ export class AgentMetrics {
   readonly #lastValues = new Map<Gauge, number>();
   #executed: string | undefined;
   #lastState = "";
-  /** When mysqld last answered the agent. Until its first answer, the time of the first poll. */
+  /** When mysqld last answered the agent. If it has never answered, the time of the first poll. */
   #answeredAt: number | undefined;
 
   constructor(identity: Identity) {

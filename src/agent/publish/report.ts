@@ -26,7 +26,7 @@ const NEW_PRIMARY_GRACE_PERIOD_MS = 2_000;
 export type InstanceReportTaskFields = {
   /** The names of changed settings that take effect only after a restart. */
   readonly pending?: readonly string[];
-  /** A hash of the option files that were used to compute `pending`. */
+  /** A hash of the mysqld configuration from which the agent computed the `pending` list. */
   readonly pendingBy?: string;
   /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
   readonly obstacles?: RebootAndUpgradeObstacles;
@@ -47,7 +47,7 @@ export type InstanceReportInput = InstanceReportTaskFields & {
   /** The progress of this server's clone or distributed recovery. */
   readonly progress?: string | undefined;
   readonly findings?: readonly Finding[];
-  /** The agent that holds the Cluster's Lease. Undefined if no other agent holds it. */
+  /** The agent that holds the Cluster's Lease. Set only while this agent waits for the Lease. */
   readonly leaseHolder?: string | undefined;
   readonly mysqldRestarts: number;
   /** Whether the server has ever been seen with data. Stays true while the server is down. */

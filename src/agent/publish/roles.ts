@@ -32,9 +32,9 @@ const WRITE_RETRY_DELAY_MS = 1_000;
 const MAX_SUSPENSION_MS = 5_000;
 const RESYNC_INTERVAL_MS = 30_000;
 /**
- * How often the agent rechecks its own Pod's role label, which another agent with an outdated view
- * of the group may have overwritten. The agent rechecks for a while after each role change. It also
- * rechecks while the member has no role.
+ * How often the agent rechecks its own Pod's role label. Another agent with an outdated view of the
+ * group may have overwritten the label. These rechecks run shortly after each role change, and for
+ * as long as the member is neither a primary nor a secondary.
  */
 const OWN_LABEL_CHECK_INTERVAL_MS = 5_000;
 
@@ -146,8 +146,8 @@ export class RoleLabelWriter {
     const { client, log } = this.#options;
     const prefetched = await this.#prefetchedService;
     this.#prefetchedService = undefined;
-    // If the prefetched Service already selects the wanted Pod, read the Service again. The
-    // prefetched copy may be stale, so it is not a safe reason to skip the patch.
+    // The prefetched copy of the Service may be stale. If it suggests that no patch is needed (it
+    // already selects the wanted Pod), read the Service again to be sure.
     const isUsable = prefetched !== undefined && selectedPod(prefetched) !== to.pod;
     const service = isUsable ? prefetched : await this.#readService(signal);
     if (service === undefined || selectedPod(service) === to.pod) return;

@@ -1,8 +1,8 @@
 // Keeps MySQL's event scheduler off while the server is outside the group. MySQL Shell can make a
 // joining server writable, and a scheduled event could then write errant transactions.
 //
-// MySQL records which account last set event_scheduler. After an agent restart, that record shows
-// whether the agent turned the scheduler off. If so, the agent may turn the scheduler on again.
+// The agent turns the scheduler back on only if the agent itself turned it off. It can tell even
+// after its own restart, because MySQL records which account last set event_scheduler.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { resumeEventScheduler, suspendEventScheduler } from "../../mysql/event-scheduler.ts";

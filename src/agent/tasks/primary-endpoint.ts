@@ -27,8 +27,9 @@ import { POD_NAME_LABEL } from "../publish/roles.ts";
 import type { Task, TaskInput, TaskScheduler } from "./task.ts";
 
 /**
- * The shorter poll interval. The primary's agent uses it if its Pod has sidecars. The other agents
- * use it while the primary Service has publishNotReadyAddresses set.
+ * How often the agent polls when it must react quickly to a change in Pod readiness. This applies
+ * to the primary's agent if its Pod has sidecars. It also applies to every agent while the primary
+ * Service has publishNotReadyAddresses set.
  */
 const FAST_POLL_INTERVAL_MS = 1_000;
 const POLL_INTERVAL_WITH_SIDECARS_MS = 5_000;

@@ -42,9 +42,9 @@ export class SwitchoverBlockerCheck implements Task {
     "Check that the agents can log in to every member",
   );
   /**
-   * The state of the check for the pending switchover. `blockers` finds the blocking connections on
-   * the primary, and `key` is that primary's server UUID. If this field changes while a check runs,
-   * the check discards its result.
+   * The primary that is being checked for connections that would block the pending switchover.
+   * `key` is its server UUID, and `blockers` finds those connections. If this field changes during
+   * a check, the check's result is outdated and is discarded.
    */
   #wanted: { readonly key: string; readonly blockers: SwitchoverBlockerKiller } | undefined;
   #blockingReason: string | undefined;

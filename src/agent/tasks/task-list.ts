@@ -73,7 +73,7 @@ export function createBackgroundTasks(
   const { misnumbering, readExporterPassword, rootAccount, runDirectory, serverFiles } = deps;
   const openAs = (login: Login): Promise<Session> => local.open(() => Promise.resolve(login));
   const root = new PasswordRotatingConnector({ ...context, ...rootAccount, open: openAs });
-  // Retry a refused password without delay, because failed logins never lock the agents' account.
+  // Failed logins never lock the agents' account, so a refused password can be retried at once.
   const agent = new PasswordRotatingConnector({
     ...context,
     ...deps.agentAccount,

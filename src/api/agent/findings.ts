@@ -40,7 +40,7 @@ export type FindingReason = keyof typeof FINDING_REASONS;
  *   unready    Ready=False and Degraded=True, because data or the ability to recover is at risk
  *   degraded   Degraded=True
  *   unapplied  Applied=False
- *   warning    no status changes; the problem is listed in the message of Degraded
+ *   warning    each condition keeps its status; the Degraded condition's message lists the problem
  */
 export type ProblemImpactOnConditions = "unready" | "degraded" | "unapplied" | "warning";
 

@@ -8,8 +8,8 @@
 // The operator never contacts an agent or mysqld. A report that does not parse is treated as
 // absent.
 //
-// Other agents may read the report to find peers that ever held data (`hasData`). A report may be
-// outdated, so for decisions about the group they query the peer by SQL instead.
+// Other agents may read the report to learn whether this instance has ever held data (`hasData`).
+// For decisions about the group, they query its server over SQL, because a report may be outdated.
 //
 // `observedAt` is the time of the last change, not of the last poll. The Pod's readiness shows
 // whether a report is current.
@@ -41,8 +41,9 @@ export const INSTANCE_STATES = [
 export const waitReasonNames = Object.keys(WAIT_REASONS) as [WaitReason, ...WaitReason[]];
 
 /**
- * The name under which root's password appears in `pending`, the report's list of settings that are
- * not in effect yet. It is listed while the server's password differs from the one in the Secret.
+ * The entry that stands for root's password in the report's `pending` list, which names the
+ * settings that are not in effect yet. The entry is present while root's password in MySQL differs
+ * from the password in the Secret.
  */
 export const ROOT_PASSWORD_SETTING_NAME = "the password of root";
 
@@ -65,8 +66,8 @@ const instanceReportSchema = z.object({
   groupName: z.string().optional(),
   clusterName: z.string().optional(), // the InnoDB Cluster's name in the AdminAPI metadata
   members: z.array(memberSchema), // this instance's view of the group, sorted by host
-  // The Pods that are registered in the AdminAPI metadata. Only the primary that performs the
-  // group's administrative operations reports this list.
+  // The Pods that are registered in the AdminAPI metadata. Only the primary reports this list (in
+  // multi-primary mode, only one of the primaries).
   registered: z.array(z.string()).optional(),
   hasData: z.boolean(), // true if this server has ever stored a replication group's transaction
   // Restarts of mysqld inside its container since the Pod started.

@@ -15,7 +15,9 @@ export const POD_PATHS = {
   /** The metrics exporter's home directory, with its credentials in an option file. */
   exporter: "/etc/mysql-operator/exporter",
   tls: "/etc/ssl/mysql",
-  /** In backup and restore Pods: the storage credentials, backup volume and encryption key. */
+  /**
+   * The backup storage's credentials. This path and the next two exist in backup and restore Pods.
+   */
   storageKeys: "/etc/mysql-operator/storage",
   storageVolume: "/var/lib/mysql-backups",
   encryptionKey: "/etc/mysql-operator/encryption",

@@ -5,17 +5,18 @@
 //     catalog/BACKUP                the epoch, time and GTID set of one stored backup
 //     logs/EPOCH/
 //       alive                       the time and GTID set up to which the archive is complete
-//       gap                         the newest gap in the logs; later times need a later backup
+//       gap                         the newest gap in the logs; no restore can replay across it
 //       pruned                      the GTID set up to which retention has removed logs
 //       backup                      the newest backup's time; older agents read this, not catalog/
 //       TIME-SERVER.NUMBER/         one binary log of one server, named by when its upload began
-//         begin.json                the GTID set before the log, and the content of "alive" then
+//         begin.json                the GTID set before the log, and a copy of "alive" at its start
 //         000000000000-000000004711 a byte range of the log, encrypted if a key is set
 //         end.json                  the GTID set after the log; written once the log is closed
 //
 // EPOCH identifies one unbroken transaction history. A Restore or a recovery plan starts a new
-// epoch, because both can discard transactions, and MySQL then assigns their GTIDs again. The
-// records' optional fields are absent from archives that operator release 696730c wrote.
+// epoch, because both can discard transactions, and MySQL then reuses the discarded GTIDs.
+//
+// Some JSON fields are optional because an older operator release (696730c) did not write them.
 
 import { z } from "zod";
 import { parseJson } from "../../base/json.ts";
@@ -102,9 +103,10 @@ const endSchema = z.object({ after: gtids, bytes: z.int().nonnegative() });
 const catalogSchema = z.object({ epoch: z.string(), until: time, gtids });
 
 /**
- * A position in the binary log archive: a time and an optional GTID set. It is the content of the
- * archive's files "gap", "pruned" and "backup", which the top of this file describes. Older
- * archives also use this format for the file "alive".
+ * A position in the binary log archive: a time and an optional GTID set. The archive stores such
+ * positions in small JSON files: "gap" (the newest gap in the logs), "pruned" (how far logs were
+ * deleted) and "backup" (the newest backup). Older archives also use it for "alive" (how far the
+ * archive is complete).
  */
 export type ArchivePosition = z.infer<typeof markerSchema>;
 /**

@@ -17,8 +17,8 @@ export const VALID_RFC3339_TIME_PATTERN = `^([0-9]{4}-(${MONTH_AND_DAY})|(${LEAP
 
 /**
  * Rejects a time that does not exist, such as February 30. Only the API server enforces this rule.
- * An existing Cluster may already have such a time in its spec and must stay valid, so the
- * operator's spec parser skips the rule. The controllers check the time when a restore starts.
+ * The operator's spec parser skips it, so that an existing Cluster with such a time does not become
+ * invalid. The controllers check the time later, when a restore starts.
  */
 const TIME_EXISTS: TransitionRule = {
   cel: `!has(self.time) || self.time.matches('${VALID_RFC3339_TIME_PATTERN}')`,

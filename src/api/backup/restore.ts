@@ -20,8 +20,8 @@ export const PREVIOUS_DATA_POLICIES = ["Keep", "Delete"] as const;
 export type PreviousDataPolicy = typeof PREVIOUS_DATA_POLICIES[number];
 
 /**
- * The first line of the termination message of `backup restore`, if that command deleted the
- * member's previous data to free space.
+ * If the `backup restore` command deleted a member's previous data to free space, it writes this
+ * text as the first line of its container's termination message.
  */
 export const PREVIOUS_DATA_DELETED_MESSAGE = "the previous data was deleted";
 

@@ -104,9 +104,9 @@ type Resources = {
 };
 
 /**
- * Validation checks that a request does not exceed its limit, but only for these resources. A CEL
- * rule for all resources would exceed the API server's cost limit. Kubernetes checks the other
- * resources when it creates the Pods.
+ * The resources for which the CRD checks that the request does not exceed the limit. A CEL rule
+ * that covered all resources would be too expensive for the API server to accept. Kubernetes checks
+ * the other resources when it creates the Pods.
  */
 const COMPARED_RESOURCES = ["cpu", "memory", "ephemeral-storage"];
 

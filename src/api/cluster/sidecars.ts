@@ -13,10 +13,9 @@ import { HEARTBEAT_ANNOTATION, ROLE_LABEL } from "../labels.ts";
 const ESSENTIAL_CONTAINERS = ["mysql", "agent"];
 
 /**
- * An agent counts as dead if the heartbeat annotation on its Pod is older than this. Normally a
- * node failure shows as the Pod turning unready. If a sidecar has already made the Pod unready, the
- * missing heartbeat shows the failure instead. Kubernetes itself takes 40 s or more to report a
- * failed node.
+ * An agent counts as dead if the heartbeat annotation on its Pod is older than this. The heartbeat
+ * reveals a node failure when Pod readiness cannot, because a sidecar has already made the Pod
+ * unready. For comparison, Kubernetes takes 40 s or more to report a failed node.
  */
 const HEARTBEAT_TIMEOUT_MS = 30_000;
 /**
@@ -44,10 +43,7 @@ export function unreadySidecars({ status }: Pod): string[] {
   return isServing ? all.filter(({ ready }) => !ready).map(({ name }) => name) : [];
 }
 
-/**
- * True if the Pod is Ready. Also true if only sidecars are unready and the agent is known to be
- * alive.
- */
+/** True if the Pod is Ready, or if only its sidecars are unready and its agent is still alive. */
 export function isReadyIgnoringSidecars(pod: Pod, now: number): boolean {
   const { isReady, since } = readinessOf(pod);
   if (isReady) return true;

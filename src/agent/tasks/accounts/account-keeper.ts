@@ -43,7 +43,7 @@ export type AccountRepairTaskOptions =
   & {
     /** `isLockedOut` is true if the server refused every known password from root's Secret. */
     readonly rootRotation: { readonly isLockedOut: boolean };
-    /** Called when a check finds no account problem, unless the previous check also found none. */
+    /** Called when the accounts become healthy: at the first check that finds no problem. */
     readonly onHealthy: () => void;
   };
 
@@ -170,8 +170,8 @@ export class AccountRepairTask implements Task {
   }
 
   /**
-   * Sorts the account problems into two groups. The agent repairs those in `damaged`. It only
-   * reports `root`, an administrator's change to root. Problems due to replication lag are ignored.
+   * Splits the account problems into those to repair (`damaged`) and an administrator's change to
+   * the root account (`root`), which is only reported. Ignores problems caused by replication lag.
    */
   async #classify(
     round: CheckRun,
@@ -195,9 +195,9 @@ export class AccountRepairTask implements Task {
     }
     if (root === undefined) return { damaged: [...seen.problems] };
     if (root.damage === "privileges") return { damaged: without(root), root: root.damage };
-    // root's row in mysql.user is wrong, so test whether root can still log in. If it can, only the
-    // table was overwritten (for example by a dump), and the agent repairs it. A deliberate DROP
-    // USER or ALTER USER would also have changed the server's in-memory copy of the account.
+    // root's row in mysql.user is wrong. Test a root login, which uses the server's in-memory copy
+    // of the account. A deliberate DROP USER or ALTER USER changes that copy too. So a successful
+    // login means that only the table was overwritten (e.g. by a dump), and the agent repairs it.
     const session = await this.#openRoot(round, JSON.stringify([root.damage, root.stored?.hashes]));
     if (session !== undefined) {
       const isOverwritten = await isLoggedInAs(session, ROOT_ACCOUNT);
@@ -230,8 +230,8 @@ export class AccountRepairTask implements Task {
   /** Repairs the primary's accounts. Root comes last, as repairing it needs the agent's account. */
   async #repairLocally(round: CheckRun, seen: Observation): Promise<readonly AccountProblem[]> {
     const { identity, login, readAccounts } = this.#options;
-    // Log in as root before running any repair. A failed statement makes the server reload the
-    // overwritten grant tables, after which root's password may no longer work.
+    // Log in as root first. If the grant tables were overwritten, a failed repair statement makes
+    // the server reload them, and root's password may then stop working.
     const needsRoot = seen.problems.some(({ damage, role }) =>
       role === "root" || role === "agent" && damage !== "outdated"
     );
@@ -240,8 +240,8 @@ export class AccountRepairTask implements Task {
       : undefined;
     for (const problem of seen.problems) {
       if (problem.role !== "root") {
-        // Use root if possible, because the agent cannot grant itself a static privilege. A missing
-        // agent account is dropped and recreated, so that repair cannot run without root.
+        // Prefer root, because the agent cannot grant itself a static privilege. If the agent's row
+        // is missing from mysql.user, root is required: the repair drops and recreates the account.
         if (problem.role === "agent" && problem.damage === "missing" && !root) return [];
         await this.#repair(root ?? seen.session, problem);
       } else if (root !== undefined) {
@@ -259,10 +259,10 @@ export class AccountRepairTask implements Task {
   }
 
   /**
-   * Repairs this secondary's recovery account, and grants missing privileges to the agents'
-   * account. The statements run on the primary and replicate from there. A secondary can lack
-   * privileges that the primary has, because grants made at server startup are not replicated. Does
-   * nothing while the agents' account is also damaged on the primary.
+   * Repairs a secondary's accounts by running statements on the primary, from where they replicate.
+   * It repairs the secondary's recovery account. It also grants the agents' account any privileges
+   * that it lacks on this secondary. That can happen because grants made at server startup are not
+   * replicated. Does nothing while the agents' account is also damaged on the primary.
    */
   async #repairThroughPrimary(
     round: CheckRun,

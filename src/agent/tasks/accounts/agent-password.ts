@@ -29,8 +29,8 @@ export class AgentPasswordRotation implements Task {
   readonly retryMs = CHECK_INTERVAL_MS;
   readonly #options: RotationOptions;
   /**
-   * The member's role and the Secret's password at the last completed rotation. The task has
-   * nothing to do until one of them changes.
+   * Records the last completed rotation: whether this member was the primary, and which password
+   * the Secret held. The task is idle until one of the two changes.
    */
   #completedState = "";
   readonly #failure = new ConsecutiveFailureCounter(

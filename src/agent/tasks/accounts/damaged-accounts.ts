@@ -61,9 +61,9 @@ export class AccountProblemFinder {
   }
 
   /**
-   * Returns the accounts that this member must check. The recovery account is included only if
-   * `isStaying` is true. That means that the agent is idle and no scale-down is removing the
-   * member.
+   * Returns the accounts that this member must check. The member's recovery account is included
+   * only if `isStaying` is true: the agent is idle, and the member is not being removed by a
+   * scale-down.
    */
   async checksOf(
     session: Session,

@@ -73,10 +73,10 @@ export class EncryptedPasswordHistory implements PasswordHistory {
       );
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      // The file cannot be decrypted, so the agents' password has changed since the file was
-      // written. Return a history that lists the account's current password twice. The duplicate is
-      // a marker that makes the primary's agent set that password again (see PasswordHistory in
-      // secret-login.ts).
+      // The file is encrypted with the agents' password, so a decryption failure means that this
+      // password has changed. The old history is lost. Return the account's current password twice:
+      // a duplicate entry tells the primary's agent to set that password in MySQL again (see
+      // PasswordHistory in secret-login.ts).
       const password = (await account.login()).password.reveal();
       return [password, password];
     }

@@ -56,9 +56,9 @@ export class RootPasswordRotation implements Task {
   }
 
   /**
-   * Opens a root session for another task, after any running password rotation has ended. If the
-   * latest rotation failed, this throws that error again without trying to log in, because repeated
-   * failed logins could lock the account.
+   * Opens a root session for another task. Waits for a running password rotation to finish first.
+   * If the latest rotation failed, this method rethrows the rotation's error and does not try to
+   * log in, because repeated failed logins could lock the account.
    * @throws SqlError
    */
   async openSession(): Promise<Session> {

@@ -85,10 +85,10 @@ export class PasswordRotatingConnector {
   }
 
   /**
-   * Opens a session on the local server, which must be the primary. If the account's password
-   * differs from the password in the Secret, this method first changes it. In the result, `hasOld`
-   * is true while the previous password is still valid. If `mayDiscardOld` is true, the previous
-   * password is discarded once its grace period is over.
+   * Opens a session on the local server, which must be the primary. If the Secret has a new
+   * password, this method first sets it in MySQL. The previous password stays valid for a grace
+   * period. It is then discarded, but only if `mayDiscardOld` is true. `hasOld` in the result says
+   * whether the previous password is still valid.
    * @throws SqlError, with ACCESS_DENIED if neither the current nor a previous password works
    */
   async open(mayDiscardOld = true): Promise<{ session: Session; login: Login; hasOld: boolean }> {

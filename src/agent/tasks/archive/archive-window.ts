@@ -64,9 +64,9 @@ export class OldestUsableBackupFinder {
       );
       if (manifests.length > 0) return until;
     }
-    // The backup catalog lists no usable backup, but the catalog may be incomplete. Older operator
-    // releases did not add their backups to it. So also check the newest backup, which the storage
-    // object named "backup" describes.
+    // The backup catalog lists no usable backup, but it lacks backups taken by older operator
+    // releases. Those releases recorded only their newest backup, in the archive's file "backup".
+    // So check that file too.
     const newest = parseArchivePosition(await getObjectText(store, `${folder}/backup`, signal));
     const isOld = newest !== undefined && newest.gtids === undefined;
     return isOld && isBackupAfterArchiveGap(newest, gap) ? newest.until : undefined;

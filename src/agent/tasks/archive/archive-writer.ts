@@ -50,13 +50,13 @@ export type BinlogArchiveLocation = {
 
 /** The server's binary log position and executed GTID set at one point in time. */
 export type BinlogPositionSample = {
-  /** The time in milliseconds since 1970, taken before the other fields were read. */
+  /** The Unix time in milliseconds, recorded just before the GTID set and position were read. */
   readonly at: number;
   /** The executed GTID set; undefined if the server still had transactions to apply. */
   readonly gtids: string | undefined;
   /**
-   * The sequence number of the current binary log file. `position` is that file's size in bytes.
-   * The number and the size are read from the server after the GTID set.
+   * `number` is the sequence number of the current binary log file, and `position` is its size in
+   * bytes. Both are read from the server after `gtids`.
    */
   readonly number: number;
   readonly position: number;

@@ -86,9 +86,9 @@ export class BinlogArchiver implements Task {
   #oldestBackup: { readonly time: string | undefined; readonly readAt: number } | undefined;
   #window: RecoveryWindow | undefined;
   /**
-   * The GTID set that this agent had uploaded when it last stopped archiving. The archive's own
-   * checkpoint may cover fewer transactions, because no checkpoint is stored while the server has
-   * an applier backlog.
+   * The transactions that this agent had uploaded when it last stopped archiving. The agent
+   * remembers them because the checkpoint in the archive can lag behind the uploads: no checkpoint
+   * is written while the server has an applier backlog.
    */
   #uploaded: { readonly epoch: string; readonly gtids: string } | undefined;
 
@@ -215,10 +215,12 @@ export class BinlogArchiver implements Task {
     const epoch = transactionHistoryId(history);
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
-      // Discard the archive writer if its last run failed, or if the transaction history (the
-      // epoch) has changed. This also closes the storage client, so the credentials are read again.
-      // A failed writer is kept until now because #finalUpload needs it if mysqld exits between two
-      // runs.
+      // Discard the archive writer if its last run failed or the transaction history (the epoch)
+      // has changed. Discarding it also closes the storage client, so the credentials are read
+      // again.
+      //
+      // This is not done right after the failure, because mysqld may exit before the next run.
+      // #finalUpload then still needs the writer to upload the end of the binary log.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
       this.#isWriterStale = false;
       this.#location ??= await openLocation();

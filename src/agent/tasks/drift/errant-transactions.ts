@@ -1,5 +1,5 @@
-// Reports errant transactions on a member that is ONLINE. Group Replication compares GTID sets only
-// when a member joins, so such a member looks healthy until its next restart.
+// Reports errant transactions on an ONLINE member. Without this check, the member would look
+// healthy until its next restart, because Group Replication compares GTID sets only at a join.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -28,7 +28,10 @@ const CHECK_INTERVAL_MS = 30_000;
  * delay, the primary has committed it too.
  */
 const RECHECK_DELAY_MS = 10_000;
-/** A comparison is inconclusive while a commit on the primary has been waiting this long. */
+/**
+ * The check for errant transactions is postponed if a commit on the primary has been stalled this
+ * long. The secondary may already have committed that transaction, which would look errant.
+ */
 const STALLED_COMMIT_SECONDS = 5;
 
 export class ErrantTransactionObserver implements Task {
@@ -76,7 +79,9 @@ export class ErrantTransactionObserver implements Task {
     try {
       const executed = await readExecutedGtids(session);
       primary = await openPeerSession(address, this.#options);
-      // Checked first: if the stall ends between the two queries, the GTIDs are known by then.
+      // A commit that is stalled on the primary would look errant on this secondary. Check for a
+      // stall before comparing GTIDs. In the other order, a stall that ended between the two
+      // queries would go unnoticed.
       if (await hasStalledCommit(primary, STALLED_COMMIT_SECONDS)) return RECHECK_DELAY_MS;
       const unknown = await readGtidsUnknownToServer(primary, executed);
       if (!isCoordinatingPrimary(await readMemberFacts(primary))) return RECHECK_DELAY_MS;

@@ -7,7 +7,8 @@
 //
 // The check writes a test transaction, called the probe, on the primary. It then compares the
 // probe's GTID in this member's binary log and in a peer's. If the local GTID is higher, the agent
-// writes a marker file. A marked member leaves the group as soon as it is not the only primary.
+// writes a marker file, which makes the member leave the group. If the member is the only primary,
+// leaving is postponed until that is no longer the case.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -36,10 +37,10 @@ type ProbeGtids = { readonly onPrimary: Gtid; readonly onReplica: Gtid };
 const CHECK_INTERVAL_MS = 30_000;
 const APPLY_TIMEOUT_SECONDS = 2;
 /**
- * How many times the replica's binary log is searched for the test transaction. Before searching,
- * the agent waits until the replica has executed the GTID that the primary assigned. If the
- * replica's GTIDs are too high, that wait ends before the test transaction is applied, so the first
- * search can miss it.
+ * How many times the agent searches the replica's binary log for the test transaction. One search
+ * is not enough. The agent first waits for the replica to execute the GTID that the transaction has
+ * on the primary. But a replica whose GTIDs are too high gives that GTID to an earlier transaction,
+ * so the wait can end too soon.
  */
 const PROBE_SEARCHES = 5;
 const SEARCH_INTERVAL_MS = 200;
@@ -113,8 +114,9 @@ export class GtidMismatchDetector implements Task {
 
   // Writes a test transaction on the primary, and returns the GTID that each of the two servers
   // gave it. Returns undefined if the test is skipped or inconclusive.
-  // The test is skipped if both servers have the same GTID set. A member that had applied a
-  // transaction twice would have an extra GTID once it had caught up.
+  //
+  // Equal GTID sets on both servers give no reason for suspicion, so the test is then skipped. A
+  // member that applied a transaction twice has one GTID more than its peer once it has caught up.
   async #probe(primary: Session, replica: Session): Promise<ProbeGtids | undefined> {
     const { clock } = this.#options;
     if (await readExecutedGtids(replica) === await readExecutedGtids(primary)) return undefined;
@@ -135,13 +137,14 @@ export class GtidMismatchDetector implements Task {
     return undefined;
   }
 
-  // If the peer's GTID is the higher one, the peer is misnumbered, and its own agent finds that out.
+  // Marks this member as misnumbered if it gave the test transaction a higher GTID than the peer
+  // did. In the opposite case the peer is misnumbered, and the peer's agent detects that.
   async #markIfHigher(own: Gtid, peer: Gtid): Promise<void> {
     if (own.number <= peer.number) return;
     const { local, log, misnumbering } = this.#options;
     const gtids = { own: formatGtid(own), peer: formatGtid(peer) };
     log.warn("this member gave a transaction a higher GTID than its peer did", gtids);
-    // The status quotes the marker file's text.
+    // This text is written to the marker file, and users see it in the Cluster's status.
     await misnumbering.write(
       `it applied a transaction twice when it joined, and gave the group's transaction ` +
         `${gtids.peer} the GTID ${gtids.own}. Take a new backup, and do not use a backup made ` +

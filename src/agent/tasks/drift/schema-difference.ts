@@ -32,16 +32,16 @@ export type SchemaDifference = SchemaObject & { readonly on: "own" | "peer" | "b
 const MAX_OBJECTS_IN_MESSAGE = 5;
 const MAX_OBJECTS_TO_CONFIRM = 50;
 /**
- * How many times the agent rereads a schema object before it reports a difference. An object that
- * changes between reads is not reported, because an application may keep creating and dropping it.
- * Each reread detects such an object with a probability of at least 75%.
+ * How many times the agent rereads a schema object that differs between two members, before it
+ * reports the difference. The rereads filter out objects that an application keeps creating and
+ * dropping. Each reread has at least a 75% chance of seeing such an object change.
  */
 const CONFIRMATION_READS = 12;
 
 /**
- * Returns a sorted list of the first few schema objects that are confirmed to differ. `known` holds
- * the differences from the previous comparison. If those objects still differ, they are reported
- * without being confirmed again. `pause` is awaited before each reread.
+ * Returns the first few schema objects that differ between two members, sorted. Each new difference
+ * is read several more times, to rule out DDL that is still replicating. `pause` is awaited before
+ * each of those reads. Differences in `known`, the previous result, skip the extra reads.
  * @throws if reading from either member fails
  */
 export async function findSchemaDifferences(
@@ -92,8 +92,8 @@ function unchanged(
 }
 
 /**
- * Returns `keys` without the objects (such as tables) whose entire database is listed in `keys` or
- * `others`. If a whole database differs, only the database is reported.
+ * If a whole database differs, only the database is reported, not its tables and other objects. So
+ * this removes an object from `keys` if its database is listed in `keys` or in `others`.
  */
 function withoutNestedObjects(keys: readonly string[], others: readonly string[]): string[] {
   const databases = new Set(

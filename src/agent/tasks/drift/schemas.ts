@@ -38,7 +38,7 @@ export type SchemaDriftDetectorOptions =
 
 /** Another member that is ONLINE. */
 type Peer = { readonly pod: string; readonly address: string; readonly uuid: string };
-/** The local server's session, version and cached schema digests during one comparison. */
+/** The local server's session, version and cached schema checksums, kept for one comparison. */
 type LocalSchemaReader = {
   readonly session: Session;
   readonly version: string;
@@ -192,8 +192,9 @@ export class SchemaDriftDetector implements Task {
       }
     }
     // Store the results for all peers at once, so that the SchemasDiffer warning changes only once.
-    // This is harmless if the member is no longer the primary. In that case poll() has replaced
-    // `#differences`, and `published` is an old map that is no longer read.
+    // If this member lost the primary role during the comparison, poll() has replaced
+    // `#differences` with a new map. The results then go into the old map (`published`) and are
+    // ignored.
     for (const [pod, differences] of results) published.set(pod, differences);
     return errors;
   }

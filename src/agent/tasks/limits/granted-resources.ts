@@ -26,9 +26,9 @@ const RETRY_DELAY_MS = 10_000;
  */
 const ASSUMED_EMPTY_DIR_BYTES = 10 * 2 ** 30;
 /**
- * The memory limit and volume size assumed until the API server answers. A memory limit of 0
- * selects the smallest cache sizes. An infinite volume size ensures that no binary logs are purged
- * because of a wrong guess.
+ * The memory limit and volume size that the agent assumes until it has read the real values from
+ * the API server. Both are cautious. With a memory limit of 0, mysqld gets the smallest caches.
+ * With an infinite volume size, no binary logs are purged too early.
  */
 const FALLBACK_RESOURCES: MemoryAndVolumeLimits = { memory: { limit: 0 }, volumeBytes: Infinity };
 

@@ -83,8 +83,8 @@ export class BinaryLogPurger implements Task {
   readonly #options: PurgerOptions;
   #newest: BinlogFile | undefined;
   /**
-   * The newest binary log's number and the Group Replication view ID. When either changes, the GTID
-   * sets of the peers and the archive are read again.
+   * The newest binary log's number and the Group Replication view ID, as they were when the agent
+   * last read the GTID sets of the peers and the archive. A change in either triggers a new read.
    */
   #positionsReadFor = "";
   #retained: { readonly since: number; readonly findings: readonly Finding[] } | undefined;
@@ -143,8 +143,9 @@ export class BinaryLogPurger implements Task {
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
     const isDue = decideBinlogPurge(facts).keepFrom !== undefined;
-    // Read the GTID sets of the peers and the archive each time the server starts a new binary log,
-    // even if no purge is due. By the next purge, a peer may be unreachable.
+    // A purge needs to know which transactions the peers and the archive already have. Read their
+    // GTID sets at each new binary log, even if no purge is due. If a peer is unreachable at the
+    // next purge, the agent then has a recent GTID set for it.
     const state = `${this.#newest?.number} ${allMembersOnline(view) && view.member.viewId}`;
     if (!isDue && (state === this.#positionsReadFor || !facts.isInGroup)) return [];
     this.#positionsReadFor = state;
@@ -222,9 +223,9 @@ export class BinaryLogPurger implements Task {
   }
 
   /**
-   * Rotates a relay log that has grown too large. This is needed if mysqld was started without
-   * max_relay_log_size. Setting that variable at runtime has no effect on the Group Replication
-   * applier channel.
+   * Rotates the relay log if it has grown too large. This is needed on a mysqld that was started
+   * without max_relay_log_size. The agent cannot just set that variable at runtime, because the
+   * Group Replication applier channel ignores the change.
    */
   async #rotateRelayLog({ member }: RunningServer): Promise<void> {
     const { local, volume } = this.#options;
@@ -251,10 +252,10 @@ async function findOldestNeededLogs(
   const readers: BinlogConsumer[] = [];
   for (const [name, has] of positions) {
     const first = has === undefined ? 0 : await findOldestNeededBinlog(session, numbers, has);
-    // `first` is undefined if the peer or archive needs transactions that this member has purged.
-    // The remaining logs are then normally useless to that peer or archive, so none is kept for it.
-    // The exception is a member outside the group. Its purged transactions may be errant ones that
-    // no peer or archive needs, so it keeps all logs (number 0 onwards).
+    // `first` is undefined if this member has already purged transactions that the peer or archive
+    // lacks. The remaining logs cannot fill that gap, so none is kept for that peer or archive. But
+    // while this member is outside the group, it keeps all logs (from number 0). Its purged
+    // transactions may then be errant ones that nothing needs, so the gap may not be real.
     const needsFrom = first ?? (isInGroup ? undefined : 0);
     if (needsFrom !== undefined) readers.push({ name, needsFrom });
   }
