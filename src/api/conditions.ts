@@ -11,7 +11,7 @@ import { WAIT_REASONS } from "./agent/wait-reasons.ts";
 
 export { WAIT_REASONS, type WaitReason } from "./agent/wait-reasons.ts";
 
-/** The condition types of a Cluster, each with the meaning of status True. */
+/** Maps each condition type of a Cluster to what it means when the condition is True. */
 export const CLUSTER_CONDITION_TYPES = {
   Ready: "all members are ONLINE, the spec is accepted, and no damage to data or MySQL accounts " +
     "has been found",
@@ -100,8 +100,8 @@ export const conditionsSchema = (types: object) =>
   }).optional();
 
 /**
- * Condition reasons that the operator determines itself. A Cluster's other condition reasons are
- * copied from the agents' reports.
+ * The reasons that the operator itself chooses for a Cluster's conditions. All other reasons come
+ * from the status reports that the members' agents publish.
  */
 const OPERATOR_REASONS = {
   AllMembersOnline: "every desired member is ONLINE",

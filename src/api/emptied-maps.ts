@@ -1,9 +1,9 @@
 // A Cluster's spec has maps, such as `nodeSelector`, that are copied to its Pods. This file makes
 // null and {} equivalent for those maps.
 //
-// When a server-side apply removes a map's last entry, the API server stores null. When the same
-// manifest is applied again, it stores {}. If the two values were parsed differently, the second
-// apply would cause another rolling restart.
+// When a server-side apply removes a map's last entry, the API server stores the map as null. When
+// the same manifest is applied again, the API server stores the map as {}. The operator must not
+// see that as a spec change, or it would restart all Pods a second time.
 
 /**
  * Matches the field paths of maps such as `nodeSelector`, which are copied from the spec to the

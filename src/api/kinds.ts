@@ -21,7 +21,7 @@ export type {
   Volume,
 } from "kubernetes-types/core/v1.js";
 
-/** A Kubernetes type whose metadata.name and fields K are required instead of optional. */
+/** The Kubernetes type T, with `metadata.name` and the fields listed in K made required. */
 export type Kind<T, K extends keyof T = never> =
   & Omit<T, "apiVersion" | "kind" | "metadata">
   & { [P in K]-?: NonNullable<T[P]> }
@@ -74,7 +74,7 @@ export const networkPolicies = resourceType<NetworkPolicy>(
   "NetworkPolicy",
   "networkpolicies",
 );
-/** A kind of Prometheus Operator. Its CRD may not be installed. */
+/** A custom resource that Prometheus Operator defines. Its CRD may not be installed. */
 export type ServiceMonitor = KubeObject & { spec: Readonly<Record<string, unknown>> };
 export const serviceMonitors = resourceType<ServiceMonitor>(
   "monitoring.coreos.com/v1",

@@ -1,9 +1,10 @@
 // Label and annotation keys, and the standard label sets.
 //
-// A Pod's cluster label never changes. Agents write the role label, and only on a member that is
-// ONLINE in the majority partition. StatefulSets, Services and watches select by `selectorLabels`.
-// Never add a label to that set whose value an upgrade would change, because a StatefulSet's
-// selector is immutable.
+// StatefulSets, Services and watches select objects by the labels that `selectorLabels` returns. A
+// StatefulSet's selector is immutable, so the values of those labels must never change, even in an
+// upgrade. For example, a Pod's CLUSTER_LABEL never changes.
+//
+// The agents write ROLE_LABEL, and only on a member that is ONLINE in the majority partition.
 
 /** Name of the Cluster that an object belongs to. */
 export const CLUSTER_LABEL = "v1alpha1.mysql.oracle.com/cluster";
@@ -13,17 +14,18 @@ export const OPERATOR_VERSION_LABEL = "v1alpha1.mysql.oracle.com/version";
 export const ROLE_LABEL = "v1alpha1.mysql.oracle.com/role";
 
 /**
- * On a client Pod: the name of a Cluster. The Pod may connect even if spec.ipAllowlist omits it.
+ * A label that users put on client Pods. Its value is a Cluster's name. A labelled Pod may connect
+ * to that Cluster even if the Pod's address is not in spec.ipAllowlist.
  */
 export const ALLOWED_CLIENT_LABEL = "mysql.oracle.com/client-of";
 /** On a Backup: the BackupSchedule that created it. oracle/mysql-operator uses the same label. */
 export const SCHEDULE_LABEL = "backup-schedule";
 
-/** On a Pod: the agent's InstanceReport as JSON (agent/instance-report.ts). */
+/** On a Pod: the JSON status report of the Pod's agent (see agent/instance-report.ts). */
 export const AGENT_REPORT_ANNOTATION = "mysql.oracle.com/instance";
 /**
- * On a Pod with an unready sidecar: a timestamp. The agent keeps updating the timestamp to show
- * that the agent is still running.
+ * On a Pod: a timestamp that the agent refreshes while another container, such as the metrics
+ * exporter, is unready. It shows that the agent is alive, although the Pod as a whole is unready.
  */
 export const HEARTBEAT_ANNOTATION = "mysql.oracle.com/heartbeat";
 /** On a Pod: hash of the Cluster spec fields that the Pod was created from. */
@@ -33,9 +35,15 @@ export const POD_SPEC_HASH_ANNOTATION = "mysql.oracle.com/asked";
  * If a spec change leaves this hash unchanged, the Pod can be resized in place.
  */
 export const HASH_WITHOUT_RESOURCES_ANNOTATION = "mysql.oracle.com/asked-besides-resources";
-/** On a Pod: the ID of the old agent container, recorded when the agent is upgraded in place. */
+/**
+ * On a Pod: the ID that the agent container had when the operator changed its image. Once the
+ * container has a different ID, the kubelet has restarted it.
+ */
 export const REPLACED_AGENT_ID_ANNOTATION = "mysql.oracle.com/exchanged-agent";
-/** On a Pod: the container ID and the image that the agent had before its last in-place upgrade. */
+/**
+ * On a Pod: the agent container's ID and image, as they were before the operator last changed that
+ * image in the running Pod.
+ */
 export const AGENT_BEFORE_UPGRADE_ANNOTATION = "mysql.oracle.com/exchanged-from";
 /**
  * On a Pod and its template: the agent image that the operator requested. It is recorded here
@@ -66,21 +74,27 @@ export const UPGRADE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/take-over";
  */
 export const FORCE_SWITCHOVER_ANNOTATION = "mysql.oracle.com/force-switchover";
 /**
- * On a Cluster, set by the operator during a rolling restart: the name of the primary's Pod, once
- * that Pod is the next one to be restarted. The Pod's agent then reports whether a switchover is
- * possible.
+ * On a Cluster, set by the operator: the name of the primary's Pod. It is set when a rolling
+ * restart is about to restart that Pod. The primary's agent reacts by reporting whether a
+ * switchover is possible.
  */
 export const NEXT_POD_TO_RESTART_ANNOTATION = "mysql.oracle.com/restart-next";
-/** On a Cluster, set by the operator: the Restore that requires all members to be stopped. */
+/**
+ * On a Cluster, set by the operator: identifies the Restore that is replacing the Cluster's data.
+ * The members are stopped for that Restore.
+ */
 export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
 /**
  * On the first member's volume claim: hash of `spec.initFrom`. It identifies the backup that was
  * restored to the volume.
  */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
-/** On the primary Service: the Group Replication view ID at the last change of its selector. */
+/**
+ * On the Service NAME-primary: the Group Replication view ID at the time when an agent last changed
+ * the Service's selector. An agent with an older view must not change the selector.
+ */
 export const PRIMARY_VIEW_ID_ANNOTATION = "mysql.oracle.com/primary-view";
-/** On the agents' Lease: the action that the holder is performing. */
+/** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */
 export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 
 export const APP_NAME_LABEL = "app.kubernetes.io/name";

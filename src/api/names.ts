@@ -6,15 +6,20 @@
 //   Pod N-8, its host name and label N + 2                    DNS label, 63        N <= 61
 //   AdminAPI cluster name            N                        63                   N <= 63
 //   host N-8.N.NAMESPACE.svc.DOMAIN  2N + 72 + domain         DNS name, 253        N <= 84
-// The first row sets the limit. The last assumes the domain cluster.local. MySQL account names do
-// not depend on N: `mysql_innodb_cluster_<server_id>` uses at most 31 of the 32 allowed characters.
+// The columns are: the derived name, its form or length, its maximum length, and the limit on N.
+// The first row is the strictest. The last row assumes the domain cluster.local. MySQL account
+// names do not depend on N: `mysql_innodb_cluster_<server_id>` has at most 31 characters, and MySQL
+// allows 32.
 
 /**
  * The maximum length of a Cluster's name, which keeps all names and labels derived from it valid.
  * test/unit/api/names.test.ts checks this.
  */
 export const MAX_CLUSTER_NAME_LENGTH = 52;
-/** Service names are DNS-1035 labels: they start with a letter and have no dots. */
+/**
+ * A Cluster's name is used in Service names, so it must be a DNS-1035 label: it starts with a
+ * letter and has no dots.
+ */
 export const CLUSTER_NAME_PATTERN = "^[a-z]([-a-z0-9]*[a-z0-9])?$";
 
 /** Largest group that MySQL supports. */
@@ -27,9 +32,9 @@ export const EXPORTER_USER = "mysqlexporter";
 export const PASSWORD_KEY = "password";
 /** Key of the MySQL option file in the metrics exporter's Secret. */
 export const OPTION_FILE_KEY = "my.cnf";
-/** Name of the data volume when no volumeClaimTemplate names it. */
+/** The default for `metadata.name` in spec.volumeClaimTemplate. */
 export const DEFAULT_DATA_VOLUME = "data";
-/** Name of the backup volume when backupVolumeClaimTemplate does not name it. */
+/** The default for `metadata.name` in spec.backupVolumeClaimTemplate. */
 export const DEFAULT_BACKUP_VOLUME = "backup";
 /** Volumes that the operator adds to every Pod; a claim template may not take their names. */
 export const RESERVED_VOLUME_NAMES = [
@@ -112,8 +117,8 @@ function jobName({ name, uid = "" }: Named, end: string): string {
 }
 
 /**
- * The name of the Job that takes a Backup. `number` is 0 for the first Job. The operator starts
- * another Job only if the previous Job's Pod was deleted before its result was read.
+ * The name of the Job that takes a Backup. `number` counts the Backup's Jobs from 0. A Backup gets
+ * a further Job only if the previous Job's Pod was deleted before the operator read its result.
  */
 export const backupJobName = (backup: Named, number: number): string =>
   jobName(backup, number === 0 ? "-backup" : `-backup-${number}`);

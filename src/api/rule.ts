@@ -1,8 +1,10 @@
-// A validation rule that is defined once and enforced twice: as CEL by the API server when an
-// object is written, and as a predicate by the operator when it reads a stored object.
+// Validation rules for custom resources. Each rule has two forms. The API server evaluates the CEL
+// form when an object is written. The operator evaluates the TypeScript form when it reads a stored
+// object.
 //
-// The two forms are defined side by side so that they are reviewed together. The contract test
-// sends every invalid value to both. `message` states the problem and `remedy` the fix.
+// The two forms are defined side by side so that they are reviewed together. A contract test checks
+// that both forms reject the same invalid values. A rule's `message` states the problem, and its
+// `remedy` states the fix.
 
 import { z } from "zod";
 

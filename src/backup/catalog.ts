@@ -30,8 +30,8 @@ export type BackupCatalog = {
 };
 
 /**
- * Adds a new backup to the catalog. Also writes a marker object named `backup` into the binary log
- * archive. That marker tells the agents that a new backup exists.
+ * Adds a new backup to the catalog. Also writes the backup's time and GTID set to the file `backup`
+ * in the binary log archive, from which agents learn that a new backup exists.
  * @throws StoreError
  */
 export async function addBackupToCatalog(
@@ -51,8 +51,8 @@ export async function addBackupToCatalog(
 }
 
 /**
- * Adds a catalog entry for each backup that lacks one, such as a backup made by operator release
- * 696730c. Removes the entries of deleted backups.
+ * Brings the catalog up to date: adds the missing entries, and removes the entries of deleted
+ * backups. For example, backups made by operator release 696730c have no entry at first.
  * @throws StoreError
  */
 export async function syncBackupCatalog(

@@ -33,7 +33,8 @@ export function assertDumpComplete(
 export const DUMP_COMPLETED_LINE = "-- Dump completed";
 /**
  * How many bytes at the end of a dump are searched for mysqldump's "Dump completed" line. The
- * number is large, because thousands of ALTER EVENT statements may follow that line.
+ * number is large, because earlier operator releases appended an ALTER EVENT statement after that
+ * line for each enabled event, and there may be thousands.
  */
 const TAIL_BYTES = 1 << 20;
 const QUOTED_IDENTIFIER = "`(?:[^`]|``)*`";
@@ -64,9 +65,8 @@ export class DumpTailBuffer {
 
   get isComplete(): boolean {
     const text = Buffer.concat(this.#chunks).toString("latin1");
-    // Find the last "Dump completed" line. Row data cannot contain such a line, because line breaks
-    // in rows are escaped. A stored routine's body can contain one, so a match inside a routine
-    // does not count.
+    // Find the last "Dump completed" line, and check that it is not just text in the body of a
+    // stored routine. Row data needs no such check, because line breaks in rows are escaped.
     const closing = text.lastIndexOf(`\n${DUMP_COMPLETED_LINE}`);
     if (closing < 0) return false;
     const delimiter = text.lastIndexOf("\nDELIMITER ", closing);
@@ -117,7 +117,7 @@ export class GtidPurgedLineFilter {
     return Buffer.concat(kept);
   }
 
-  /** Returns the buffered remainder at the end of the input. */
+  /** Call this at the end of the input. Returns the bytes that are still buffered. */
   end(): Buffer {
     return this.#buffered;
   }
@@ -129,7 +129,10 @@ export class GtidPurgedLineFilter {
       /^SET @@(GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b/.test(head);
   }
 
-  /** Discards the statement up to its semicolon, because its GTID set may span many lines. */
+  /**
+   * Discards one piece of the statement that is being removed. The statement may span many lines,
+   * so discarding continues until a line ends with a semicolon.
+   */
   #drop(part: Buffer, isLineOver: boolean): void {
     this.#lastDropped = part.at(-1) ?? this.#lastDropped;
     if (isLineOver && this.#lastDropped === SEMICOLON) this.#isDropping = false;

@@ -39,8 +39,8 @@ export type DumpOptions = StorageOptions & GroupConnectionOptions & {
 const STORAGE_CHECK_TIMEOUT_MS = 20_000;
 const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 /**
- * Selects views whose tables or columns are gone. Such a view makes mysqldump or the load fail. A
- * valid view has the comment "VIEW".
+ * Selects broken views, which refer to tables or columns that no longer exist. Such a view makes
+ * mysqldump or the load fail. For a valid view, TABLE_COMMENT is "VIEW".
  */
 const BROKEN_VIEWS_SQL =
   `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name FROM information_schema.TABLES
@@ -91,8 +91,8 @@ export async function dumpDatabases(
       activity: "dumping the databases",
       unit: "bytes",
     });
-    // Buffer the last bytes of the dump, so that ALTER EVENT statements can be inserted before
-    // mysqldump's final "Dump completed" line.
+    // Hold back the last bytes of the dump. Statements that enable the scheduled events are
+    // inserted there below, just before mysqldump's final "Dump completed" line.
     let end: Buffer = Buffer.alloc(0);
     for await (const chunk of program.stdout as AsyncIterable<Buffer>) {
       bytes += chunk.length;
@@ -102,9 +102,9 @@ export async function dumpDatabases(
       if (data.length > DUMP_TAIL_BYTES) yield data.subarray(0, -DUMP_TAIL_BYTES);
     }
     assertDumpComplete(await program.end, end.toString("latin1"));
-    // Add ALTER EVENT ... ENABLE only for scheduled events that were enabled both before and after
-    // the dump. Any other event may be missing from the dump, and enabling a missing event would
-    // make the load fail.
+    // A secondary dumps every scheduled event as disabled, so append ALTER EVENT ... ENABLE
+    // statements. Do so only for events that were enabled on the primary both before and after the
+    // dump. Any other event may be missing from the dump, and enabling it would fail the load.
     const after = await readEvents();
     const events = before.filter((statement) => after.includes(statement));
     const closing = end.lastIndexOf(DUMP_COMPLETED_LINE);
@@ -114,8 +114,8 @@ export async function dumpDatabases(
   }
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
-    // The pipeline's callback ignores errors, because putParts() receives the same errors when it
-    // reads the stream. putParts() can then abort its upload before the store is closed.
+    // The empty callback ignores stream errors on purpose. putParts() gets the same errors when it
+    // reads the stream, and then aborts its upload while the store is still open.
     const packed = connect(Readable.from(text()), createGzip({ level: 1 }), () => {});
     const count = (part: Buffer): void => {
       storedBytes += part.length;

@@ -40,7 +40,7 @@ const manifestSchema = z.object({
   lowerCaseTableNames: z.int().optional(),
   innodbPageSize: z.int().optional(),
   gtidExecuted: z.string(),
-  /** The folder of the binary log archive that holds the logs written after this backup. */
+  /** The subfolder of the binary log archive that holds the logs written after this backup. */
   epoch: z.string().optional(),
   /** When the clone ended. The backup contains no write made after this time. */
   copiedAt: z.string(),
@@ -59,9 +59,8 @@ const manifestSchema = z.object({
 export type Manifest = z.infer<typeof manifestSchema>;
 
 /**
- * Returns the point in time to which this backup restores the data without binary logs. That is
- * `completeUntil`. Backups from earlier operator releases lack that field, so `copiedAt` is the
- * fallback.
+ * Returns the point in time that a restore of this backup reaches if no binary logs are replayed.
+ * Backups from earlier operator releases have no `completeUntil`, so `copiedAt` is used for them.
  */
 export function backupRecoveryPointTime(
   manifest: Pick<Manifest, "completeUntil" | "copiedAt">,
@@ -90,7 +89,7 @@ export async function encodeManifest(manifest: Manifest, key?: EncryptionKey): P
   return Buffer.from(JSON.stringify({ format: FORMAT_VERSION, key: key.id, sealed }));
 }
 
-/** @throws an error that explains why the manifest cannot be used */
+/** Parses a stored manifest, and decrypts it if it is encrypted. @throws if it is unusable */
 export async function decodeManifest(data: Buffer, key?: EncryptionKey): Promise<Manifest> {
   const outer = JSON.parse(data.toString()) as unknown;
   const { format } = z.looseObject({ format: z.int() }).parse(outer);
@@ -130,9 +129,9 @@ export function findManifestEncryptionKey(
 
 export type FileRangeInChunk = {
   readonly path: string;
-  /** Where the piece starts in the file. */
+  /** The byte offset of this range in the file. */
   readonly position: number;
-  /** Where the piece starts in the chunk. */
+  /** The byte offset of this range in the uncompressed chunk. */
   readonly offset: number;
   readonly length: number;
 };

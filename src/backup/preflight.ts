@@ -1,5 +1,5 @@
-// Checks of a backup that need no MySQL server. A restore runs them early: before it downloads the
-// backup, or before it deletes any existing data.
+// Checks that a backup can be restored, without starting a MySQL server. A restore runs these
+// checks early, before it downloads the backup or deletes any existing data.
 
 import { lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -46,7 +46,8 @@ function describeVersionMismatch(source: string, target: string): string | undef
   const to = parseVersion(target);
   if (from === undefined || to === undefined) return undefined;
   const facts = `the backup was made by MySQL ${source} and the Cluster runs ${target}`;
-  // MySQL supports a downgrade between patch releases, from 8.0.34 on.
+  // Reject only a downgrade to an older release series. From 8.0.34 on, MySQL supports a downgrade
+  // within a series.
   if (seriesOf(from) !== seriesOf(to) && compareVersions(from, to) > 0) {
     return `${facts}: a downgrade is not possible. Set spec.version to ${seriesOf(from)}`;
   }

@@ -11,7 +11,10 @@ import { listArchiveFolders, readArchivedLogMetadata } from "./point-in-time/arc
 import { type BackupCatalogLocation, syncBackupCatalog } from "./catalog.ts";
 
 type PruneCandidate = Pick<ArchivedLog, "isClosed"> & {
-  /** Whether every stored backup already has all transactions up to the end of this log. */
+  /**
+   * True if every backup that uses this log's archive folder already contains all transactions up
+   * to the end of the log.
+   */
   readonly isContained: boolean;
 };
 
@@ -56,8 +59,8 @@ export async function pruneArchivedLogs(
     const backups = entries.filter((one) => one.epoch === epoch)
       .map(({ gtids }) => new GtidSet(gtids));
     if (backups.length === 0) {
-      // No backup uses this archive folder (epoch). Keep it only if it is the newest one, which may
-      // still get its first backup.
+      // No backup can use the logs in this archive folder (epoch), so delete them. The newest
+      // folder is an exception: the Cluster still writes to it, and its first backup may follow.
       if (epoch === epochs.at(-1)?.epoch) continue;
       await deleteObjects(store, { keys, first: "/alive" }, signal);
       count += logs.length;
@@ -70,10 +73,10 @@ export async function pruneArchivedLogs(
     const unneeded = findUnneededArchivedLogs(candidates);
     const gtids = unneeded.at(-1)?.end?.after;
     if (gtids !== undefined) {
-      // Write the GTIDs that are about to be deleted to the archive's file `pruned`. A backup that
-      // is still running may lack some of these transactions, and will then have a gap before the
-      // remaining logs. The agent reads the file, and does not offer point-in-time recovery from
-      // such a backup.
+      // Before deleting the logs, record their GTIDs in the archive's file `pruned`. A backup that
+      // is still running was not considered above, and may turn out to need these logs. The agent
+      // detects that from the file, and then does not offer point-in-time recovery from that
+      // backup.
       const record = { until: formatTime(clock.now()), gtids };
       await putJsonObject(
         store,
@@ -82,9 +85,9 @@ export async function pruneArchivedLogs(
       );
     }
     for (const { chunks, folder } of unneeded) {
-      // Delete the log's `end.json` last. That file lists the log's GTIDs, which show that the log
-      // is not needed. If this Job is interrupted, a restore can thus skip the partly deleted log,
-      // and a retry can finish deleting it.
+      // Delete the log's `end.json` last, in case this Job is interrupted. The GTIDs in that file
+      // prove that no backup needs the log. With that proof, a restore skips the partly deleted
+      // log, and a retry of this Job finishes deleting it.
       const logKeys = [
         `${folder}/begin.json`,
         ...chunks.map(({ key }) => key),

@@ -9,7 +9,10 @@ import { pruneArchivedLogs } from "./prune.ts";
 import { openBackupStore, readBackupEncryptionKey, type StorageOptions } from "./storage.ts";
 
 export type RemoveBackupOptions = StorageOptions & {
-  /** The Backup's path in the storage: the prefix of its folders, or the object key of a dump. */
+  /**
+   * The Backup's path in the storage. A physical backup is stored in folders whose names start with
+   * this path. For a dump, the path is the object key.
+   */
   readonly path: string;
   readonly log: Logger;
 };

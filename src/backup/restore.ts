@@ -2,8 +2,10 @@
 // first member. When all files are complete, the directory is renamed for the next step. That step
 // is `backup replay` or the member's `initialize` container (src/agent/init/scripts.ts).
 //
-// Existing data is deleted only with `previousData: Delete`, and only if the volume cannot hold
-// both that data and the backup. Every check that needs no server must pass first.
+// The volume's existing data is deleted only if all of these hold:
+//   - The Restore has `previousData: Delete`.
+//   - The volume is too small for both the existing data and the backup.
+//   - The backup has passed every check that is possible without starting mysqld.
 
 import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import {
@@ -60,8 +62,9 @@ export type RestoreOptions = StorageOptions & {
   readonly beside?: string;
   readonly previousData?: PreviousDataPolicy;
   /**
-   * The MySQL version and options of the server that will use the restored data. If set, the
-   * download is always followed by `backup replay`, even when `until` is "".
+   * The MySQL version and options of the server that will use the restored data. If this is set,
+   * `backup replay` must run after the download, even without a recovery target (`until`). It then
+   * only verifies the restored data.
    */
   readonly target?: RestoreTargetServer | undefined;
   /**
@@ -198,11 +201,11 @@ async function deletePreviousDataIfNeeded(
     "deleting the previous data, because the volume cannot hold both that data and the backup",
   );
   await options.reportDeletion?.();
-  // Move the previous data into the download directory. The data is deleted when
-  // downloadDataDirectory() empties that directory.
+  // Delete the previous data by moving it into the download directory, which
+  // downloadDataDirectory() empties next.
   //
-  // If the member's Pod has started in the meantime, its data is safe: the Pod removes the download
-  // directory when it starts, so this move fails.
+  // The move also protects a running member. A member's Pod removes the download directory when it
+  // starts. So if the Pod has started in the meantime, the move fails and the data stays in place.
   await rename(data, `${backupDownloadDirectory(volume)}/previous`).catch((error: unknown) => {
     throw new TerminalError(`cannot remove the previous data: ${describeError(error)}`);
   });

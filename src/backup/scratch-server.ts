@@ -20,7 +20,10 @@ export type TemporaryServer = {
   readonly clock: Clock;
 };
 
-/** Long enough for the crash recovery of a large database. */
+/**
+ * How long the temporary mysqld may take to start or stop. It must cover the crash recovery of a
+ * large database.
+ */
 const START_STOP_TIMEOUT_MS = 3_600_000;
 const POLL_INTERVAL_MS = 1_000;
 export const SESSION_TIMEOUTS = { connectTimeoutMs: 10_000, queryTimeoutMs: 60_000 };

@@ -10,8 +10,8 @@ export type InnodbFile = {
   /** The file's absolute path. */
   readonly path: string;
   /**
-   * The kind decides where CLONE puts the file. A "tablespace" file gets the same path as on the
-   * donor. For the other kinds, the recipient's settings determine the path.
+   * The type of InnoDB file. It determines where CLONE puts the copy. A "tablespace" file keeps the
+   * path that it has on the donor. All other files go where the recipient's settings say.
    */
   readonly kind: "tablespace" | "system tablespace" | "undo tablespace" | "redo log";
 };

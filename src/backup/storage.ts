@@ -29,7 +29,10 @@ export type StorageOptions = {
   readonly log?: Logger | undefined;
 };
 
-/** Failed S3 requests are retried for `retryMs`. @throws StoreError if there are no credentials */
+/**
+ * Opens the configured backup storage. The store retries a failed S3 request for `retryMs`.
+ * @throws StoreError if there are no credentials
+ */
 export function openBackupStore(options: StorageOptions, retryMs: number): ObjectStore {
   const kind = storageKind(options.storage);
   switch (kind) {
@@ -76,7 +79,7 @@ function openS3Store(
   });
 }
 
-/** Adds "https://" to an endpoint without a scheme, which oracle/mysql-operator also accepted. */
+/** Adds "https://" if the endpoint has no scheme. oracle/mysql-operator accepted such endpoints. */
 function withDefaultScheme(endpoint: string | undefined): string | undefined {
   return endpoint === undefined || /^https?:/.test(endpoint) ? endpoint : `https://${endpoint}`;
 }
@@ -103,8 +106,8 @@ export async function readBackupEncryptionKey(
 }
 
 /**
- * Reads all encryption keys from a mounted Secret. Every file that is long enough counts as an
- * encryption key, so one Secret can hold the current key and former ones.
+ * Reads all encryption keys from a mounted Secret, which may hold the current key and former ones.
+ * Every file with at least MIN_ENCRYPTION_KEY_LENGTH characters is treated as a key.
  */
 export async function readEncryptionKeysFromSecret(
   directory: string | undefined,

@@ -15,8 +15,8 @@ export interface Clock {
   /** Resolves after ms; rejects with signal.reason as soon as the signal is aborted. */
   sleep(ms: number, signal: AbortSignal): Promise<void>;
   /**
-   * Sleeps until the monotonic clock reaches the next multiple of `ms`. Polling loops that use this
-   * method wake up together, so the process wakes up less often and uses less CPU time.
+   * Sleeps until the monotonic clock reaches the next multiple of `ms`. This aligns the timers of
+   * all polling loops, so one wake-up of the process serves several loops and saves CPU time.
    */
   rest(ms: number, signal: AbortSignal): Promise<void>;
   /**
@@ -68,8 +68,9 @@ export function sleepUsingTimer(
 const TIMER_TOLERANCE_MS = 20;
 
 /**
- * Returns the milliseconds from `nowMs` to the next multiple of `everyMs`. Polling loops that sleep
- * this long wake up together, so the process wakes up less often and uses less CPU time.
+ * Returns the milliseconds from `nowMs` to the next multiple of `everyMs`. Sleeping this long
+ * aligns the timers of all polling loops, so one wake-up of the process serves several loops and
+ * saves CPU time.
  */
 export function msUntilNextIntervalBoundary(nowMs: number, everyMs: number): number {
   const left = everyMs - nowMs % everyMs;

@@ -1,6 +1,8 @@
-// Splits a byte stream, such as a Kubernetes watch, into lines. A final line without a newline is
-// dropped, because it may be truncated even if the HTTP/2 stream ended without an error. A watch
-// loses no event this way, because the API server sends the event again when the watch is resumed.
+// Splits a byte stream, such as a Kubernetes watch, into lines.
+//
+// A final line without a newline is dropped, because it may be truncated. That can happen even if
+// the HTTP/2 stream ended without an error. The dropped watch event is not lost: the API server
+// sends it again when the watch is resumed.
 
 const LINE_FEED = 10;
 const CARRIAGE_RETURN = 13;
@@ -12,7 +14,9 @@ export class LineDecoder {
   #pending: Buffer[] = [];
   #pendingBytes = 0;
 
-  /** A line is cut off when it reaches `maxLineBytes`, which bounds memory use. */
+  /**
+   * To bound memory use, an unfinished line is returned as it is once it reaches `maxLineBytes`.
+   */
   constructor(maxLineBytes = 32 << 20) {
     this.#maxLineBytes = maxLineBytes;
   }

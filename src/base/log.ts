@@ -33,9 +33,8 @@ export interface LoggerOptions {
 }
 
 /**
- * Returns a predicate that is true only the first time it is called with a given text. Use it to
- * log a message only once. To bound memory, the predicate forgets all texts once it has stored
- * `capacity` of them.
+ * Returns a function that tells whether a text is new to it, so that a message can be logged only
+ * once. To bound memory, the function forgets all texts once it has stored `capacity` of them.
  */
 export function createFirstOccurrenceCheck(capacity = 1000): (text: string) => boolean {
   const known = new Set<string>();

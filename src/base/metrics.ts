@@ -121,8 +121,9 @@ export class MetricRegistry {
   }
 
   /**
-   * Returns an object whose methods register a counter, gauge or histogram that always has the
-   * given labels. Each method returns a function that updates the registered metric.
+   * Helps to register metrics that have fixed label values. For example,
+   * `labelled(labels).counter(name, help)` registers a counter, and returns a function that
+   * increments it with those labels. Gauges and histograms work in the same way.
    */
   labelled(labels: Labels) {
     const names = Object.keys(labels);
@@ -145,9 +146,10 @@ export class MetricRegistry {
   }
 
   /**
-   * Registers the callback `collect`, which sets metric values before each scrape. If `collect`
-   * recomputes all series of a gauge, pass that gauge as `computed`. The registry then clears the
-   * gauge after each scrape, to save memory.
+   * Registers the callback `collect`, which runs before each scrape to set metric values.
+   *
+   * `computed` is an optional gauge that `collect` fills from scratch every time. To save memory,
+   * the registry clears that gauge after each scrape.
    */
   beforeRender(collect: () => void, computed?: Gauge): void {
     this.#collectors.push({ collect, computed });

@@ -24,13 +24,13 @@ export class PeriodicRunner {
     this.#dueAt = Infinity;
     void round().then((delayMs) => {
       this.#isRunning = false;
-      // hurry() may have requested an earlier start while this round was running. Keep the earlier
-      // of the two times.
+      // If hurry() was called during this round, the next round is already due. Math.min() keeps it
+      // so.
       this.#dueAt = Math.min(this.#dueAt, this.#clock.monotonic() + delayMs);
     });
   }
 
-  /** Makes the next round due now or, if a round is running, as soon as that one has ended. */
+  /** Makes the next round due at once. A round that is already running finishes first. */
   hurry(): void {
     this.#dueAt = -Infinity;
   }

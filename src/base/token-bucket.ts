@@ -27,7 +27,10 @@ export class TokenBucket {
     return true;
   }
 
-  /** Reserves a token and returns the milliseconds until it is available. */
+  /**
+   * Takes a token in advance, even if the bucket is empty. Returns how many milliseconds the caller
+   * must wait before using it.
+   */
   reserveMs(now: number): number {
     this.#refill(now);
     this.#tokens -= 1;

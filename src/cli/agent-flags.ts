@@ -1,7 +1,7 @@
 // The agent's flags, including those of oracle/mysql-operator's agent. flags.ts parses them.
 //
-// Settings that depend on the Cluster come from its ConfigMap instead. Passwords come from mounted
-// files, so only their paths are flags.
+// Settings that depend on the Cluster are not flags: the agent reads them from the Cluster's
+// ConfigMap. Passwords are not flags either: a flag gives only the path of the mounted file.
 
 import { AGENT_PORT, MYSQL_PORT, POD_PATHS as at } from "../api/agent/pod-paths.ts";
 import { PREVIOUS_DATA_POLICIES } from "../api/backup/restore.ts";

@@ -1,5 +1,5 @@
-// The flags of the `backup` subcommands that run in Jobs. Credentials and passwords come from
-// mounted files, so only their paths are flags.
+// The flags of the `backup` subcommands that run in Jobs. No flag holds a credential or password. A
+// flag gives only the path of the mounted file that holds it.
 
 import { z } from "zod";
 import { agentFlagDefinitions } from "./agent-flags.ts";

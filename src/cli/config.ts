@@ -31,7 +31,7 @@ export const backupFlags: readonly Flag[] = Object.values(backupFlagDefinitions)
 
 export type OperatorConfig = FlagValues<typeof operatorFlagDefinitions> & {
   readonly clusterDomain: string;
-  /** The operator's own Pod. Agents use its image if --mysql-agent-image is not set. */
+  /** The operator's own Pod. If --mysql-agent-image is not set, the agents run this Pod's image. */
   readonly ownPod?: { readonly name: string; readonly namespace: string };
 };
 export type AgentConfig = FlagValues<typeof agentFlagDefinitions>;
@@ -199,8 +199,8 @@ type SubcommandOptions<T> = {
   /** The arguments after `agent` or `backup`: the subcommand and its flags. */
   readonly given: readonly string[];
   /**
-   * Subcommands that are valid but are not in `verbs`. They have their own flags and are parsed
-   * elsewhere. They are listed here for help and error messages.
+   * The names of further subcommands, which are parsed elsewhere because they have different flags.
+   * Here the names are used only in help and error messages.
    */
   readonly others?: readonly string[];
 };

@@ -1,8 +1,8 @@
-// The claim template of a member's data volume, and of the legacy backup volume.
+// The schema of `spec.volumeClaimTemplate` and `spec.backupVolumeClaimTemplate`.
 //
-// Fields that Kubernetes cannot change on an existing claim are immutable here too, so that the
-// user immediately gets an error with a remedy. Only the size may change. It may also be lowered,
-// so that the user can revert an increase that the storage class does not support.
+// Kubernetes cannot change most fields of an existing claim. This schema rejects such a change too,
+// so the user gets an error at once. Only the size may change. The size may even be lowered, so
+// that the user can revert an increase that the storage class does not support.
 
 import { z } from "zod";
 import { RESERVED_VOLUME_NAMES } from "../names.ts";

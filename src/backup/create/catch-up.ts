@@ -1,4 +1,5 @@
-// Gives the secondary that a backup is taken from a limited time to catch up with the primary.
+// Before a backup, waits a limited time for the donor to catch up with the primary. The donor is
+// the member whose data is copied.
 
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { waitForExecutedGtids } from "../../mysql/replication/applier.ts";
@@ -11,8 +12,9 @@ const LAST_APPLIED_TIME_SQL = `
     FROM performance_schema.replication_applier_status_by_worker`;
 
 /**
- * Waits until the donor has applied the transactions that the primary has committed. Returns the
- * time up to which the donor has every acknowledged write, in milliseconds since 1970.
+ * Waits until the donor has applied the transactions that the primary has committed, or until a
+ * timeout. Returns a time in milliseconds since 1970. The donor has every write that was committed
+ * before that time.
  */
 export async function waitForDonorCatchUp(
   options: GroupConnectionOptions,

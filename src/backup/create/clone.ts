@@ -28,8 +28,8 @@ import {
 import { assertClonableTables, listInnodbFiles, pathsInDataDirectory } from "../server-files.ts";
 
 /**
- * The options for cloning a member into the temporary mysqld. The inherited field `login` holds
- * root's credentials, which are valid on the members and on the temporary mysqld.
+ * The options for cloning a member into the temporary mysqld. The same root credentials (`login` in
+ * TemporaryServer) are used to connect to the members and to the temporary mysqld.
  */
 export type CloneOptions = TemporaryServer & Pick<GroupConnectionOptions, "members"> & {
   /** Whether to run CHECK TABLE on every table of the copy. */
@@ -84,7 +84,8 @@ export async function cloneMember(
   await session.query("SET GLOBAL clone_valid_donor_list = ?", [address]);
   const statement = "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? REQUIRE SSL";
   const values = [login.user, donor.host, donor.port, login.password.reveal()];
-  // A successful CLONE restarts the server, so the statement gets no answer.
+  // A successful CLONE restarts the server and so drops this connection. A lost connection is
+  // therefore not treated as a failure.
   const cloned = session.query(statement, values, CLONE_TIMEOUT_MS).catch((error: unknown) => {
     if (sqlErrno(error) === undefined || sqlErrno(error) === ER_RESTART_SERVER_FAILED) return;
     throw new Error(`the clone of ${address} was interrupted`, { cause: error });
@@ -99,7 +100,7 @@ export async function cloneMember(
     finished.abort();
     session.close();
   }
-  const at = formatTime(clock.now() + 1000); // formatTime() drops the fraction, so round up
+  const at = formatTime(clock.now() + 1000); // round up, as formatTime() truncates to seconds
   const after = await readScheduledEventsFromPrimary(options, primary, signal);
   session = await waitForTemporaryServer(options, signal);
   const [result] = await session.query(CLONE_STATUS_SQL);
@@ -152,10 +153,11 @@ async function assertCopyable(
 }
 
 /**
- * Reads the scheduled events from the current primary. `earlier` is the member that was the primary
- * before the clone; it is preferred if it is still a primary. If the group has no primary, this
- * function waits for an election instead of failing, because after a failure the entire clone would
- * have to be repeated.
+ * Reads the scheduled events from the current primary. If the group has no primary, waits for an
+ * election, because failing here would waste the finished clone.
+ *
+ * `earlier` is the member that was the primary before the clone. If there are several primaries and
+ * `earlier` is one of them, it is the one that is read.
  */
 async function readScheduledEventsFromPrimary(
   options: CloneOptions,

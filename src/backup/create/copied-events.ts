@@ -1,9 +1,9 @@
 // Decides which scheduled events (CREATE EVENT) must be enabled in a cloned copy. A secondary shows
 // every event as REPLICA_SIDE_DISABLED, so only the primary knows which events are enabled.
 //
-// A user may enable or disable an event during the clone, so the primary's events are read both
-// before and after the clone. For each event in the copy, the reading with the same LAST_ALTERED
-// time is used.
+// A user may enable or disable an event during the clone. The primary's events are therefore read
+// twice, before and after the clone. An event's LAST_ALTERED time in the copy shows which of the
+// two results applies.
 
 import type { Session } from "../../mysql/session.ts";
 
@@ -45,8 +45,8 @@ export function selectScheduledEventsToEnable(
   const byId = Map.groupBy(known, ({ id }) => id);
   const runs = ({ alteredAt, id }: ScheduledEventVersion): boolean => {
     const readings = byId.get(id) ?? [];
-    // The primary's events were read before and after the clone. Use the reading that has the same
-    // LAST_ALTERED time as the copy, or else the later reading.
+    // `readings` holds this event's state on the primary after and before the clone. Use the state
+    // whose LAST_ALTERED time equals the copy's. If neither does, use the newer state.
     const reading = readings.find((one) => one.alteredAt === alteredAt) ?? readings[0];
     return reading?.status === "ENABLED";
   };

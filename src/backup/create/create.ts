@@ -40,8 +40,8 @@ export type CreateBackupOptions = StorageOptions & CloneOptions & {
   readonly dataDirectory: string;
   readonly madeBy: string;
   /**
-   * The folder of the binary log archive that the Cluster currently uploads to, or "" if there is
-   * none.
+   * The subfolder of the binary log archive to which the Cluster currently uploads its logs. It is
+   * "" if there is no such folder.
    */
   readonly epoch: string;
 };
@@ -162,9 +162,9 @@ async function copyAndStore(
 }
 
 /**
- * Deletes the objects that other attempts at this Backup have stored. Another attempt may still be
- * running on an unreachable node. That attempt will fail when it notices that its marker object,
- * named `begun`, has been deleted.
+ * Deletes the objects that other attempts at this Backup have stored. One of those attempts may
+ * still be running on an unreachable node, but it will fail: before an attempt writes its manifest,
+ * it checks that its start marker (the object `begun`) still exists.
  */
 async function removeOtherAttempts(
   store: ObjectStore,

@@ -1,6 +1,6 @@
-// Opens the backup storage with credentials and encryption keys from the user's local files. This
-// module never contacts a credential service. Its error messages never include the content of those
-// files.
+// Opens the backup storage for `backup list` and `backup extract`. Credentials and encryption keys
+// come from the user's local files, never from a credential service. Error messages never include
+// the content of those files.
 
 import { readFile, stat } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -16,7 +16,7 @@ import { S3Store } from "../../objectstore/s3.ts";
 import { deriveEncryptionKey, type EncryptionKey } from "../../objectstore/seal.ts";
 
 export type CliBackupStorageOptions = {
-  /** If undefined, the storage is the local directory `folder`. */
+  /** The S3 bucket. If it is undefined, the backups are read from the local directory `folder`. */
   readonly bucket: string | undefined;
   readonly folder: string | undefined;
   readonly endpoint: string | undefined;
@@ -70,7 +70,10 @@ async function openStorage(options: CliBackupStorageOptions): Promise<ObjectStor
   });
 }
 
-/** Returns an absolute path. Expands `~`, which a shell leaves as is after `=` or a comma. */
+/**
+ * Returns an absolute path. Also expands a leading `~`, because a shell does not expand it in
+ * arguments such as `--flag=~/a,~/b`.
+ */
 export const resolveLocalPath = (path: string): string =>
   resolve(path.replace(/^~(?=\/|$)/, () => homedir()));
 

@@ -81,7 +81,7 @@ export async function extractBackup(
       `${output} is not empty (it holds ${existing}), and nothing is overwritten: choose another --output`,
     );
   }
-  await mkdir(staging, { mode: 0o700 }); // fails if another run has started meanwhile
+  await mkdir(staging, { mode: 0o700 }); // fails if a concurrent run has just created it
   try {
     const extract = location.endsWith(DUMP_SUFFIX) ? extractDump : extractPhysical;
     const extraction = await extract({ ...options, location, output, staging }, signal);

@@ -1,4 +1,5 @@
-// Pure: renders the commands that the user runs after `backup extract`, and their option files.
+// Pure: renders the shell commands that the user runs after `backup extract`, such as starting
+// mysqld on the extracted data. Also renders the option files that those commands use.
 
 import type { Manifest } from "../manifest.ts";
 import { REPLAY_SQL_FILE, SCHEDULED_EVENTS_SQL_FILE } from "./replay-sql.ts";

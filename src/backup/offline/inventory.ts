@@ -54,7 +54,7 @@ export type ListedCluster = {
   /** The first eight characters of the Cluster's UID. */
   readonly uid: string;
   readonly root: string;
-  /** Oldest first. */
+  /** The Cluster's physical backups, oldest first. */
   readonly backups: readonly ListedBackup[];
 };
 
@@ -89,7 +89,7 @@ const CLUSTER_OBJECT_KEY = new RegExp(
   `^(${CLUSTER_ROOT_PATTERN})/(?:backups/(${PATH_SEGMENT_PATTERN})/(begun|manifest\\.json|data/\\d+)|logs/${PATH_SEGMENT_PATTERN}/alive)$`,
 );
 
-/** @throws StoreError */
+/** Lists the backups and dumps that the storage holds under `prefix`. @throws StoreError */
 export async function readBackupInventory(
   options: InventoryOptions,
   signal: AbortSignal,
@@ -227,7 +227,8 @@ function createWindowFinder(
       });
       return { window: deriveRecoveryWindow(history, source) };
     } catch (error) {
-      // List the backup even if its binary log archive cannot be parsed.
+      // An unparsable binary log archive is only reported as this backup's problem. A storage error
+      // or an abort fails the entire listing.
       if (error instanceof StoreError || signal.aborted) throw error;
       return { problem: `the backup's recovery window is unknown: ${describeError(error)}` };
     }

@@ -17,16 +17,22 @@ export type BackupRecoveryWindow = {
   /** The time of the backup. */
   readonly earliest: string;
   /**
-   * The last restorable time. Absent if the archive's metadata does not prove that any time at or
-   * after `earliest` is restorable.
+   * The last restorable time. It is absent if the archive's metadata cannot confirm any time from
+   * `earliest` on.
    */
   readonly latest?: string;
   /**
-   * A time after `latest` that may also be restorable. Only downloading the logs can confirm it,
-   * because an earlier operator release archived them with too little metadata.
+   * A time after `latest` that may also be restorable. It is set when some logs were archived by an
+   * earlier operator release, whose metadata cannot rule out a gap. Only downloading those logs can
+   * confirm this time.
    */
   readonly unconfirmedLatest?: string;
-  /** Why the window does not reach the Cluster's last archived write. */
+  /**
+   * Why the backup cannot be restored up to the Cluster's newest writes:
+   *   - noArchive: no binary logs were archived for this backup.
+   *   - gap: the archive lacks some transactions.
+   *   - superseded: the Cluster's data was later replaced, or the Cluster was re-created.
+   */
   readonly limit?: "noArchive" | "gap" | "superseded";
 };
 
@@ -85,8 +91,8 @@ function findReachableTime(
   }
   if (head === undefined || firstMissed >= 0) return { time, isAtEnd: false };
   if ("gtids" in head) return { time, isAtEnd: true };
-  // Operator release 696730c recorded the archive's end as a time without a GTID set. That time is
-  // restorable only if every log can be read to its end.
+  // This archive was written by operator release 696730c, whose newest checkpoint (`head`) has a
+  // time but no GTID set. Without GTIDs to compare, trust that time only if every log is intact.
   const isAtEnd = isIntact && unread.size === 0 && logs.at(-1)?.begin?.log === undefined;
   return { time: isAtEnd ? Math.max(time, Date.parse(head.until)) : time, isAtEnd };
 }
@@ -96,14 +102,15 @@ function contiguousBytes({ chunks }: ArchivedLogWithMetadata): number {
 }
 
 /**
- * True if there is certainly no gap between the transactions in `recovered` and this log.
+ * True if the metadata proves that no transaction is missing between `recovered` and this log.
  *
- * Each log's metadata has `previous`, the GTID set that precedes the log. Earlier operator releases
- * left `previous` empty even for a cloned server, which can hide a gap. A restore accepts such a
- * log only if the log's first transaction is already recovered.
+ * A gap normally shows in `begin.previous`, the GTID set that precedes the log. But earlier
+ * operator releases left that field empty even for a cloned server, which does have preceding
+ * transactions. A restore accepts such a log only if the log's first transaction is in `recovered`.
  *
- * This function cannot read the log, so it does not know which transaction is the first. It
- * therefore checks every candidate: the first GTID of each interval in `covered`.
+ * This function sees only GTID sets from the metadata (`covered`), not the log itself. Any interval
+ * in such a set could start with the log's first transaction. So the first GTID of every interval
+ * must be in `recovered`.
  */
 function isKnownGapFree(
   { begin, end }: ArchivedLogWithMetadata,

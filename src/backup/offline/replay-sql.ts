@@ -14,8 +14,8 @@ export const REPLAY_SQL_FILE = "replay.sql";
 export const SCHEDULED_EVENTS_SQL_FILE = "events.sql";
 
 /**
- * The schema for the helper table and procedures. Creating them adds no GTIDs, because the binary
- * log is off.
+ * A temporary schema for the table and stored procedures that the generated SQL uses. Creating them
+ * does not change the server's GTID set, because the server runs with binary logging off.
  */
 const WORK_SCHEMA = "mysql_extract_replay";
 const CHANNEL = "'restore'";
@@ -25,8 +25,9 @@ const NAME_TYPE = "VARCHAR(64) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
 const literal = (text: string): string => `_utf8mb4 X'${Buffer.from(text).toString("hex")}'`;
 
 /**
- * `schemaKey` and `eventKey` return SQL that normalises the letter case of a name as the server
- * does. Their arguments are SQL expressions.
+ * `schemaKey` and `eventKey` wrap an SQL expression so that names compare as they do in MySQL.
+ * Event names are always lower-cased. Schema names are lower-cased only if lower_case_table_names
+ * is set.
  */
 const schemaKey = (name: string): string =>
   `IF(@@lower_case_table_names = 0, ${name}, LOWER(${name}))`;
@@ -113,8 +114,9 @@ SELECT 'DROP SCHEMA ${WORK_SCHEMA};';
 }
 
 /**
- * Renders one change to a scheduled event as statements on the helper table `states`. Follows the
- * same rules as applyScheduledEventChanges().
+ * Renders SQL that records one change to a scheduled event, such as its creation or removal. The
+ * SQL updates the temporary table `states`, which tracks whether each event must be enabled after
+ * the replay. applyScheduledEventChanges() has the same rules in TypeScript.
  */
 function renderEventChange(change: ScheduledEventChange): string[] {
   if (change.type === "dropSchema") {

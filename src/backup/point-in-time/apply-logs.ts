@@ -17,8 +17,9 @@ const POLL_INTERVAL_MS = 250;
 /** The replay fails if the applier is busy but commits no transaction for this long. */
 const BUSY_APPLIER_TIMEOUT_MS = 3_600_000;
 /**
- * The replay fails if the applier is idle and commits no transaction for this long. The applier can
- * look idle for a while, because it first reads past the transactions that the server already has.
+ * The replay fails if the applier is idle and commits no transaction for this long. The timeout is
+ * generous, because the applier also looks idle while it skips transactions that the server already
+ * has.
  */
 const IDLE_APPLIER_TIMEOUT_MS = 600_000;
 
@@ -53,9 +54,9 @@ export async function applyBinaryLogs(
 }
 
 /**
- * Queries whether the applier is busy, and the error of the worker thread that failed first. Other
- * errors are ignored, because the coordinator thread and the remaining workers (error 3030) fail
- * only as a result of that first error.
+ * Queries whether the applier is busy, and why it has failed. When one worker thread fails, the
+ * other workers stop with error 3030, which the query ignores. The coordinator thread's message is
+ * used only if no worker has an error of its own.
  */
 const APPLIER_STATE_SQL = `
   SELECT MAX(APPLYING_TRANSACTION <> '') isBusy, MAX(NULLIF(LAST_ERROR_NUMBER, 3030)) errno,

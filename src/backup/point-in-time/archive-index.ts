@@ -31,7 +31,10 @@ export type ArchivedLogWithMetadata = ArchivedLog & {
 export type BinaryLogArchiveIndex = {
   /** The archived logs, in the order in which their uploads began. */
   readonly logs: readonly ArchivedLogWithMetadata[];
-  /** The newest checkpoint, and the older checkpoints stored in each log's `begin.json`. */
+  /**
+   * All checkpoints, each of which pairs a time with the GTID set executed by then. The newest is
+   * also in `head`. The older ones come from the logs' `begin.json` files.
+   */
   readonly checkpoints: readonly ArchiveCheckpoint[];
   /**
    * The newest checkpoint, read from the file `alive` in the archive. Earlier operator releases
@@ -54,7 +57,10 @@ export type ArchiveFolderLocation = {
 
 const PARALLEL_READS = 8;
 
-/** @throws StoreError, or Error if a newer operator wrote the archive */
+/**
+ * Reads the list of logs and the checkpoints in one folder of the binary log archive.
+ * @throws StoreError, or Error if a newer operator wrote the archive
+ */
 export async function readArchiveIndex(
   { epoch, root, store }: ArchiveFolderLocation,
   signal: AbortSignal,
@@ -114,7 +120,10 @@ export async function listArchiveFolders(
     .sort((a, b) => startOf(a) < startOf(b) ? -1 : 1);
 }
 
-/** @throws StoreError, or Error if a newer operator wrote the records */
+/**
+ * Reads the files `begin.json` and `end.json` of each archived log.
+ * @throws StoreError, or Error if a newer operator wrote those files
+ */
 export async function readArchivedLogMetadata(
   store: ObjectStore,
   logs: readonly ArchivedLog[],

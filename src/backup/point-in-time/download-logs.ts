@@ -82,8 +82,8 @@ export async function downloadArchivedLogs(
     const file = path === undefined ? undefined : await open(path, "w", 0o640);
     let needed: number;
     try {
-      // Keep reading past the recovery target, to the end of the log. The archive's metadata lists
-      // the GTIDs of the entire log, so a partly read log could not be verified.
+      // Read the log to its end, even past the recovery target. chain.extend() compares the GTIDs
+      // that were read with the archive's metadata, and that metadata describes the entire log.
       for await (const { data, key } of readChunks(log, content, options, signal)) {
         if (!content.isCut) await file?.writeFile(data);
         content.push(data, key);
@@ -104,8 +104,9 @@ export async function downloadArchivedLogs(
 type Chunk = ArchivedLog["chunks"][number];
 
 /**
- * Yields the bytes of an archived log in order, skipping any that two chunks both contain. Stops at
- * the first missing or damaged chunk, and stores the reason in `content.damage`.
+ * Yields the bytes of an archived log in order. Where two chunks overlap, the shared bytes are
+ * yielded only once. Stops at the first missing or damaged chunk, and stores the reason in
+ * `content.damage`.
  */
 async function* readChunks(
   log: ArchivedLog,

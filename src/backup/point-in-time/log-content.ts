@@ -13,13 +13,14 @@ export class BinaryLogTransactionCollector {
   /** Every complete transaction that was read, including those after the recovery target. */
   readonly all = new GtidSet();
   /**
-   * This log's transactions up to the recovery target, except those already in the backup or in an
-   * earlier log.
+   * The transactions that this log adds to the recovery. They lie before the recovery target, and
+   * are neither in the backup nor in an earlier log.
    */
   readonly added = new GtidSet();
   /**
-   * The transactions in `added` that must not be applied. They change the old group's recovery
-   * accounts or InnoDB Cluster metadata, which the backup does not contain.
+   * The transactions in `added` that change Group Replication recovery accounts or InnoDB Cluster
+   * metadata. The replay skips them, because those accounts and that metadata were removed from the
+   * backup.
    */
   readonly skipped: Gtid[] = [];
   readonly eventChanges: ScheduledEventChange[] = [];

@@ -25,7 +25,10 @@ export type RecoveryTargetOptions = StorageOptions & {
    * The recovery target: a time, a GTID or "latest". "" restores the backup without binary logs.
    */
   readonly until: string;
-  /** The mount path of a Secret with more encryption keys for the archived logs. May not exist. */
+  /**
+   * The mount path of an optional Secret with further encryption keys for the archived logs. The
+   * directory may be missing.
+   */
   readonly archiveKeyDirectory?: string;
   readonly log: Logger;
 };
@@ -45,7 +48,8 @@ export async function checkRecoveryTarget(
 }
 
 /**
- * Plans the recovery. If `fileOf` is set, also writes the needed logs to the paths that it returns.
+ * Reads the archived logs and computes the GTID set that the recovery must reach. If the option
+ * `fileOf` is set, also saves each needed log to the path that `fileOf` returns.
  * @throws StoreError, or TerminalError if the target cannot be reached
  */
 export async function prepareRecovery(

@@ -7,7 +7,8 @@
 //
 // A target time counts as reached in either of two cases:
 //   - A recovered transaction was committed at or after that time.
-//   - The set contains all GTIDs of a checkpoint that was taken at or after that time.
+//   - The set contains all GTIDs of a checkpoint that was taken at or after that time. A checkpoint
+//     is a record in the archive that pairs a time with the GTID set executed by then.
 
 import { type ArchiveCheckpoint, archivedLogId } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
@@ -26,7 +27,10 @@ export type PointInTimeRecoveryPlan = {
   readonly target: GtidSet;
   /** The point in time that the recovery reaches, in milliseconds since 1970. */
   readonly time: number;
-  /** The GTIDs in `target` that are committed as empty transactions instead of being applied. */
+  /**
+   * The transactions in `target` that the replay skips, by committing an empty transaction for each
+   * GTID. They change recovery accounts or InnoDB Cluster metadata, which a backup does not have.
+   */
   readonly skipped: readonly Gtid[];
   readonly eventChanges: readonly ScheduledEventChange[];
 };
@@ -71,9 +75,9 @@ export class PointInTimeRecoveryPlanner {
   /** Returns the next log to read and a parser for its content, or undefined if no log is left. */
   next(): { log: ArchivedLogWithMetadata; content: BinaryLogTransactionCollector } | undefined {
     if (this.#isCut) return undefined;
-    // Pick a log whose preceding transactions have all been recovered. The timestamps in the logs'
-    // names are not enough to order them, because two primaries may start uploads in the same
-    // second.
+    // Order the logs by GTIDs: a log is next once every transaction that precedes it has been
+    // recovered. The timestamps in the logs' names cannot give the order, because an old and a new
+    // primary may start uploads in the same second.
     for (const log of this.#unread) {
       if (log.begin === undefined || !this.#holds(log.begin.previous)) continue;
       this.#unread.delete(log);
@@ -96,7 +100,10 @@ export class PointInTimeRecoveryPlanner {
     return content.neededBytes;
   }
 
-  /** @throws TerminalError if the target was not reached, naming the last restorable time */
+  /**
+   * Returns the recovery plan. Call it after all logs have been read.
+   * @throws TerminalError if the target was not reached; the error names the last restorable time
+   */
   finish(): PointInTimeRecoveryPlan {
     const until = this.#until;
     const obstacle = this.#isCut ? undefined : this.#findObstacle();
@@ -144,10 +151,10 @@ export class PointInTimeRecoveryPlanner {
     { all, first, readBytes }: BinaryLogTransactionCollector,
     records: readonly Pick<ArchiveCheckpoint, "bytes" | "gtids">[],
   ): string | undefined {
-    // A cloned server got its first transactions through the clone, so they are not in its binary
-    // logs. Earlier operator releases did not record these transactions in the archive's metadata,
-    // which can hide a gap before the server's first log. So accept such a log only if the backup
-    // or an earlier log already contains this log's first transaction.
+    // Detect a gap that the archive's metadata hides. A cloned server has transactions that are in
+    // none of its binary logs, but earlier operator releases recorded that nothing precedes its
+    // first log. Accept a log with such metadata only if its first transaction is already
+    // recovered, which proves that the log overlaps the backup or an earlier log.
     const isUnanchored = begin?.log === undefined && begin?.previous === "";
     if (isUnanchored && first !== undefined && !this.#recovered.has(first)) {
       return `the archive may have a gap before ${folder}: that log is from a cloned server, whose earlier transactions were not recorded`;

@@ -1,6 +1,6 @@
-// Detects whether a Cluster was deleted and re-created with its data after a backup. The new
-// Cluster has a new UID, so it archives its binary logs under another root folder. A replay of the
-// older backup does not read that folder.
+// Detects that a Cluster was deleted after a backup, and then re-created with the same name and
+// data. The new Cluster has a new UID, so it archives its binary logs in a different folder. A
+// recovery from the older backup does not read that folder, and so cannot reach the latest writes.
 
 import { binlogArchiveFolder, parseArchiveCheckpoint } from "../../api/backup/log-archive.ts";
 import { GtidSet } from "../../mysql/replication/gtid-set.ts";
