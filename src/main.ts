@@ -33,9 +33,9 @@ const FORCED_EXIT_DELAY_MS = 250;
 exitWhenIdle(await main());
 
 /**
- * Lets the process end by itself when its event loop is empty, and calls process.exit() only after
- * a delay. An immediate process.exit() can deadlock (seen with Node.js 26): it waits for V8's
- * background compilers, one of which may be waiting for a garbage collection.
+ * Lets the process end by itself when its event loop is empty. process.exit() is only a delayed
+ * fallback, because calling it at once can deadlock (seen with Node.js 26). It waits for V8's
+ * compiler threads, which may in turn be waiting for the main thread to collect garbage.
  */
 function exitWhenIdle(code: number): void {
   process.exitCode = code;

@@ -75,8 +75,8 @@ export function podReadyCondition(pod: Pod) {
 
 /**
  * True if the kubelet last reported every container as ready, including sidecars. An init container
- * that has succeeded counts as ready. If this is true for an unready Pod, then the cause is not a
- * failed probe.
+ * that has succeeded counts as ready. A Pod can be unready even so, for example if its node is
+ * unreachable.
  */
 export function areAllContainersReady(pod: Pod): boolean {
   const statuses = containersOf(pod);

@@ -64,9 +64,9 @@ export async function describeMissingReferences(
 }
 
 /**
- * Returns a reference to the Secret in `until.encryptionKeySecret`, or an empty list if that field
- * is not set. The Secret's entries may have any names. `at` is the field path of `until`, for use
- * in messages.
+ * Lists the Secret that decrypts the archived binary logs (`until.encryptionKeySecret`), if one is
+ * set. The Secret is not required to have any particular key. `at` is the path of `until` in the
+ * spec, for use in messages.
  */
 export function archiveKeySecretReferences(
   until: RecoveryTargetSpec | undefined,

@@ -22,7 +22,7 @@ const MAX_RETRY_AFTER_MS = 300_000;
 export type ClientOptions = TransportOptions & {
   /** The connection pool that this client uses. Watches always use the "watch" pool instead. */
   pool?: ConnectionPoolName;
-  /** The timeout for a complete response, or for the response headers of a watch. */
+  /** The request timeout. For a watch, it covers only the wait for the response headers. */
   limitMs?: number;
   /** Called right before each write is sent. It can throw to prevent the write. */
   beforeWrite?: () => void;
@@ -46,7 +46,10 @@ export class KubeClient {
     return new KubeClient(this.#transport, { ...this.#options, pool });
   }
 
-  /** A client that calls `beforeWrite` before each write, for example to check leadership. */
+  /**
+   * Returns a client that calls `beforeWrite` before each write, for example to check that this
+   * operator replica is still the leader.
+   */
   withGuard(beforeWrite: () => void): KubeClient {
     return new KubeClient(this.#transport, { ...this.#options, beforeWrite });
   }

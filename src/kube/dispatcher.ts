@@ -18,7 +18,7 @@ export type TlsSettings = {
 /** The TLS settings and bearer token with which a client authenticates to the API server. */
 export type Credentials = { readonly tls: TlsSettings; readonly token?: Secret | undefined };
 
-/** The address of an API server and the credentials for it, as found by src/access. */
+/** The address of an API server and the credentials for it. src/access creates this object. */
 export interface Connection {
   readonly server: string; // https://host:port, possibly with a base path
   readonly namespace: string; // the default namespace
@@ -27,9 +27,10 @@ export interface Connection {
   /** Opens a tunnel to the server. Set only if a proxy is used. */
   readonly dial?: () => Promise<Duplex>;
   /**
-   * Returns the current credentials, and is called for every request. The client detects changes by
-   * object identity, so unchanged credentials must be returned as the same object. The same applies
-   * to their `tls` field: a new `tls` object makes the client open new connections.
+   * Returns the current credentials. The client calls this for every request, and compares the
+   * result with `===` to detect changes. So return the same object while the credentials are
+   * unchanged. Also reuse its `tls` object, because a new one makes the client open new
+   * connections.
    */
   credentials(): Promise<Credentials>;
   /**
@@ -61,9 +62,11 @@ export function createConnectionPool(
   // commas, which would merge two Impersonate-Group headers into one group.
   const allowH2 = !Object.values(connection.headers ?? {}).some(Array.isArray);
   const connect = connector(connection, tls, allowH2);
-  // Use undici's Agent rather than its Client. After an HTTP/2 GOAWAY, the Agent opens a new
-  // connection, whereas the Client blocks new requests until the running ones end.
-  // Do not limit the number of connections. With a limit, long-running watches could occupy all
+  // Use undici's Agent class, because it opens a new connection when the server starts to close the
+  // old one (HTTP/2 GOAWAY). undici's Client class would block new requests until the running ones
+  // end.
+  //
+  // The number of connections is unlimited. With a limit, long-running watches could occupy all
   // HTTP/2 streams and block other requests.
   return new Agent({
     allowH2,
@@ -79,8 +82,8 @@ export function createConnectionPool(
     h2Options: { pingInterval: pingMs, connectionWindowSize: 16 << 20 },
     connect: (to: buildConnector.Options, callback: buildConnector.Callback) =>
       connect(to, (...[cause, socket]) => {
-        // Wrap the error in a NotConnectedError. If this callback got certain undici errors
-        // unwrapped, undici would leave the request pending forever.
+        // Always wrap a connection error. undici treats some of its own error types specially, and
+        // would leave the request pending forever if it got one of them here.
         if (cause) return callback(new NotConnectedError("no connection", { cause }), null);
         if ((socket as TLSSocket).alpnProtocol === "h2") {
           destroyWhenUnresponsive(socket, clock, deadMs);
@@ -134,10 +137,11 @@ function loadSystemCas(): string[] | undefined {
 
 /**
  * Destroys an HTTP/2 socket that has received nothing for `deadMs`. Without this, a dead server
- * would go unnoticed for 15 minutes: undici ignores unanswered PINGs, and TCP sends no keepalive
- * probes while it is still retransmitting a PING.
- * The silence is measured by counting periodic checks, not by reading a clock. Time during which
- * this process was suspended therefore does not count.
+ * would go unnoticed for 15 minutes. undici ignores unanswered PINGs. TCP keepalive does not help
+ * either, because it is inactive while TCP retransmits the PING.
+ *
+ * The function counts periodic checks instead of reading a clock. So a pause of this process is not
+ * mistaken for a silent server.
  */
 function destroyWhenUnresponsive(socket: Socket, clock: Clock, deadMs: number): void {
   let bytes = -1;

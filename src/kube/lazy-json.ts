@@ -24,17 +24,16 @@ const CLOSING_BRACKET = 0x5d;
 
 /**
  * Parses a watch event up to the object's spec, and returns the remaining bytes unparsed as `rest`.
- * The metadata must come before the spec, as it does in built-in kinds. Otherwise the result is
- * undefined, and the caller parses the entire line.
+ * This works only if the metadata comes before the spec, as in built-in kinds. If it does not work,
+ * the result is undefined, and the caller parses the entire line.
  *
- * The function searches the bytes for the keys "managedFields" and "spec". A false match is
- * harmless:
- * 1. Text inside a JSON string cannot match, because its quotes are escaped.
- * 2. If "spec" matches at the wrong depth, the text before it plus `}}` is not valid JSON.
- * 3. managedFields is cut out up to the first `}]`. If that is not its real end, the remaining text
- * is not valid JSON.
- * 4. The removed managedFields is replaced by a placeholder. If the placeholder does not appear in
- * the object's metadata, the wrong field was removed, and the result is undefined.
+ * The function finds the keys "managedFields" and "spec" by a plain byte search. Text inside a JSON
+ * string cannot match, because its quotes are escaped. Other wrong matches are detected, and the
+ * result is then undefined:
+ *   - "spec" is a key of some nested object. JSON.parse() then fails on unbalanced braces.
+ *   - The first `}]` after "managedFields" is not the end of that list. JSON.parse() fails too.
+ *   - "managedFields" is not the key in the object's metadata. The function replaces the list with
+ *     a placeholder, and checks after parsing that the placeholder is in the metadata.
  */
 export function parseWatchEventLazily(line: Buffer): RawWatchEvent | undefined {
   const cutStart = line.indexOf(`${MANAGED_FIELDS_KEY}[{`);
@@ -61,8 +60,8 @@ export function parseWatchEventLazily(line: Buffer): RawWatchEvent | undefined {
 }
 
 /**
- * Returns the offset just after the first `}]` from position `from`. The search looks for `]`
- * first, which is faster because `]` occurs less often than `}`.
+ * Returns the offset just after the first `}]` that follows `from`. For speed, it searches for the
+ * rarer character, `]`, and then checks the byte before it.
  */
 function endOfObjectArray(line: Buffer, from: number): number {
   let at = line.indexOf(CLOSING_BRACKET, from);
@@ -82,9 +81,10 @@ export function parseSpecAndStatus(rest: Buffer): object {
 }
 
 /**
- * Copies an object's unparsed spec and status (`rest`) for the cache. Without a copy, `rest` would
- * keep the entire network chunk that contains it in memory. `previous` is the buffer of the
- * object's previous version. It is reused if it is large enough, which reduces garbage collection.
+ * Copies an object's unparsed spec and status (`rest`) for the cache. `rest` is a view into a
+ * larger network buffer, so caching it directly would keep that whole buffer in memory. To reduce
+ * garbage collection, the copy overwrites `previous`, the buffer of the object's previous version,
+ * if that is large enough.
  */
 export function copyUnparsedSpecAndStatus(
   rest: Buffer | undefined,

@@ -1,7 +1,8 @@
 // The Kubernetes API types that the client itself reads or writes. The other built-in kinds are in
 // src/api/kinds.ts.
-// The types list only some of the fields that the server sends. Writes do not erase the other
-// fields, because server-side apply changes only the fields that it sends.
+//
+// Each type declares only some of the fields that the server sends. That is safe for writes,
+// because server-side apply leaves the undeclared fields unchanged.
 
 /** The fields that identify a Kubernetes object in an owner reference. */
 export type OwnerIdentity = { apiVersion: string; kind: string; name: string; uid: string };

@@ -22,8 +22,9 @@ export const describeRequest = ({ what, method, path }: KubeRequest): string =>
   what ?? `${method} ${path}`;
 
 /**
- * Builds a watch request. Without a resourceVersion it is a streaming list: the server sends all
- * existing objects as ADDED events, then a bookmark marked k8s.io/initial-events-end, then changes.
+ * Builds a watch request. Without a resourceVersion, it requests a "streaming list": the server
+ * first sends all existing objects as ADDED events. A bookmark event with the annotation
+ * k8s.io/initial-events-end marks their end. Changes follow as in any watch.
  */
 export function buildWatchRequest(
   type: ResourceType,

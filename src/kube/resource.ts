@@ -10,7 +10,7 @@ export interface ResourceType<T extends KubeObject = KubeObject> {
   readonly plural: string;
   readonly namespaced: boolean;
   readonly metadataOnly?: boolean; // requests only apiVersion, kind and metadata
-  readonly object?: T; // never set; it only carries the type parameter T
+  readonly object?: T; // never set; exists only so that TypeScript can infer the object type T
 }
 
 export type ObjectRef = { namespace?: string | undefined; name: string };
@@ -48,8 +48,9 @@ export function describeObjectRef(type: ResourceType, ref: Partial<ObjectRef>): 
 }
 
 /**
- * The path of a collection (no name), an object or a subresource. Throws if a namespaced object
- * lacks its namespace, or if a segment would allow path traversal.
+ * Returns the URL path of an object or its subresource, or of the collection if `target` has no
+ * name. Throws if a namespaced object has no namespace, or if a name such as ".." would allow path
+ * traversal.
  */
 export function resourcePath(
   type: ResourceType,

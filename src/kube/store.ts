@@ -26,8 +26,8 @@ export type Store<T extends KubeObject> = Pick<
 
 /**
  * A change to one cached object. A deletion has only `before`, a creation has only `after`, and an
- * update has both. If the new version is malformed, `unreadable` gives the reason, and `after` may
- * contain nothing but the valid metadata fields.
+ * update has both. If the new version is malformed, `unreadable` gives the reason. `after` may then
+ * have only metadata, without spec and status.
  */
 export type CachedObjectChange<T> = {
   key: string;
@@ -36,8 +36,9 @@ export type CachedObjectChange<T> = {
   unreadable?: string | undefined;
 };
 
-// The index functions of a store, by index name. They are declared with method syntax, because
-// TypeScript then accepts IndexFunctions<Pod> where IndexFunctions<KubeObject> is expected.
+// The index functions of a store, by index name. `{ of(…) }["of"]` gives each function the type of
+// a method. TypeScript checks method parameters less strictly, so it accepts IndexFunctions<Pod>
+// where IndexFunctions<KubeObject> is expected.
 export type IndexFunctions<T> = Record<string, { of(object: T): readonly string[] }["of"]>;
 
 /** Returns an object's cache key: "namespace/name", or "name" if the object is cluster-scoped. */
@@ -59,7 +60,7 @@ export class WritableObjectCache<T extends KubeObject> {
   readonly #entries = new Map<string, Entry<T>>();
   readonly #indexes: IndexFunctions<T>;
   readonly #indexed = new Map<string, Set<string>>(); // maps "index\0value" to a non-empty set of object keys
-  /** The relists in progress, by namespace ("" for all namespaces). */
+  /** The objects received so far for each unfinished list, by namespace ("" means all). */
   readonly #incoming = new Map<string, Map<string, WatchedObjectEvent<T>>>();
   readonly #unsynced: Set<string>; // namespaces whose first list has not completed
   #lastRead: { entry: Entry<T>; parsed: T } | undefined;
@@ -117,13 +118,12 @@ export class WritableObjectCache<T extends KubeObject> {
     return [];
   }
 
-  // Returns the object with its spec and status parsed. Only the most recently read object is kept
-  // in parsed form, because a parsed object takes several times the memory of its JSON text.
-  // Keeping more in WeakRefs would also waste memory, because only a full garbage collection clears
-  // them.
+  // Returns the object with its spec and status parsed. A parsed object takes several times the
+  // memory of its JSON text, so only the last result is kept. (A cache of WeakRefs would hold too
+  // much memory, because only a full garbage collection clears them.)
   //
   // Parsing should never fail, because the API server sends valid JSON. If it does fail, the object
-  // is marked as unreadable and no older version is returned.
+  // is marked as unreadable and the result is undefined.
   #withDeferred(entry: Entry<T>): T | undefined {
     const { valid, rest } = entry;
     if (rest === undefined || valid === undefined) return valid;

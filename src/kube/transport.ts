@@ -1,8 +1,9 @@
-// Sends a KubeRequest over HTTP/2, or HTTP/1.1 if ALPN selects it, and returns the raw response. It
-// adds the common headers, renews rejected credentials and records request metrics.
+// Sends a KubeRequest to the API server, and returns the raw response. It uses HTTP/2 if the TLS
+// handshake selects it, and otherwise HTTP/1.1. It adds the common headers, renews rejected
+// credentials and records request metrics.
 //
-// A clean end of a body does not prove that the body is complete: Node.js reports some stream
-// resets and lost connections as a normal end.
+// Callers must check that a response body is complete. Node.js reports some stream resets and lost
+// connections as a normal end of the body.
 
 import diagnostics from "node:diagnostics_channel";
 import type { ClientHttp2Stream } from "node:http2";
@@ -44,7 +45,7 @@ export type TransportOptions = {
 
 /**
  * `limitMs` is the request's timeout. If the response is read with text(), the timeout covers the
- * entire body. If it is streamed with chunks(), the timeout ends when streaming starts.
+ * entire body. Calling chunks() cancels the timeout, so a streamed body can take any time.
  */
 export type SendRequestOptions = { pool: ConnectionPoolName; signal: AbortSignal; limitMs: number };
 
@@ -59,7 +60,7 @@ export type TransportResponse = Awaited<ReturnType<Transport["send"]>>;
 type StreamCreatedMessage = { stream: ClientHttp2Stream; headers?: Record<string, unknown> };
 diagnostics.subscribe("http2.client.stream.created", (message) => {
   const { stream, headers } = message as StreamCreatedMessage;
-  stream.on("error", () => {}); // the code that reads the body also gets this error
+  stream.on("error", () => {}); // prevents a crash; the code that reads the body still gets the error
   if (headers?.[":status"] !== undefined) stream.close(8);
 });
 
@@ -81,7 +82,10 @@ export class Transport {
     this.#warn = createApiWarningLogger(options.log);
   }
 
-  /** Sends and waits for status and headers. Rejects with signal.reason or a TransportError. */
+  /**
+   * Sends the request, and resolves when the response headers have arrived. Rejects with the
+   * signal's reason if it is aborted, and otherwise with a TransportError.
+   */
   async send(request: KubeRequest, how: SendRequestOptions) {
     const limit = startDeadline(this.#options.clock, how.limitMs, how.signal);
     const fail = (cause: unknown): never => {
@@ -110,8 +114,8 @@ export class Transport {
   async close(): Promise<void> {
     this.#closed = true;
     for (const abort of this.#active) abort(createAbortError("the client was closed"));
-    // Wait for the aborted streams to close before closing their connections. Otherwise undici
-    // fails an assertion on Deno.
+    // Wait for the aborted HTTP/2 streams to close before closing their connections. Otherwise an
+    // internal assertion of undici fails when the program runs on Deno.
     await new Promise<void>((resolve) =>
       runInNextEventLoopTurn(() => runInNextEventLoopTurn(resolve))
     );

@@ -1,5 +1,6 @@
-// Pure: converts watch lines, listed objects and request errors into inputs for watcher.ts, which
-// decides how to react. Messages never quote an object, because it may be a Secret.
+// Pure: converts watch lines, listed objects and request errors into inputs for the state machine
+// in watcher.ts. Error messages never include an object's content, because the object may be a
+// Secret.
 
 import { ApiError } from "./api-error.ts";
 import { parseWatchEventLazily, type RawWatchEvent } from "./lazy-json.ts";
@@ -35,8 +36,8 @@ export function parseWatchLine<T extends KubeObject>(
     case "DELETED": {
       const wanted = type.metadataOnly ? "PartialObjectMetadata" : type.kind;
       if (isText(kind) && kind !== wanted) {
-        // The server ignored the Accept header: it sent a Table, or full objects instead of
-        // metadata.
+        // The server ignored the Accept header and sent another format, such as a Table, or full
+        // objects when only metadata was requested.
         return {
           type: "ended",
           how: "broken",
@@ -59,7 +60,7 @@ export function parseWatchLine<T extends KubeObject>(
     }
     case "ERROR":
       return classifyErrorEvent(wire.object as Status);
-    default: // some proxies send a bare Status without the event envelope
+    default: // some proxies send an error's Status object directly, not inside a watch event
       if (wire.kind === "Status") return classifyErrorEvent(wire as Status);
       return { type: "skipped", why: `a watch event has the unknown type ${String(wire.type)}` };
   }
@@ -78,8 +79,8 @@ export function classifyListOrWatchError(error: unknown): ListOrWatchEndReason {
   const code = error instanceof ApiError ? error.httpStatus : 0;
   if (code === 410) return "gone";
   if (code === 400 || code === 422) return "refused";
-  // A 504 needs a relist, because it can mean that the requested resourceVersion is newer than the
-  // API server's, for example after etcd was restored from a backup.
+  // After a 504, list all objects again ("broken"). The API server returns 504 if it has not
+  // reached the requested resourceVersion, for example after etcd was restored from a backup.
   return code === 404 || code === 504 ? "broken" : "busy";
 }
 

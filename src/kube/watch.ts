@@ -1,6 +1,6 @@
-// Runs a watch: executes the commands of the state machine in watcher.ts, feeds it the responses
-// and enforces timeouts. It ends only when aborted; every failure becomes an input of the state
-// machine.
+// Runs a watch by driving the state machine in watcher.ts. This file sends the requests that the
+// state machine asks for, enforces their timeouts, and passes back each response or error. A watch
+// ends only when it is aborted.
 
 import { backoffDelay } from "../base/backoff.ts";
 import { type Clock, type Deadline, runInNextEventLoopTurn, startDeadline } from "../base/clock.ts";
@@ -26,11 +26,11 @@ export type WatchOptions<T extends KubeObject> = ObjectSelector & {
   type: ResourceType<T>;
   log: Logger;
   clock: Clock;
-  /** Receives every event in order. Must not throw. */
+  /** A callback that receives every event, in order. It must not throw. */
   take: (event: CacheUpdateEvent<T>) => void;
   /**
-   * If true, an object's spec and status are not parsed if that can be avoided. Their raw JSON is
-   * passed in the event's `rest` field.
+   * If true, an object's spec and status are left unparsed where possible. Their raw JSON is passed
+   * in the event's `rest` field.
    */
   deferred?: boolean;
   /** Requests the initial list with gzip compression. Later changes are watched uncompressed. */
@@ -43,14 +43,16 @@ const BACKOFF = { baseMs: 500, maxMs: 15_000, jitter: 0.5 };
 // The backoff is reset only after this long without a failure. Otherwise a server that accepts a
 // watch and then fails at once would be retried at full speed.
 const BACKOFF_RESET_MS = 120_000;
-// After the server refused a streaming list, plain lists are used for this long.
+// If the server refuses a streaming list (a watch that first sends all existing objects), the
+// client uses ordinary list requests for this long.
 const STREAMING_RETRY_DELAY_MS = 600_000;
 // Each watch gets a random server-side timeout between this value and twice this value, so that
 // watches do not all reconnect at once.
 const MIN_WATCH_TIMEOUT_SECONDS = 300;
 const CLOSE_MARGIN_MS = 15_000;
 // A watch is considered dead after this long without data. A healthy API server sends a bookmark
-// event every minute, or every second while it is still sending the initial events.
+// event every minute. While it sends the initial list, it sends a bookmark every second, so the
+// shorter timeout applies.
 const IDLE_TIMEOUT_MS = 100_000;
 const INITIAL_IDLE_TIMEOUT_MS = 30_000;
 const SHORT_WATCH_MS = 1000;
@@ -58,8 +60,9 @@ const PAGE_SIZE = 500;
 // How often the loop that reads a watch yields to the event loop, so that timers, HTTP/2 PINGs and
 // Lease renewals can run.
 const YIELD_INTERVAL_MS = 10;
-// If this many changes arrive within one YIELD_INTERVAL_MS, reading pauses for BATCH_PAUSE_MS. The
-// next changes are then read as a batch, which costs less CPU time than waking up for each.
+// A busy watch is read in batches, which costs less CPU time than waking up for each change. If
+// this many changes arrive within YIELD_INTERVAL_MS, reading pauses for BATCH_PAUSE_MS so that a
+// batch can build up.
 const BATCH_THRESHOLD = 5;
 const BATCH_PAUSE_MS = 25;
 
@@ -163,12 +166,13 @@ class WatchDriver<T extends KubeObject> {
           if (!this.#isInitial) changes++;
           bookmarked ||= input.type === "bookmark" && !this.#isInitial;
         }
-        // Use this idle timeout only after the first bookmark event. A server that never sends
-        // bookmarks can be healthy even if its watch is silent for a long time.
+        // Enable the idle timeout once the server has shown that it sends periodic bookmarks.
+        // Without bookmarks, a long silence is normal and does not mean that the watch is dead.
         if (bookmarked) idleMs = IDLE_TIMEOUT_MS;
 
-        // Restarting the idle timer costs more than parsing a chunk, so restart it only after a
-        // bookmark or once per YIELD_INTERVAL_MS. The timer may thus fire up to one interval early.
+        // Restart the idle timer only after a bookmark, or once per YIELD_INTERVAL_MS. Doing so for
+        // every chunk would cost more than parsing the chunk. As a result, the timer may fire up to
+        // YIELD_INTERVAL_MS early.
         if (!bookmarked && clock.monotonic() - yieldedAt < YIELD_INTERVAL_MS) continue;
         deadline.restart(Math.min(idleMs, endsAt - clock.monotonic()));
         if (changes < BATCH_THRESHOLD) await new Promise<void>(runInNextEventLoopTurn);
@@ -181,7 +185,8 @@ class WatchDriver<T extends KubeObject> {
     }
     this.#signal.throwIfAborted();
     const lastedMs = clock.monotonic() - openedAt;
-    // A server that never marks the end of the initial events does not support streaming lists.
+    // If the initial list has not finished after this long, assume that the server does not support
+    // streaming lists. Such a server never sends the bookmark that ends the list.
     const isUnsupported = this.#isInitial && lastedMs >= INITIAL_IDLE_TIMEOUT_MS;
     const how = isUnsupported ? "refused" : lastedMs < SHORT_WATCH_MS ? "short" : "closed";
     this.#feed({ type: "ended", how, why });

@@ -6,7 +6,10 @@
 //   watching ──closed──▶ watching from the last version, without a relist
 //   watching ──gone──▶ streaming again (the version was compacted)
 //
-// No resourceVersion is recorded while streaming, because initial events arrive in any order.
+// "Refused" means that the server does not support streaming lists. "Gone" is HTTP 410.
+//
+// An interrupted streaming list cannot be resumed from a resourceVersion, because its events are
+// not ordered by version.
 
 import type { ListPage } from "./objects.ts";
 import { compareResourceVersions } from "./resource.ts";
@@ -86,9 +89,9 @@ export function nextWatchTransition<T>(
       return watchAgain(watching(resourceVersion), false, [...events, { type: "initDone" }]);
     }
     case "changed":
-      // Drop an event that is older than the watch's resourceVersion. Keep an event with an equal
-      // resourceVersion, because several deletions can share one version. For example, etcd deletes
-      // all keys of an expired etcd lease in one transaction.
+      // Drop an event that is older than the last one received. An event with the same
+      // resourceVersion is not a duplicate: objects that etcd deletes in one transaction share a
+      // version, for example when their etcd lease expires.
       if (compareWithCurrent(input.resourceVersion, state) < 0) return read(state);
       return read(advance(state, input.resourceVersion), input.event);
     case "bookmark":
@@ -111,9 +114,9 @@ function recover<T>(state: WatcherState, how: ListOrWatchEndReason): WatchTransi
   if (state.phase === "streaming" && how === "refused") return list(true);
   // The continue token expired during paging, so list everything in one request.
   if (state.phase === "listing" && how === "gone" && state.paged) return list(false);
-  // Start again with a new list, after a backoff. The backoff also applies to an expired
-  // resourceVersion, because frequent etcd compaction would otherwise cause a tight loop of
-  // relists.
+  // In all other cases, back off and then list all objects again. Back off even if the
+  // resourceVersion has merely expired. Otherwise frequent etcd compaction could make the client
+  // list in a tight loop.
   return startStreamingList(true);
 }
 

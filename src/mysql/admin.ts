@@ -8,8 +8,8 @@ import type { Endpoint } from "./shell/request.ts";
 
 export type PingResult =
   | { readonly state: "alive" } // the server answers, even if only with an error
-  | { readonly state: "down"; readonly detail: string } // nothing listens on the port
-  | { readonly state: "unusable"; readonly detail: string }; // the port is open, but no session is possible
+  | { readonly state: "down"; readonly detail: string } // the connection fails or times out
+  | { readonly state: "unusable"; readonly detail: string }; // mysqladmin failed for another reason
 
 /** Pure: builds the command line of mysqladmin. */
 export function buildPingCommand(

@@ -1,12 +1,13 @@
-// Pure: SQL that makes a server reject all clients except administrators, even while offline_mode
-// is off. offline_mode alone is not enough, because MySQL Shell turns it off before it starts Group
-// Replication on a member. The agent cannot turn offline_mode on again during that start, because
-// doing so would kill Group Replication's threads.
+// Pure: SQL that fences a server, so that it rejects all clients except administrators.
 //
-// The server runs `init_connect` for each client without CONNECTION_ADMIN. If `init_connect` fails,
-// the server rejects the client's first statement and closes the connection. Existing connections
-// and the server's threads are not affected. So the agent fences a server by putting an invalid
-// statement, the fence marker, in front of the user's `init_connect`.
+// offline_mode alone is not enough, because MySQL Shell turns it off before it starts Group
+// Replication on a member. Turning it on again during that start would kill Group Replication's
+// threads.
+//
+// So the agent also puts an invalid statement, the fence marker, in front of the user's
+// `init_connect`. The server runs `init_connect` for each new client without CONNECTION_ADMIN. When
+// that fails, the server rejects the client's first statement and closes the connection. Existing
+// connections and the server's own threads are not affected.
 
 /**
  * A deliberately invalid statement that makes `init_connect` fail. It contains no quotes, so it can

@@ -72,8 +72,8 @@ export async function readClientConnections(
     const statement = command === "Sleep" ? undefined : kinds.get(thread) ?? "statement";
     const writes = statement !== undefined &&
       (holds("INTENTION_EXCLUSIVE") || WRITE_STATEMENT.test(statement));
-    // A running ALTER TABLE briefly takes the same metadata locks as LOCK TABLES, so exclude ALTER
-    // statements here.
+    // Detect LOCK TABLES by its metadata locks. ALTER TABLE briefly takes the same locks, so ignore
+    // connections that are running an ALTER statement.
     const locksTables = (holds("SHARED_READ_ONLY") || holds("SHARED_NO_READ_WRITE")) &&
       !statement?.startsWith("ALTER");
     const globalLock = holds("SHARED") ? "FLUSH TABLES WITH READ LOCK" : undefined;
@@ -116,7 +116,7 @@ const ER_NO_SUCH_THREAD = 1094;
 /** MySQL's error when KILL targets a SYSTEM_USER session and the caller lacks that privilege. */
 export const ER_KILL_DENIED = 1095;
 
-/** Kills a connection. The server rolls back its transaction afterwards. @throws SqlError */
+/** Kills a connection, without waiting for its transaction to roll back. @throws SqlError */
 export async function killConnection(session: Session, id: number): Promise<void> {
   await session.query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
     if (sqlErrno(error) !== ER_NO_SUCH_THREAD) throw error;

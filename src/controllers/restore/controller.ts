@@ -27,8 +27,8 @@ import { recoveryTargetWithDefaults } from "./in-place.ts";
 import { deriveRestoreStatus, planRestore } from "./plan.ts";
 
 /**
- * The kinds that the Restore controller watches. The operator starts even if this watch fails,
- * because the installed CRDs or RBAC rules may be older than the operator.
+ * The Restore controller watches Restores. The watch is optional: the operator starts even if it
+ * fails. It can fail if the installed CRDs or RBAC rules are from an older operator release.
  */
 export function kindsWatchedForRestores(namespaces: readonly string[]): WatchedKind[] {
   return [{ namespaces, isOptional: true, type: restores }];

@@ -2,8 +2,8 @@
 //
 //   1. An annotation on the Cluster makes the Cluster controller stop all members.
 //   2. A Job restores the data to the first member's volume, and tests it with a temporary server.
-//   3. The old group is marked as ended in the Cluster's status. From then on, a member that starts
-//     does not use the old group's data.
+//   3. The operator records in the Cluster's status that the old replication group has ended.
+//      From then on, a starting member does not use the data that it has from that group.
 //   4. The members start, and the first one creates a new group on the restored data.
 //
 // The previous data is kept until a server has run on the restored data. So if the restore fails,
@@ -80,7 +80,8 @@ export function planStartupAfterRestore(
       `replace. The Cluster runs on its previous data and not on the backup: ${RETRY_RESTORE_ADVICE}`;
     return { reason: "JobFailed", message };
   }
-  // Wait for the first member, because only its volume has the restored data.
+  // The Restore is not complete until the first member (ordinal 0) is Online, because the Job
+  // restored the data only to that member's volume.
   const isFirstOffline = instances.some(({ ordinal, state }) =>
     ordinal === 0 && state !== "Online"
   );
@@ -231,8 +232,9 @@ export function planPhysicalRestoreStart(
     claimName: dataClaimName(volume, podName(clusterName, 0)),
     inPlace: { uid, previousData: spec.previousData },
   }, source);
-  // Remove the Job's TTL, because the Job's existence tells the operator that this Restore has
-  // already run. Allow only one retry, because the Cluster is down while the Job runs.
+  // Remove the Job's TTL, so that Kubernetes keeps the finished Job. The operator knows from the
+  // Job that this Restore has already run. Allow only one retry, because the Cluster is down while
+  // the Job runs.
   const { ttlSecondsAfterFinished: _, ...kept } = job.spec;
   return running(`Job ${metadata.name} is restoring the data to the first member`, {
     create: { ...job, spec: { ...kept, backoffLimit: 1 } },

@@ -41,9 +41,11 @@ function unpackState({ status }: Pod): ContainerStatus["state"] {
 }
 
 /**
- * True if the download container's state shows whether it deleted the previous data. A container
- * that never started has deleted nothing. A container that has exited reports a deletion in its
- * termination message, unless the kubelet has lost the container's status.
+ * True if the state of the Job's download container shows whether the container deleted the
+ * Cluster's previous data. That is so in two cases:
+ *   - The container never started, so it deleted nothing.
+ *   - The container has exited, and the kubelet still has its status. Its termination message then
+ *     reports any deletion.
  */
 function isConclusive(state: ContainerStatus["state"]): boolean {
   if (state?.terminated === undefined) return state?.waiting !== undefined;

@@ -35,8 +35,8 @@ import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
 /**
- * Every schedule is reconciled at least this often, because the system clock may jump and Job Pods
- * are not watched.
+ * Every schedule is reconciled at least this often. This catches two changes that trigger no
+ * reconcile: a jump of the system clock, and a change in a Job's Pod.
  */
 const MAX_REQUEUE_DELAY_MS = 30_000;
 const CACHE_SYNC_POLL_INTERVAL_MS = 500;
@@ -57,9 +57,9 @@ export function createScheduleController(options: ControllerOptions): Controller
     sources: [
       { type: backupSchedules, keys: (schedule) => [keyOf(schedule)] },
       { type: jobs, keys: schedulesOf },
-      // These two sources map to no BackupSchedule, so their changes trigger no reconcile. They are
-      // listed so that the controller waits for their caches to fill. The controller needs the
-      // Cluster and its StatefulSet to decide whether expired backups may be deleted.
+      // The controller reads the Cluster and its StatefulSet to decide whether expired backups may
+      // be deleted. Listing the two kinds here makes it wait until their caches are filled. Their
+      // changes trigger no reconcile, because `keys` returns nothing.
       { type: clusters, keys: () => [] },
       { type: statefulSets, keys: () => [] },
     ],
@@ -83,8 +83,9 @@ export function createScheduleController(options: ControllerOptions): Controller
       return await reconcileSchedule(reconciler, schedule, signal);
     },
   });
-  // Subscribe to Backup changes separately from the controller's `sources`. The controller waits
-  // for the cache of every source, so it would never start without the Backup CRD.
+  // Backups are watched here and not in `sources`, because the Backup CRD may not be installed. The
+  // controller starts only when the caches of all its sources are filled, which would then never
+  // happen.
   stores.follow(backups, ({ after, before }) => {
     for (const key of [before, after].flatMap((backup) => backup ? schedulesOf(backup) : [])) {
       controller.enqueue(key, "Backup changed");
@@ -99,8 +100,8 @@ export function createScheduleController(options: ControllerOptions): Controller
 }
 
 /**
- * The "namespace/name" of the BackupSchedule that created an object, as a list with at most one
- * item.
+ * Returns a list with the key ("namespace/name") of the BackupSchedule that created this object.
+ * The list is empty if no schedule created it.
  */
 function schedulesOf({ metadata }: KubeObject): string[] {
   const owner = metadata.ownerReferences?.find(({ kind }) => kind === backupSchedules.kind)?.name;

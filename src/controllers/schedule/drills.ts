@@ -1,9 +1,8 @@
 // Restore tests (`spec.drill`): picks the backup to test, and derives the condition Verified. Pure.
 //
-// Testing only the newest backup would leave the older binary logs untested. So tests alternate
-// between the newest backup and the oldest backup of the recovery window. After a failed test, the
-// same choice (newest or oldest) is tested again, so that a success with the other backup cannot
-// hide the failure.
+// Tests alternate between the newest and the oldest backup that point-in-time recovery can use.
+// Testing only the newest would leave the older binary logs untested. The choice alternates only
+// after a test has passed. Otherwise a success with one backup could hide a failure with the other.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
@@ -81,7 +80,8 @@ export type RestoreTestResult = Pick<ScheduleStatus, "lastVerified" | "lastVerif
 
 /**
  * Derives the condition Verified from the restore test Jobs. A test's result stays in the status
- * after its Job is deleted. It is replaced when the next test passes, fails or is blocked.
+ * after its Job is deleted. The result is replaced when the next test finishes, or when that test's
+ * Pod has a problem.
  */
 export function deriveRestoreTestResult(snapshot: ScheduleReconcileInput): RestoreTestResult {
   const { jobs, pods, schedule: { spec, status } } = snapshot;

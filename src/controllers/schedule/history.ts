@@ -1,28 +1,31 @@
-// Assigns each Backup to a transaction history of its Cluster. Pure.
+// Tells whether a Backup was taken before or after the Cluster's data was last replaced. Pure.
 //
-// A transaction history is a period in which no committed transaction was discarded. A new history
-// starts when the Cluster is created, restored, or rebooted by an approved recovery plan. A Backup
-// belongs to the history in which it started. The start time is used because no history ID is
-// recorded for dumps, or for Backups made by older operator releases.
+// Three events start a new "transaction history": creating the Cluster, restoring it, and a forced
+// recovery (a reboot of the group by a recovery plan that the user approved). Within one history,
+// no committed transaction is discarded.
+//
+// A Backup's start time decides which history it belongs to. A history ID cannot be used, because
+// dumps and Backups from older operator releases have none.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { parseTime } from "../../base/clock.ts";
 
 /**
- * An annotation on each scheduled Backup. It records when the Cluster's group was last created,
- * restored or rebooted by a recovery plan before that Backup.
+ * An annotation on each scheduled Backup. Its value is the time of the Cluster's last creation,
+ * Restore or forced recovery before that Backup.
  */
 export const DATA_HISTORY_START_ANNOTATION = "mysql.oracle.com/history-since";
 /**
  * Marks a Backup that was taken outside the schedule, because point-in-time recovery had no backup
- * to start from. The value identifies the Cluster's binary log archive folder (epoch) at that time.
+ * to start from. The value is the ID of the Cluster's transaction history, which changes with each
+ * Restore or forced recovery.
  */
 export const UNSCHEDULED_BACKUP_ANNOTATION = "mysql.oracle.com/out-of-turn";
 
 /**
- * When the group was last created, restored or rebooted by a recovery plan, in Unix milliseconds.
- * This starts a new transaction history. Undefined while there is no group.
+ * The time of the Cluster's creation, last Restore or last forced recovery, whichever is latest, in
+ * Unix milliseconds. Undefined until the replication group has been created.
  */
 export function lastBootstrapOrRecoveryTime(cluster: Cluster | undefined): number | undefined {
   const { bootstrap, recovery } = cluster?.status ?? {};
@@ -47,9 +50,8 @@ export function isAfterLastBootstrapOrRecovery(
 }
 
 /**
- * The times at which the Cluster's group was created, restored or rebooted by a recovery plan,
- * oldest first. The Cluster's status has only the latest time, so the earlier ones are read from
- * the Backups' annotations.
+ * The times of the Cluster's creation, Restores and forced recoveries, oldest first. The latest
+ * time comes from the Cluster's status. The earlier ones come from the Backups' annotations.
  */
 export function bootstrapAndRecoveryTimes(
   backups: readonly Backup[],

@@ -35,8 +35,8 @@ import type { ScheduleCondition } from "./verdict.ts";
 export type SchedulePlan = {
   readonly actions: readonly KubeWrite[];
   /**
-   * The due times of the last backup and the last restore test that have been handled. A due time
-   * is handled once this plan or an earlier one has started or skipped the backup or test.
+   * When the last backup and the last restore test were due, counting only those that were started
+   * or skipped. The status stores these times, so that nothing runs twice for the same due time.
    */
   readonly handled: Pick<ScheduleStatus, "lastBackup" | "lastDrill" | "outOfTurnFor">;
   readonly nextBackup?: number | undefined;
@@ -68,8 +68,9 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
   const handled = lastScheduledTimesFromStatus(schedule);
-  // If archiving works, forget the last unscheduled backup (`outOfTurnFor`). That allows another
-  // unscheduled backup the next time that point-in-time recovery has no backup to start from.
+  // `outOfTurnFor` records that an extra backup was taken because point-in-time recovery had none
+  // to start from. It prevents a second extra backup. Clear it once the Cluster's condition
+  // Archiving is True, so that the operator can react if the problem returns.
   if (isConditionTrue(snapshot.cluster?.status?.conditions, "Archiving")) {
     delete handled.outOfTurnFor;
   }
@@ -107,14 +108,14 @@ type Due = Pick<SchedulePlan, "actions" | "handled" | "late">;
 const NOTHING: Due = { actions: [], handled: {} };
 
 /**
- * After any backup, the operator waits this long before it takes an unscheduled one. The primary's
- * agent needs the time to find the new backup and to report that point-in-time recovery works
- * again.
+ * The minimum time between a backup and an extra, unscheduled backup for point-in-time recovery.
+ * The first backup may make the extra one unnecessary, but the primary's agent needs time to find
+ * it and to report that.
  */
 const UNSCHEDULED_BACKUP_DELAY_MS = 600_000;
 /**
- * The time that the primary's agent normally needs to notice and report a new backup, in addition
- * to spec.archive.intervalSeconds.
+ * The primary's agent normally reports a new backup in the Cluster's status within
+ * spec.archive.intervalSeconds plus this delay.
  */
 const REPORT_DELAY_MS = 30_000;
 
@@ -143,9 +144,9 @@ function planUnscheduledBackup(
   }
   if (archive === undefined || isLogicalDump(template)) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
-  // A recent backup may already solve the problem, because the primary's agent needs some time to
-  // notice it. So wait if there is such a backup. A backup from before `seenUntil` is no reason to
-  // wait: the agent already knew it when it reported "NoBackup".
+  // The agent's report "NoBackup" may be out of date, because the agent needs some time to notice a
+  // new backup. So wait if a backup is running or has finished recently. Backups from before
+  // `seenUntil` are ignored, because the agent had already seen them when it reported.
   const archiving = findCondition(cluster?.status?.conditions, "Archiving");
   const failedAt = parseTime(archiving?.lastTransitionTime) ?? -Infinity;
   const seenUntil = failedAt - REPORT_DELAY_MS - (archive.intervalSeconds ?? 0) * 1000;

@@ -39,9 +39,9 @@ export type BackupRemovalPlan = {
  */
 const FIRST_RETRY_DELAY_MS = 600_000;
 /**
- * The maximum number of removal Jobs that can exist for one Backup at the same time. Retries never
- * reach this limit, because their delay triples each time and Kubernetes deletes a finished Job
- * after a day.
+ * The maximum number of removal Jobs for one Backup: the first attempt and its retries. Only
+ * existing Jobs count. Kubernetes deletes a finished Job after a day and the retry delay triples
+ * each time, so the limit is never reached.
  */
 const MAX_REMOVAL_JOBS = 8;
 const REMOVAL_TIMEOUT_MS = 3_600_000;
@@ -58,8 +58,8 @@ export function planBackupRemovals(
   const jobsByName = new Map(snapshot.jobs.map((job) => [job.metadata.name, job]));
   const jobsOf = (backup: Backup): Job[] =>
     jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(compareByCreationTime);
-  // Backups from before a Restore or a recovery plan are kept for 30 days even if they have
-  // expired. This does not apply if a Job has already started to delete the backup's data.
+  // A backup from before a Restore or a forced recovery is kept for 30 days after that event, even
+  // if it has expired. The exception is a backup whose data a Job has already started to delete.
   const kept = expired.filter((one) =>
     extendedRetentionEndTime(one, starts) > now && jobsOf(one).length === 0
   );
@@ -131,9 +131,9 @@ function findObstacle(
   if (statefulSet === undefined || lastBootstrapOrRecoveryTime(cluster) === undefined) {
     return "the Cluster exists and its replication group has been created";
   }
-  // Delete backups only while the Cluster has a primary, because only the primary's agent updates
-  // status.recoveryWindow. Without a primary, the window would still include times that need a
-  // deleted backup.
+  // Deleting a backup can shorten status.recoveryWindow, the time range available for point-in-time
+  // recovery. Only the primary's agent updates that field. So wait for a primary, or the status
+  // would offer times that can no longer be restored.
   const { primary, recoveryWindow } = cluster?.status ?? {};
   return recoveryWindow !== undefined && primary === undefined
     ? "the Cluster has a primary, because only the primary can update status.recoveryWindow"

@@ -123,7 +123,7 @@ function renderTestWithoutReplay(
   });
 }
 
-/** True if the Job downloads the backup at this location. */
+/** True if the Job is a restore test of the backup that is stored at `location`. */
 export const isRestoreTestOf = ({ spec }: Job, location: string): boolean =>
   spec.template?.spec?.initContainers?.some(({ args }) => args?.includes(location)) ?? false;
 

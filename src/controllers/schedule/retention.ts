@@ -2,8 +2,8 @@
 // case of doubt.
 //
 // A backup expires when it is older than `keepDays`, and at least `keepLast` newer scheduled
-// backups are complete. A Restore, a recovery plan or a recreated Cluster starts a new transaction
-// history. Every backup from before that is kept for another 30 days.
+// backups are complete. After a Restore, a forced recovery or the re-creation of the Cluster, all
+// earlier backups are kept for at least 30 more days.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { ScheduleSpec } from "../../api/backup/backup-schedule.ts";
@@ -15,8 +15,8 @@ const DAY_MS = 86_400_000;
 const ENDED_HISTORY_RETENTION_MS = 30 * DAY_MS;
 
 /**
- * The Backups that have expired under `keepLast` and `keepDays`. Some may still be kept, because
- * they precede a Restore or a recovery plan; see extendedRetentionEndTime().
+ * The Backups that have expired under `keepLast` and `keepDays`. The caller must still keep those
+ * from before a recent Restore or forced recovery; see extendedRetentionEndTime().
  */
 export function findExpiredBackups(
   backups: readonly Backup[],
@@ -40,9 +40,9 @@ export function findExpiredBackups(
 }
 
 /**
- * A backup from before a Restore, a recovery plan or the Cluster's re-creation is kept for 30 days
- * after that event. Returns the end of that period. Returns 0 if no such event followed the backup,
- * or if the backup is not complete.
+ * A backup from before a Restore, a forced recovery or the Cluster's re-creation is kept for 30
+ * days after that event. Returns the end of that period. Returns 0 if no such event followed the
+ * backup, or if the backup is not complete.
  */
 export function extendedRetentionEndTime(
   backup: Backup,

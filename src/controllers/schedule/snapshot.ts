@@ -14,9 +14,9 @@ export type ScheduleReconcileInput = {
   readonly backups: readonly Backup[];
   /** The schedule's Jobs, which run restore tests or delete the data of expired backups. */
   readonly jobs: readonly Job[];
-  /** The Pods of the Jobs that the status reports on. */
+  /** The Pods of the schedule's recent Jobs. They supply test results and failure causes. */
   readonly pods: readonly Pod[];
-  /** `clusters`, `restores` and `allBackups` cover all watched namespaces. */
+  /** The Clusters in all watched namespaces. The next two lists cover the same namespaces. */
   readonly clusters: readonly Cluster[];
   readonly restores: readonly Restore[];
   readonly allBackups: readonly Backup[];

@@ -1,4 +1,5 @@
-// Computes when a schedule is due. Pure. The syntax is cron's, plus oracle/mysql-operator's @every.
+// Computes when a schedule is due. Pure. A schedule is a cron expression, or "@every DURATION" as
+// in oracle/mysql-operator.
 
 import { Cron } from "croner";
 import { parseDurationMs } from "../../base/duration.ts";

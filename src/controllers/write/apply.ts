@@ -29,12 +29,12 @@ export type KubeWrite = {
   readonly resource: ResourceType<KubeObject>;
   readonly object: KubeObject;
   readonly reason: string;
-  /** The reason of the Event to emit on success. */
+  /** If the write succeeds, a Kubernetes Event with this `reason` is emitted. */
   readonly event?: "PodReplaced" | "MemberRestarted" | "AgentReplaced";
   /**
-   * For `evict`: omits the resourceVersion precondition. Kubernetes counts an eviction against the
-   * PodDisruptionBudget before it checks that precondition. So an eviction that failed on a version
-   * conflict would still block further evictions for two minutes.
+   * For `evict`: evicts the Pod even if its resourceVersion has changed. This avoids a version
+   * conflict, which is costly: Kubernetes counts the failed eviction against the
+   * PodDisruptionBudget, and that blocks further evictions for two minutes.
    */
   readonly anyVersion?: boolean;
   /** For `patch`: the merge patch. */
@@ -111,7 +111,8 @@ async function performOne(
   const objects = context.client.of(resource);
   switch (type) {
     case "create":
-      // The response is not cached, because it may be a Secret with its values.
+      // Unlike for other writes, the returned object is not cached. It could be a Secret, whose
+      // values must not stay in memory.
       await objects.create(object, signal).catch((error: unknown) => {
         if (!action.mayExist || !isAlreadyExists(error)) throw error;
       });

@@ -1,10 +1,11 @@
-// Finds the first path at which a live object differs from the desired one. Pure.
+// Finds the first field in which a live object differs from the desired one. Pure.
 //
-// Fields that the desired object lacks are ignored, because they are defaults or belong to other
-// writers. Extra items in lists that Kubernetes merges by key are ignored too, such as an injected
-// sidecar or environment variable. All other lists must match exactly. Owner references are
-// skipped, because cluster/classify.ts checks ownership before any write. Quantities are compared
-// by value, because the API server normalises them (1000m becomes 1).
+// These differences are ignored:
+//   - Fields that only the live object has. They are defaults or belong to other writers.
+//   - Extra items in a list that Kubernetes merges by key, such as an injected sidecar or
+//     environment variable. All other lists must match exactly.
+//   - Owner references. cluster/classify.ts checks ownership before any write.
+//   - The notation of a quantity. The API server normalises it (1000m becomes 1).
 
 import { quantityValue } from "../../api/quantity.ts";
 

@@ -1,9 +1,9 @@
 // An object's fingerprint is a hash of the content that the operator applied. It is stored in an
 // annotation on the object.
 //
-// A changed fingerprint reveals that the operator no longer wants a field that it applied earlier.
-// Comparing the desired object with the live one cannot reveal that: an extra field in the live
-// object could also be a default, or belong to another writer.
+// The fingerprint lets the operator notice that a field was removed from the desired object.
+// Comparing the desired object with the live one would miss that, because the leftover field looks
+// like a default or like another writer's field.
 
 import { shortHash } from "../../base/hash.ts";
 import type { KubeObject } from "../../kube/object.ts";

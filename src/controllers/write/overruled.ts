@@ -1,7 +1,7 @@
 // Remembers the writes that an admission webhook altered, for example by raising a memory request.
-// Repeating such a write would have the same result, so it is skipped until the object or the
-// desired state changes. Entries expire, because the webhook may have been removed. A lost entry
-// only causes one repeated write.
+// The webhook would alter such a write again, so the operator does not repeat it until the object
+// or the desired state changes. Entries expire, because the webhook may have been removed. Losing
+// an entry is harmless: the write is repeated once.
 
 import type { Clock } from "../../base/clock.ts";
 import type { KubeObject } from "../../kube/object.ts";

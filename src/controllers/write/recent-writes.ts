@@ -1,10 +1,12 @@
-// Caches the responses to our own writes until the watch catches up. Otherwise a reconcile could
-// see the state from before its last write, and repeat the write, its log line and its Event.
+// Caches the objects that the API server returns for the operator's writes, until the watch catches
+// up. Otherwise a reconcile could see the state from before its last write, and repeat the write,
+// its log line and its Event.
 //
-// A response is used while the watch cache has an older resourceVersion. It is dropped when the
-// watch cache catches up, or when the versions cannot be compared. It also expires, because an API
-// server that was restored from a backup goes back to lower versions. Dropping a response causes at
-// most a repeated write.
+// A cached object is dropped in three cases. At worst, dropping it causes a repeated write.
+//   - The watch has reached the object's resourceVersion.
+//   - The two resourceVersions cannot be compared.
+//   - The entry has expired. The watch may never catch up, because resourceVersions go back when
+//     etcd is restored from a backup.
 
 import type { Clock } from "../../base/clock.ts";
 import type { KubeObject } from "../../kube/object.ts";

@@ -92,12 +92,15 @@ export class EventRecorder {
         await clock.sleep(waitMs, signal).catch(() => {}); // an abort ends the retry loop
       }
     }
-    // No `await` may come between the last check of the queue and this line. An Event that was
-    // queued in between would not be sent.
+    // Mark the send loop as stopped, so that the next emit() starts a new one. Do not add an
+    // `await` between the loop and this line: an Event queued during that wait would not be sent.
     this.#sending = undefined;
   }
 
-  /** Returns true if no retry is needed: the Event was created, rejected or aborted. */
+  /**
+   * Sends one Event. Returns false if it should be sent again, as after a network error. Returns
+   * true if the API server created or rejected it, or if the request was aborted.
+   */
   async #write(event: Event): Promise<boolean> {
     const { client, log } = this.#options;
     try {

@@ -21,8 +21,8 @@ export async function changePassword(
   { password, user }: Login,
   retain: boolean,
 ): Promise<void> {
-  // Change the accounts at "%" and "localhost" in one statement, because a failover could happen
-  // between two statements.
+  // Change the accounts at "%" and "localhost" in one statement. With two statements, a failover in
+  // between would leave the accounts with different passwords.
   const clause = `?@? IDENTIFIED BY ?${retain ? " RETAIN CURRENT PASSWORD" : ""}`;
   await session.query(
     `ALTER USER IF EXISTS ${MANAGED_ACCOUNT_HOSTS.map(() => clause).join(", ")}`,
@@ -44,9 +44,11 @@ export function isPasswordRejectedError(error: unknown): boolean {
 }
 
 /**
- * Discards the account's old (secondary) password if `mayDiscard` is true and the password's grace
- * period is over. Returns "ended" if it was discarded, "kept" if not, and "none" if the account has
- * no old password.
+ * Discards the account's old (secondary) password if `mayDiscard` is true and the grace period is
+ * over. Returns:
+ *   - "ended" if the old password was discarded
+ *   - "kept" if the old password is still valid
+ *   - "none" if the account has no old password
  * @throws SqlError
  */
 export async function discardOldPassword(

@@ -17,9 +17,10 @@ const SHA2_HASH_PATTERN = /^\$A\$([0-9A-F]{3})\$(.{20})(.{43})$/s;
 const MAX_PASSWORD_BYTES = 256;
 
 /**
- * The hash for `IDENTIFIED WITH caching_sha2_password AS`; it needs no escaping in SQL. The salt is
- * derived from `saltSeed`, so equal input gives an equal hash.
- * @throws for a password that is too long
+ * Hashes a password for `IDENTIFIED WITH caching_sha2_password AS '<hash>'`. The hash needs no
+ * escaping in SQL. The salt is derived from `saltSeed`, so the same arguments always give the same
+ * hash.
+ * @throws if the password is too long
  */
 export function hashPassword(password: string, saltSeed: string): string {
   const key = Buffer.from(password);
@@ -72,8 +73,8 @@ function shaCrypt(key: Buffer, salt: Buffer, rounds: number): string {
 }
 
 /**
- * The base64 variant of crypt: it groups bytes that are ten positions apart, and writes the least
- * significant digit first.
+ * Encodes a digest in the base64 variant that Unix crypt uses. Each group of three bytes is taken
+ * from positions ten apart. The group's lowest six bits are written first.
  */
 function encodeCryptBase64(digest: Buffer): string {
   const at = (index: number): number => digest.readUInt8(index % 30);

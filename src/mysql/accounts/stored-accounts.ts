@@ -1,10 +1,10 @@
-// Reads accounts from the grant tables, and repairs them. A successful login does not prove that
-// the grant tables are intact. If loading a dump overwrites them, the server keeps using its cached
-// accounts until it restarts.
+// Reads accounts from the grant tables, and repairs them. Loading a dump can overwrite these
+// tables. Logins still succeed then, because the server uses its cached accounts until it restarts.
+// So a test login cannot detect the damage.
 //
-// Repairs use only statements such as CREATE USER and GRANT, in forms that succeed whatever the
-// grant tables contain. They never change rows directly. Every member replays the repair, and a row
-// change could stop the applier of a member whose grant tables differ.
+// Repairs use only account statements such as CREATE USER and GRANT, written to succeed whatever
+// the grant tables contain. They never change rows directly. The grant tables may differ between
+// members, so a replicated row change could fail on a member and stop its applier.
 
 import {
   type AccountDefinition,
@@ -99,9 +99,9 @@ export async function grantPrivileges(session: Session, account: AccountDefiniti
 /**
  * Sets the account's password and privileges. Run it on the primary only.
  *
- * `isMissing` means that the account is not in the grant tables. The server may still have it
- * cached in memory. CREATE USER would then do nothing and ALTER USER would fail, so the account is
- * dropped first.
+ * If the account is missing from the grant tables (`isMissing`), DROP USER runs first to remove it
+ * from the server's memory too. While the server has it cached, CREATE USER would do nothing and
+ * ALTER USER would fail.
  * @throws SqlError
  */
 export async function repairAccount(
@@ -117,14 +117,13 @@ export async function repairAccount(
 }
 
 /**
- * Sets root's password and privileges. It needs two sessions: one as root and one as the agent.
+ * Sets root's password and privileges. If root is missing from the grant tables, the repair takes
+ * two steps in two sessions:
  *
- * If the root account is missing, the agent's session drops and recreates it. Root's session cannot
- * do this reliably. After DROP USER, that session loses its dynamic privileges. If root is the
- * definer of a view, the following CREATE USER needs one of those privileges.
- *
- * Root's session then runs the GRANT statements, because it still has all static privileges. The
- * agent's account lacks some of them.
+ * 1. The agent's session drops and recreates root. If root is the definer of a view, CREATE USER
+ * needs a dynamic privilege, and root's own session loses those at DROP USER.
+ * 2. Root's session runs the GRANT statements. It keeps its static privileges after DROP USER,
+ * whereas the agent's account lacks some of them.
  * @throws SqlError
  */
 export async function repairRootAccount(
@@ -137,9 +136,9 @@ export async function repairRootAccount(
     const definerPrivilege = /^8\.[01]\./.test(state.version)
       ? "SET_USER_ID"
       : "ALLOW_NONEXISTENT_DEFINER";
-    // Keep this GRANT out of the binary log, because a member that runs another MySQL release
-    // series may not know the privilege. The other members can apply the following statements
-    // without it.
+    // The agent needs this privilege to recreate an account that is the definer of a view. The
+    // GRANT is not replicated, because a member with another MySQL version may not know the
+    // privilege. The other members do not need it to apply the statements below.
     await runWithoutBinlog(agent, `GRANT ${definerPrivilege} ON *.* TO CURRENT_USER()`);
     await runStatements(agent, [`DROP USER IF EXISTS ${quoteAccount(ROOT_ACCOUNT)}`, ...login]);
     await grantPrivileges(root, ROOT_ACCOUNT);

@@ -37,8 +37,9 @@ export async function readBinlogPosition(session: Session): Promise<BinlogPositi
 }
 
 /**
- * The GTID set that the server had executed when it opened this log. The log's Previous_gtids event
- * lacks transactions that came from a clone or a restore, so gtid_purged is added.
+ * Returns the GTID set that the server had executed when it opened binary log `number`. This is the
+ * union of the log's Previous_gtids event and gtid_purged. The event alone would lack the
+ * transactions that came from a clone or a restore.
  * @throws SqlError
  */
 export async function readPreviousGtids(session: Session, number: number): Promise<string> {
@@ -62,8 +63,8 @@ const WAIT_FOR_BACKLOG_SQL = `
 
 /**
  * Returns gtid_executed if the server has applied every transaction that it has received from its
- * group. Otherwise returns undefined, because gtid_executed may then lack transactions that another
- * member has already acknowledged to a client.
+ * group. Returns undefined if the server is still behind. Its gtid_executed could then lack
+ * transactions that clients have already committed on another member.
  * @throws SqlError
  */
 export async function readExecutedGtidsIfCaughtUp(session: Session): Promise<string | undefined> {
@@ -116,8 +117,9 @@ export async function rotateRelayLog(session: Session): Promise<void> {
 }
 
 /**
- * Waits until no commit holds the binary log's mutex. Call this before SET GLOBAL max_binlog_size.
- * That statement needs the same mutex, and all logins are blocked while the statement waits.
+ * Waits until the binary log's mutex is free, by running a harmless statement that needs it. Call
+ * this before SET GLOBAL max_binlog_size. If that SET had to wait for a commit to release the
+ * mutex, it would block all logins in the meantime.
  * @throws SqlError
  */
 export async function waitForBinaryLogMutex(session: Session): Promise<void> {
@@ -127,9 +129,9 @@ export async function waitForBinaryLogMutex(session: Session): Promise<void> {
 /**
  * Takes a user-level lock (GET_LOCK), so that only one session at a time runs the given agent task.
  *
- * The lock matters when the disk is full. A blocked statement then stays on the server after the
- * agent's timeout, and its session keeps the lock. Later runs of the task fail here, instead of
- * each leaving behind another blocked connection.
+ * This keeps blocked connections from piling up when the disk is full. A statement then hangs on
+ * the server even after the agent has given up on it. Its session still holds the lock, so the next
+ * run of the task fails here and does not hang too.
  * @throws if an earlier session still holds the lock
  */
 export async function acquireAgentTaskLock(session: Session, task: string): Promise<void> {

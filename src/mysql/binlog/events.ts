@@ -14,7 +14,7 @@ export const BINLOG_EVENT_TYPES = {
 export type BinlogEventHeader = {
   readonly type: number;
   readonly length: number;
-  /** Offset of the event's end in its log, modulo 2^32. */
+  /** The file offset at which the event ends. The field has 32 bits, so it wraps at 4 GiB. */
   readonly end: number;
 };
 
@@ -76,7 +76,8 @@ const TAGGED_GTID_FIELD_IDS = {
 function readTaggedGtid(body: Buffer): GtidEvent {
   let at = 0;
   const next = (): bigint => {
-    // The first byte encodes the integer's length: each trailing 1 bit means one more byte.
+    // The first byte gives the integer's length. Count its consecutive 1 bits, starting at the
+    // lowest bit: that many more bytes follow.
     const first = body.readUInt8(at);
     const more = 31 - Math.clz32(~first & (first + 1));
     let value = 0n;

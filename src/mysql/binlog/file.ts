@@ -15,7 +15,7 @@ import {
 
 export const BINLOG_MAGIC_NUMBER = Buffer.from([0xfe, 0x62, 0x69, 0x6e]);
 
-/** Longer statement events are truncated to this size. */
+/** The scanner keeps at most this many bytes of an event, so a longer SQL statement is cut off. */
 const MAX_EVENT_BYTES = 128 * 1024;
 
 export type BinlogTransaction = GtidEvent & {

@@ -3,10 +3,11 @@
 //
 //   - Statements about scheduled events. The applier disables every event that it creates or
 //     alters, so the event's original status must be read from the statement.
-//   - Statements about the old group's recovery accounts. They would fail, because a backup does
-//     not contain those accounts.
-//   - Statements about views and routines in MySQL Shell's metadata schema, which a backup does not
-//     contain either. The replay's replication filter skips only that schema's tables.
+//   - Statements about the accounts for distributed recovery. They would fail, because a backup
+//     does not contain those accounts.
+//   - Statements about views and routines in MySQL Shell's metadata schema. They would fail too,
+//     because a backup does not contain that schema. A replication filter skips the changes to the
+//     schema's tables, but does not cover views and routines.
 
 import type { QueryEvent } from "./events.ts";
 
@@ -34,9 +35,9 @@ type Token = {
 };
 
 /**
- * Matches one SQL token. The content of a versioned comment (one that starts with `/*!`) is always
- * treated as SQL. That is safe: if the server did not execute a versioned comment, the binary log
- * contains it as an ordinary comment.
+ * Matches one SQL token. The content of a versioned comment (one that starts with `/*!`) is treated
+ * as SQL, whatever its version number. That is correct for a binary log, because the server
+ * rewrites the versioned comments that it skipped into ordinary comments.
  */
 const SQL_TOKEN =
   /\s+|\/\*!\d*|\*\/|\/\*[\s\S]*?\*\/|(?:--\s|#).*|(`(?:[^`]|``)*`|'(?:[^'\\]|\\[\s\S]|'')*'|"(?:[^"\\]|\\[\s\S]|"")*")|([\w$\u0080-\uffff]+|[\s\S])/gy;
@@ -159,9 +160,11 @@ function namesOnlyRecoveryAccounts(tokens: readonly Token[]): boolean {
 }
 
 /**
- * Applies `changes` to the map `before`, which says whether each scheduled event is enabled, and
- * returns the new map. `keyOf` builds the map keys. An event's key must start with `keyOf({ schema,
- * name: "" })`, so that DROP DATABASE can find the schema's events by prefix.
+ * Returns which scheduled events are enabled after `changes`. `before` maps each event's key to its
+ * earlier state.
+ *
+ * `keyOf` builds an event's key. For an empty event name, it must return a prefix of all keys in
+ * that schema. This prefix is used to remove the events of a dropped schema.
  */
 export function applyScheduledEventChanges(
   before: ReadonlyMap<string, boolean>,
@@ -178,7 +181,8 @@ export function applyScheduledEventChanges(
     const key = keyOf(change.event);
     const enabled = events.get(key);
     events.delete(key);
-    // CREATE EVENT IF NOT EXISTS is logged even when it changes nothing.
+    // If the event already exists, keep its state. The server logs CREATE EVENT IF NOT EXISTS even
+    // when the statement changes nothing.
     if (change.type === "createEvent") events.set(key, enabled ?? change.enabled ?? true);
     const altered = change.type === "alterEvent" ? change.enabled ?? enabled : undefined;
     if (change.type === "alterEvent" && altered !== undefined) {

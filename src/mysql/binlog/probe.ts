@@ -1,6 +1,6 @@
-// Commits a recognisable test transaction (a "probe"), and finds the GTID that each member gave it.
-// Each member assigns the GTID on its own, so the GTIDs can differ. They can be read only from each
-// member's binary log.
+// Commits a recognisable test transaction (a "probe"), and looks up its GTID on a member. All
+// members should give a transaction the same GTID, but each computes it independently, so they can
+// disagree. Only a member's binary log shows which GTID that member used.
 
 import { readBinaryLogEvents } from "../queries.ts";
 import { gtidOfEvent, parseGtidSet } from "../replication/gtid.ts";

@@ -29,7 +29,7 @@ export type BinlogPurgeDecision = {
   readonly keepFrom: number | undefined;
   /** The consumers (archiver or members) that will lose a log that they still need, by name. */
   readonly givenUp: readonly string[];
-  /** The consumers for which logs are kept beyond the size limit, by name. */
+  /** The names of the consumers that still need old logs, and so keep the total over its limit. */
   readonly retainedFor: readonly string[];
 };
 
@@ -71,8 +71,9 @@ export function decideBinlogPurge(facts: BinlogRetentionInput): BinlogPurgeDecis
     const waitingReaders = readers.filter(({ needsFrom }) => needsFrom <= number).map(({ name }) =>
       name
     );
-    // A server outside the group purges logs only when its volume is almost full. Its logs may hold
-    // the only copy of a transaction, which may be needed to recover from an outage.
+    // A server outside the group may hold the only copy of a transaction, which may be needed to
+    // recover from an outage. So it purges a log only if the volume is almost full and no consumer
+    // needs the log.
     const mayPurge = waitingReaders.length === 0
       ? isAlmostFull || isInGroup && (isOverShare || isAtRisk)
       : isInGroup && (isAlmostFull || isOverShare && isAtRisk);

@@ -22,9 +22,10 @@ export type MysqldCacheSizes = {
 /**
  * Computes the cache sizes from the container's memory limit.
  *
- * If the container has no limit, only the Group Replication message cache is reduced, based on the
- * memory request. That cache matters because any write workload eventually fills it. At its default
- * size, the Pod's memory use would far exceed the request, and the kubelet evicts such Pods first.
+ * Without a limit, the caches keep their default sizes, except for the Group Replication message
+ * cache. That cache is sized from the memory request, because any write workload eventually fills
+ * it. At its default size, the Pod would use far more memory than it requests, and the kubelet
+ * evicts such Pods first.
  */
 export function decideCacheSizes(
   { limit, request }: ContainerMemory,
@@ -34,7 +35,7 @@ export function decideCacheSizes(
   // From MySQL 8.4 on, temptable_max_ram defaults to 3% of the memory.
   const temptableDefault = clampAndRoundToMiB(0.03 * (limit ?? 0), GIB, 4 * GIB);
   return {
-    // mysqld accepts no less than 128 MiB.
+    // 128 MiB is the smallest value that mysqld allows for this cache.
     group_replication_message_cache_size: clampAndRoundToMiB(
       spare(limit ?? request) / 4,
       128 * MIB,

@@ -1,11 +1,12 @@
-// Reads a server's connection limits, and temporarily raises them so that the agents and MySQL
-// Shell can still connect.
+// Reads a server's connection limits, and changes them temporarily so that the agents and MySQL
+// Shell can connect to a server that has reached max_connections.
 //
-// MySQL admits one administrator beyond max_connections, but MySQL Shell needs several connections
-// to every member's ordinary port. Raising max_connections alone does not help, because an
-// application that leaks connections would use up the extra ones. So max_user_connections is set as
-// well, which caps how many of them one account can take. That cap applies to every account, root
-// included, and counts only the connections that were opened after it was set.
+// MySQL's one extra connection for an administrator is not enough, because MySQL Shell needs
+// several connections to every member's ordinary port. So two variables are changed:
+//   - max_connections is raised, which adds free connections.
+//   - max_user_connections is capped, so that an application that leaks connections cannot take all
+//     the added ones. The cap applies to every account, including root. It counts only the
+//     connections that are opened after it is set.
 
 import type { Session } from "../session.ts";
 
@@ -23,16 +24,18 @@ export type ConnectionUsage = ConnectionLimits & {
 };
 
 /**
- * How many extra connections each MySQL account may open while the connection limits are
- * temporarily raised. The agents and MySQL Shell share one account. The number is enough for nine
- * agents and one MySQL Shell process.
+ * The value of max_user_connections while the agent has temporarily raised max_connections. Each
+ * account can open this many connections in addition to those that it already has. That is enough
+ * for nine agents and one MySQL Shell process, which all use the same account.
  */
 export const RESERVE_PER_ACCOUNT = 25;
 const RESERVE_CONNECTIONS = 8 * RESERVE_PER_ACCOUNT;
 const MAX_CONNECTIONS_UPPER_BOUND = 100_000;
 
 /**
- * Returns the connection limits, raised to leave extra connections for the agents and MySQL Shell.
+ * Returns the temporary limits that leave free connections for the agents and MySQL Shell. The
+ * total is raised. The limit per account is capped, so that one application cannot take all the
+ * added connections.
  */
 export function raisedConnectionLimits({ perAccount, total }: ConnectionLimits): ConnectionLimits {
   return {

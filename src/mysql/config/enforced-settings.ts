@@ -1,8 +1,9 @@
-// The server variables that users cannot set, each with the reason. The operator either enforces a
-// value, or (value null) only forbids the variable. my-cnf.ts writes the enforced values last in
-// the option file, and the API rejects all of these names in `spec.mysqld`. All other
-// `group_replication_*` variables are rejected too, because the AdminAPI manages them in
-// mysqld-auto.cnf.
+// The server variables that users cannot set, each with the reason. The API rejects these names in
+// `spec.mysqld`. For some of them the operator enforces a value, which my-cnf.ts writes last in the
+// option file. The others have the value null here, and are only forbidden.
+//
+// Unlisted `group_replication_*` variables are forbidden too, because MySQL Shell's AdminAPI
+// manages them in mysqld-auto.cnf.
 
 /** The identity, address and file locations of one instance. */
 export type InstanceConfig = {
@@ -59,7 +60,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("gtid_mode", "ON", "the group identifies transactions by GTID"),
   setting(
     "host_cache_size",
-    "0", // disables the host cache; the reason below describes what happens if it is enabled
+    "0", // disables the host cache, with which mysqld blocks hosts after repeated failed connects
     "a host that only probes the port would be blocked after a while",
   ),
   setting("init_file", null, "it would run at every start, on members that must stay read-only"),
@@ -84,7 +85,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   ),
   setting(
     "max_connect_errors",
-    "18446744073709551615", // with a lower limit, port probes would get their source host blocked
+    "18446744073709551615", // the maximum, because mysqld counts each TCP port check as a connect error
     "bare TCP connects would block the node they come from",
   ),
   setting("mysqlx", "OFF", "the X protocol is not served"),
@@ -111,7 +112,7 @@ export const enforcedSettings: readonly EnforcedSetting[] = [
   setting("relay_log", "relay-bin", "its default name would follow the host's name"),
   setting(
     "relay_log_recovery",
-    "OFF", // so that a server still reports its received but unapplied transactions after a crash
+    "OFF", // with ON, a restarted server would no longer report the transactions in its relay log
     "ON hides after a crash what the server had received and still has in its relay log",
   ),
   setting("replica_preserve_commit_order", "ON", "members must commit in the group's order"),

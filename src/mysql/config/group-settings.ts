@@ -9,7 +9,10 @@ export type GroupReplicationSettings = {
   readonly expelTimeoutSeconds: number;
   readonly consistency: string;
   readonly autoRejoinTries: number;
-  /** If undefined, mysqld's default applies, unless a user has set the variable on this server. */
+  /**
+   * If undefined, the agent resets a limit that it set earlier to mysqld's default. It keeps a
+   * limit that a user set on this server.
+   */
   readonly transactionSizeLimit?: number | undefined;
 };
 

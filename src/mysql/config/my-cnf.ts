@@ -65,8 +65,8 @@ export const MAX_RELAY_LOG_BYTES = 64 * 2 ** 20;
 export const defaultMysqldSettings: Readonly<Record<string, string>> = {
   disabled_storage_engines: "MyISAM,BLACKHOLE,FEDERATED,ARCHIVE,MEMORY",
   local_infile: "OFF",
-  // Keep relay logs small. The server deletes a relay log only once it is full, by default at 1
-  // GiB.
+  // Keep relay logs small to save disk space. The server cannot delete a relay log before the log
+  // has reached this size, which is 1 GiB by default.
   max_relay_log_size: String(MAX_RELAY_LOG_BYTES),
   secure_file_priv: "NULL",
   // Give every new table a primary key. After a complete outage, MySQL Shell cannot reboot a group
@@ -94,7 +94,7 @@ const OPERATOR_SETTINGS_OMITTED_AT_INIT = new Set([
  */
 const USER_SETTINGS_OMITTED_AT_INIT = new Set(["plugin_load_add", "default_time_zone"]);
 
-/** Renders the file for one instance. */
+/** Renders the option file (my.cnf) for one MySQL server. */
 export function renderMyCnf(options: MyCnfOptions): RenderedMyCnf {
   const { place, initialize = false } = options;
   const { used, ignored } = parseUserSettings(options, place.series);
