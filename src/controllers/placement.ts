@@ -38,8 +38,8 @@ export function memberPodBaseSpec(template: PodTemplateSpec): PodSpec {
   return {
     ...place,
     ...(nodeAffinity !== undefined && { affinity: { nodeAffinity } }),
-    // This Pod shares the user's labels with the members. Keep it unready, so that a Service or
-    // PodDisruptionBudget that selects by those labels does not count it.
+    // This Pod is not a member, but it has the labels from `spec.podMetadata`. Keep it unready, so
+    // that a Service or PodDisruptionBudget that selects by those labels does not count it.
     ...(hasLabels && { readinessGates: NEVER_READY }),
     restartPolicy: "Never",
     containers: [],
@@ -47,11 +47,11 @@ export function memberPodBaseSpec(template: PodTemplateSpec): PodSpec {
 }
 
 /**
- * Returns the labels and annotations that a Pod other than a member inherits from
- * `spec.podMetadata`. Service meshes and policies need them on Job Pods too.
+ * Returns the labels and annotations from `spec.podMetadata` that are copied to non-member Pods,
+ * such as Job Pods. Service meshes and policies need them on those Pods too.
  *
- * A label is omitted if the members' affinity or topology spread rules select it. Otherwise the
- * scheduler would count the Job Pod as a member.
+ * A label is not copied if the members' affinity or topology spread rules select by it. Otherwise
+ * the scheduler would count the Job Pod as a member.
  */
 export function inheritedPodMetadata({ metadata, spec }: PodTemplateSpec): SharedMetadata {
   const { podAffinity, podAntiAffinity } = spec.affinity ?? {};
@@ -76,8 +76,9 @@ export function inheritedPodMetadata({ metadata, spec }: PodTemplateSpec): Share
 
 /**
  * Returns the affinity for a Pod that is the first to mount a member's PersistentVolumeClaim.
- * Kubernetes provisions the volume where that Pod runs, so the Pod needs the members' affinity.
- * Terms that require a member nearby are omitted, because no member is running yet.
+ * Kubernetes provisions the volume where that Pod runs, so the Pod needs the members' affinity. Pod
+ * affinity terms that select the members themselves are omitted: no member is running yet, so they
+ * could not be satisfied.
  */
 export function affinityForVolumeProvisioning({ metadata, spec }: PodTemplateSpec): Affinity {
   const { podAffinity, ...rest } = spec.affinity ?? {};

@@ -16,8 +16,9 @@ export type BackupArchiveMismatch = {
 };
 
 /**
- * Lists how a backup's storage and encryption conflict with the Cluster's binary log archive, most
- * serious first. The list is empty for a dump, and for a Cluster without an archive.
+ * Compares a backup's settings with those of the Cluster's binary log archive. Reports a mismatch
+ * if the two use different storages (listed first, as the more serious), or if only the backup is
+ * encrypted. Returns an empty list for a logical dump, or if the Cluster has no archive.
  */
 export function findBackupArchiveMismatches(
   backup: Template | undefined,

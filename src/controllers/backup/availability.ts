@@ -40,7 +40,7 @@ export async function findBackup(
 
 type Options = {
   readonly client: KubeClient;
-  /** Empty means all namespaces. */
+  /** The namespaces that the operator manages. An empty list means all namespaces. */
   readonly namespaces: readonly string[];
   readonly clock: Clock;
   readonly log: Logger;
@@ -57,7 +57,7 @@ export class BackupCrdDetector {
   readonly #listeners: (() => void)[] = [];
   #isDisabled = false;
 
-  /** Resolves after the first check, whatever its outcome. */
+  /** Resolves after the first check for the Backup CRD, whether or not the CRD was found. */
   readonly checked: Promise<void> = this.#checked.promise;
   readonly served: Promise<void> = this.#served.promise;
 

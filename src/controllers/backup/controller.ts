@@ -22,8 +22,8 @@ import { findBackupArchiveMismatches } from "./archive-match.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 
 /**
- * The watches of the Backup controller. The operator starts even if they fail, because the
- * installed CRDs or RBAC rules may be older than the operator.
+ * The watches of the Backup controller. They are optional: the operator starts even if they fail.
+ * They can fail when the installed CRDs or RBAC rules come from an older operator version.
  */
 export function kindsWatchedForBackups(
   namespaces: readonly string[],
@@ -85,8 +85,8 @@ export function createBackupController(options: ControllerOptions): Controller {
 }
 
 /**
- * Wraps the Event recorder. After a Backup's "Stored" Event, the wrapper emits a Warning if the
- * Backup and the binary log archive differ in storage or encryption. Scheduled Backups get no such
+ * Returns an Event recorder that adds a Warning when a Backup completes (the "Stored" Event) and
+ * its storage or encryption does not match the binary log archive. Scheduled Backups get no such
  * Warning, because their BackupSchedule emits one for all of them.
  */
 export function withArchiveMismatchEvents(

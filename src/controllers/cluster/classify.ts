@@ -74,8 +74,8 @@ function checkPrerequisites(snapshot: ClusterSnapshot): ClusterClassification | 
   if (problems.length > 0) {
     return { state: "waiting", reason: "ReferenceMissing", message: problems.join(". ") };
   }
-  // An invalid my.cnf line prevents a new Cluster from starting. In a Cluster that already has a
-  // StatefulSet, that line is ignored.
+  // Block a new Cluster if its configuration has a setting that would keep mysqld from starting. A
+  // Cluster that already has a StatefulSet is not blocked: the operator ignores that setting.
   const refused = ownedStatefulSet(snapshot) === undefined
     ? describeIgnoredMysqldSettings(snapshot, true)
     : [];

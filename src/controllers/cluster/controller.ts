@@ -116,8 +116,8 @@ export function owningClusterKeys(object: KubeObject): string[] {
 }
 
 /**
- * Maintains the Cluster count metrics. After an operator restart, existing Clusters count as
- * managed but not as created.
+ * Maintains the metrics that count managed, created and deleted Clusters. Clusters that were
+ * already running when the operator started are counted as managed, but not as created.
  */
 export class ClusterCountMetrics {
   readonly #known = new Map<string, { ready: boolean }>();
@@ -135,8 +135,8 @@ export class ClusterCountMetrics {
   }
 
   /**
-   * Counts the Cluster as managed. Also counts it as created (the `clusters_created` metric) if
-   * this operator process saw it both before and after its replication group was bootstrapped.
+   * Adds the Cluster to the count of managed Clusters. Increments the `clusters_created` metric if
+   * the Cluster's replication group has been bootstrapped since the previous call for this Cluster.
    */
   seen(cluster: Cluster): void {
     const key = keyOf(cluster);

@@ -48,7 +48,10 @@ type OperationInput = {
   readonly instances: readonly Instance[];
   /** The API requests that create or update the objects needed by the Pods, such as Secrets. */
   readonly prerequisites: readonly KubeWrite[];
-  /** Actions that add the Pod spec hash to Pods that an older operator created. */
+  /**
+   * Patches that add the spec hash annotation to Pods that an older operator created without it.
+   * The operator compares that hash to find the Pods that need a restart.
+   */
   readonly hashBackfill: readonly KubeWrite[];
   readonly preflightActions: readonly KubeWrite[];
   readonly outdated: readonly OutdatedPod[];
@@ -113,7 +116,8 @@ const OPERATIONS: readonly Operation[] = [
     plan: ({ preflightActions }) => ({ actions: preflightActions }),
   },
   {
-    // Replacing these Pods disrupts no running member, because mysqld has never run in them.
+    // Replaces Pods that fail to start with an outdated configuration. This is not disruptive,
+    // because mysqld has never run in them.
     name: "replace stuck Pods",
     plan: ({ outdated }) => ({
       actions: planStuckPodEviction(outdated),
@@ -169,9 +173,9 @@ const OPERATIONS: readonly Operation[] = [
 ];
 
 /**
- * Wraps server-side apply requests in an OperationStep. The step counts as in progress while it has
- * any request to send, which postpones member restarts. A Pod is thus recreated only after the
- * objects that it uses have been updated.
+ * Wraps server-side apply requests in an OperationStep. As long as there is a request to send, the
+ * step is in progress and member restarts must wait. This ensures that a Pod is recreated only
+ * after the objects that it uses have been updated.
  */
 function stepForAppliedObjects(actions: readonly KubeWrite[]): OperationStep {
   // Poll after updating an existing object. If admission control reverts the update, the object

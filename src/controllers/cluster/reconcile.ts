@@ -72,10 +72,9 @@ export async function reconcileCluster(
     return { snapshot: admitted, plan: planCluster(admitted, { ...options, passwords }) };
   };
   const first = await observeAndPlan(true);
-  // The first plan may be based on cached Secrets. That is acceptable only if the Cluster is in its
-  // desired state. In all other cases, read the Secrets from the API server and plan again. With a
-  // stale cache, the operator could restart a member whose Secret was just deleted, and that member
-  // could not start.
+  // The first plan may be based on cached Secrets. Unless the Cluster is already in its desired
+  // state, read the Secrets from the API server and plan again. A stale cache could hide a deleted
+  // Secret, and a member that is restarted without its Secret cannot start.
   const isSteady = first.plan.verdict.state === "free" && first.plan.actions.length === 0;
   const { plan, snapshot } = first.snapshot.usedSecretCache && !isSteady
     ? await observeAndPlan(false)
@@ -101,8 +100,8 @@ export async function reconcileCluster(
   });
   for (const event of events) reconciler.recorder.emit(cluster, event);
   if (performed.failure !== undefined) {
-    // The retry delay grows with each failure, so cap it at the plan's polling interval. Otherwise
-    // a failing write would also delay the polling of unwatched objects.
+    // Limit the exponential backoff to the plan's polling interval, so that objects that are not
+    // watched are still polled on time while a write keeps failing.
     retryWithin(Math.min(plan.recheckAfterMs ?? Infinity, MAX_RETRY_DELAY_MS));
     throw performed.failure.error;
   }

@@ -201,8 +201,8 @@ async function reconcileWithJob<T extends JobOwner, S, P extends JobPlan<R>, R e
 }
 
 /**
- * Returns True or False for every condition of a Backup or Restore. `active` says whether the
- * operation is waiting, running, complete or failed.
+ * Returns the status (True or False) of each condition of a Backup or Restore. `active` is the
+ * current phase: waiting, running, complete or failed.
  */
 function conditionStatuses(
   active: ConditionAndEventForReason[0],

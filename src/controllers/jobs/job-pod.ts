@@ -14,8 +14,8 @@ import {
 export type Resources = NonNullable<Container["resources"]>;
 
 /**
- * A container that runs a POSIX sh script in the server image. Kubernetes turns `$$` in the script
- * into `$`.
+ * A container that runs a POSIX sh script in the server image. Avoid `$$` in the script, because
+ * Kubernetes replaces it with `$`.
  */
 export function mysqlImageScriptContainer(
   template: PodTemplateSpec,
@@ -102,18 +102,20 @@ const SCRATCH_OPTIONS = [
 /**
  * Renders the shell script that runs the temporary mysqld.
  *
- * After a clone, mysqld exits with code 16 if MYSQLD_PARENT_PID is set, and the script restarts it.
- * The script copies mysqld's first errors to a file, because the backup program cannot read this
- * container's log. After mysqld's final exit the script keeps running, so that the kubelet does not
- * restart mysqld while its files are uploaded. The script avoids `$$` and `$(`, which Kubernetes
- * would expand.
+ * The script restarts mysqld after a clone. mysqld requests that restart by exiting with code 16,
+ * provided that MYSQLD_PARENT_PID is set. After any other exit the script keeps running, so that
+ * the kubelet does not restart mysqld while its files are being uploaded.
+ *
+ * The script also copies mysqld's first errors to a file, because the backup program cannot read
+ * this container's log. It avoids `$$` and `$(`, which Kubernetes would expand.
  */
 function renderScratchScript(more: readonly string[]): string {
   const ended = `${POD_PATHS.run}/${TEMP_SERVER_EXIT_CODE_FILE}`;
   const options = [`--defaults-file=${POD_PATHS.run}/my.cnf`, ...SCRATCH_OPTIONS, ...more].join(
     " ",
   );
-  // Run mysqld again for as long as it exits with code 16. Then write its exit code to a file.
+  // mysqld exits with code 16 to request a restart, so start it again in that case. Write any other
+  // exit code to a file.
   const serve = "code=16; while [ $code -eq 16 ]; do " +
     `/bin/sh -c 'export MYSQLD_PARENT_PID=$PPID; exec mysqld "$@"' mysqld ${options}; code=$?; ` +
     `done; echo $code > ${ended}.new`;
@@ -121,8 +123,8 @@ function renderScratchScript(more: readonly string[]): string {
   const copyErrors = `set --; while IFS= read -r line; do printf '%s\\n' "$line" >&2; ` +
     `case $line in *'[ERROR]'*) [ $# -lt 20 ] && set -- "$@" x && ` +
     `printf '%s\\n' "$line" >> ${POD_PATHS.run}/${TEMP_SERVER_ERRORS_FILE};; esac; done`;
-  // Run mysqld (`serve`) and pipe its output into the error filter (`copyErrors`). When both have
-  // finished, publish the file with mysqld's exit code (`ended`), and sleep until SIGTERM.
+  // Run mysqld and pipe its output through the error filter. Then rename the exit code file to its
+  // final name, which tells the backup program that mysqld has exited. Sleep until SIGTERM.
   return `{ ${serve}; } 2>&1 | { ${copyErrors}; }; mv ${ended}.new ${ended}; ` +
     "trap 'exit 0' TERM; while :; do sleep 5; done";
 }

@@ -82,10 +82,9 @@ export function renderRestoreJob(
     ...REPLAY_MYSQLD_OPTIONS,
   ]);
   const job = renderJob(metadata, template, source, {
-    // A new volume is provisioned where its first Pod runs. So if this Job is the first to mount a
-    // member's volume, it must be scheduled with the members' affinity. That is not the case for a
-    // restore test, whose volume is temporary, or for an in-place restore, whose volume already
-    // exists.
+    // Kubernetes provisions a new volume where its first Pod runs. A Job that creates a member's
+    // volume must therefore use the members' affinity. A restore test (temporary volume) and an
+    // in-place restore (existing volume) do not need that affinity.
     ...(claimName !== "" && inPlace === undefined &&
       { affinity: affinityForVolumeProvisioning(template) }),
     initContainers: [

@@ -1,6 +1,6 @@
-// Renders the Jobs that use a backup storage, and derives their outcome. The kubelet mounts the
-// storage credentials, so the operator never sees them, and all storage access uses the credentials
-// of the user's namespace.
+// Renders the Jobs that use a backup storage, and derives their outcome. Each Job accesses the
+// storage with credentials from the user's namespace. The kubelet mounts those credentials, so the
+// operator never sees them.
 
 import {
   type Container,
@@ -97,8 +97,9 @@ export function renderJob(
           terminationGracePeriodSeconds: 5,
           ...(account !== undefined && { serviceAccountName: account }),
           ...pod,
-          // Remove duplicate volumes, keeping the last of each name. The members' template may
-          // already have volumes with these names for the binary log archive.
+          // Remove volumes with duplicate names, keeping the last one. With a binary log archive,
+          // the members' Pod template already has storage volumes with the same names as this
+          // Job's.
           volumes: [...new Map(pod.volumes?.map((volume) => [volume.name, volume])).values()],
         },
       },
@@ -114,7 +115,7 @@ export type JobOutcome =
     readonly state: "running";
     /** Why the last attempt failed. */
     readonly failure?: string | undefined;
-    /** Why the current Pod is blocked. */
+    /** Why the Job's current Pod cannot start or finish. */
     readonly obstacle?: string | undefined;
   }
   /** `message` is the main container's termination message, or undefined if the Pod is gone. */

@@ -15,8 +15,9 @@ export function describeArchiveAccessModeProblem(
   if (spec.members === 1 || accessModes.includes("ReadWriteMany")) return undefined;
   const isOneNode = spec.nodeSelector?.["kubernetes.io/hostname"] !== undefined;
   if (isOneNode && accessModes.includes("ReadWriteOnce")) return undefined;
-  // Do not block a Cluster that already uses this claim. Accept the claim if the existing
-  // StatefulSet mounts it and has either several replicas or none (a stopped Cluster).
+  // Do not block a Cluster whose members already share this claim. That is assumed if the existing
+  // StatefulSet mounts the claim and has several replicas, or zero (a stopped Cluster). A single
+  // replica does not show that the claim can be shared.
   const { replicas = 0, template } = statefulSet?.spec ?? {};
   const isMounted = template?.spec.volumes
     ?.some(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === name);

@@ -34,16 +34,18 @@ export type Instance = {
   /** The reason that Kubernetes gives for the Pod not running. */
   readonly problem?: string;
   /**
-   * Describes the evidence that this member's mysqld has exited. It is set only if an agent's plan
-   * for recovering from an outage lists the member as "Absent" (not reachable).
+   * Evidence that this member's mysqld has exited, as a message for the user. It is set only after
+   * an outage, for a member that the agents' recovery plan lists as unreachable ("Absent").
    */
   readonly stopped?: string;
 };
 
 /**
- * Returns a member's sort key for restarts, lowest first. Secondaries come by descending ordinal,
- * and the primary comes last. A member with an unready sidecar comes before all others, because the
- * PodDisruptionBudget allows no other eviction until that member's Pod is replaced.
+ * Returns a member's position in the restart order, lowest first:
+ * 1. Members with an unready sidecar. Their Pods are unready, so the PodDisruptionBudget blocks the
+ * eviction of any other Pod until they are replaced.
+ * 2. Secondaries, by descending ordinal.
+ * 3. The primary.
  */
 export function restartSortKey({ ordinal, pod, report }: Instance): number {
   const order = (report?.role === "primary" ? 20 : 0) - ordinal;
@@ -172,9 +174,12 @@ function stateFromReport(
 }
 
 /**
- * Returns the state of an instance whose agent reports Online while its Pod is not Ready. If the
- * agent wrote the report after the Pod became unready, the next readiness probe may still succeed.
- * An older report is assumed to be left over from an agent or node that has died.
+ * Returns the state of an instance whose agent reports Online while its Pod is not Ready.
+ *
+ * If the report was written after the Pod became unready, the agent is alive and the Pod may soon
+ * be Ready, so the state is Recovering. Otherwise the agent or its node may have died, so the state
+ * is Unknown. The state is also Unknown if the Pod is unready although all its containers are
+ * ready.
  */
 function stateOfUnreadyOnlineInstance(
   pod: Pod,
@@ -207,8 +212,8 @@ function withMessage(state: InstanceState, message: string | undefined): Reporte
 }
 
 /**
- * Marks an Online instance as Unreachable if a peer reports it as unreachable or expelled. Only
- * peers with the same or a newer Group Replication view count.
+ * Marks an Online instance as Unreachable if a peer reports it as unreachable or expelled. A peer
+ * is ignored if its Group Replication view is older than the instance's view.
  */
 function checkAgainstPeers(instance: Instance, all: readonly Instance[]): Instance {
   const { name, state, report } = instance;

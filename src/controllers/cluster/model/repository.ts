@@ -42,9 +42,9 @@ function serverImageOf(pod: Pod["spec"] | undefined): string | undefined {
 }
 
 /**
- * Returns the server images that the Cluster uses now. They are read from the StatefulSet or, if
- * the StatefulSet was deleted, from `status.image`. The Pods' images are the last resort, because
- * Pods still have the old image during a rolling restart.
+ * Returns the server images that the Cluster is currently configured with. The sources are, in
+ * order of preference: the StatefulSet, `status.image` (if the StatefulSet was deleted), and the
+ * Pods. The Pods come last, because they may still have the old image during a rolling restart.
  */
 function currentImages(snapshot: ClusterSnapshot): (string | undefined)[] {
   const image = serverImageOfStatefulSet(ownedStatefulSet(snapshot)) ??

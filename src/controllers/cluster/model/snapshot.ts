@@ -37,7 +37,10 @@ export type InitFromBackupObjects = {
   readonly missing: readonly string[];
 };
 
-/** A change that is waiting for Kubernetes. The message gives the cause and the remedy. */
+/**
+ * A change that Kubernetes has not completed yet, such as a volume expansion. The message gives the
+ * cause and the remedy.
+ */
 export type PendingOperation = { readonly reason: ConditionReason; readonly message: string };
 
 export type ClusterSnapshot = {
@@ -52,14 +55,15 @@ export type ClusterSnapshot = {
    */
   readonly live: ReadonlyMap<string, KubeObject>;
   /**
-   * The objects whose last write was altered by admission control. Each key, such as "Service
-   * main", maps to the hash of the content that the operator sent. The operator does not send that
-   * content again.
+   * Records the writes that admission control has altered, so that the operator does not keep
+   * repeating them. Maps an object's key, such as "Service main", to a hash of the content that the
+   * operator last sent for that object.
    */
   readonly overruled?: ReadonlyMap<string, string>;
   /**
-   * The agent image as admission control would rewrite it in a new Pod. Set only just before an
-   * in-place agent upgrade.
+   * The agent image name that a new Pod would get after admission control, which may rewrite the
+   * name (for example, to use a registry mirror). Set only just before the operator changes the
+   * agent image of an existing Pod.
    */
   readonly admittedAgentImage?: string | undefined;
   /** One message for each referenced Secret or ConfigMap that is missing or lacks a key. */
@@ -88,8 +92,8 @@ export type ClusterSnapshot = {
   /** The objects for restoring `spec.initFrom`. Set only while the Cluster has no members yet. */
   readonly restore?: InitFromBackupObjects | undefined;
   /**
-   * The Restore object that has stopped the members in order to replace their data in place.
-   * Undefined if that Restore was deleted.
+   * The Restore for which the members are stopped, so that it can replace their data in place.
+   * Undefined if there is no such Restore, or if it was deleted.
    */
   readonly restoring?: Restore | undefined;
   /**
@@ -102,8 +106,8 @@ export type ClusterSnapshot = {
   /** The latest report of each agent, by Pod name. */
   readonly reports: ReadonlyMap<string, InstanceReport>;
   /**
-   * The Nodes of the members that need a restart or are unreachable after an outage, by Node name.
-   * Empty if the operator has no permission to read Nodes.
+   * The Node objects, by name, that host a member that needs a restart or is unreachable after an
+   * outage. Empty if the operator has no permission to read Nodes.
    */
   readonly nodes: ReadonlyMap<string, Node>;
 };

@@ -32,8 +32,8 @@ export function findEvidenceThatMysqldExited(
 }
 
 /**
- * Returns the names of the members that are listed as "Absent" (not reachable) in any agent's plan
- * for recovering the group from an outage.
+ * Returns the names of the members that the agents could not reach after an outage. The agents'
+ * recovery plans list these members as "Absent".
  */
 export function membersMarkedAbsentInRecoveryPlans(
   reports: readonly InstanceReport[],

@@ -191,9 +191,9 @@ export async function readClusterSnapshot(
 }
 
 /**
- * Removes the `pending` settings (changes that mysqld has not applied yet) from each report that is
- * based on an outdated ConfigMap, because the user may have reverted those changes. A pending root
- * password change is kept, because it does not depend on the ConfigMap.
+ * Removes stale `pending` settings from the agents' reports. These are changes that mysqld has not
+ * applied yet. They are stale if the agent read an old version of the ConfigMap, because the user
+ * may have reverted them since. A pending root password is kept: it is not in the ConfigMap.
  */
 export function dropPendingSettingsOfOutdatedConfig(
   reports: ReadonlyMap<string, InstanceReport>,
@@ -330,8 +330,8 @@ async function observeExistingObjects(
       ? await client.of(needed.type).get(ref, signal)
       : recent.latest(stored);
   };
-  // A leftover ServiceMonitor can exist only while the StatefulSet has an exporter container,
-  // because the operator deletes the ServiceMonitor before it removes that container.
+  // Look for an obsolete ServiceMonitor only if the StatefulSet still has an exporter container.
+  // When metrics are turned off, the operator deletes the ServiceMonitor before that container.
   const hadMonitor = storedStatefulSet(observer, cluster)?.spec.template.spec.containers
     .some((container) => container.name === METRICS_EXPORTER_NAME);
   const found = await Promise.all(requiredOwnedObjects(name, spec).map(read));

@@ -103,9 +103,9 @@ export function planApplyIfDifferent(snapshot: ClusterSnapshot, desired: KubeObj
 }
 
 /**
- * Returns a message if the operator applied a field earlier that it no longer wants. The caller has
- * already checked that the live object has every desired field. So if the hash of the desired
- * object differs from the last applied hash, a field must have been removed.
+ * Detects a field that was removed from the desired object since the last apply, and returns a
+ * message if there is one. The caller has already ruled out added and changed fields. A removed
+ * field is thus the only remaining reason why the desired hash can differ from the applied hash.
  */
 function describeRemovedField(object: KubeObject, live: KubeObject): string | undefined {
   return appliedHashOf(object) === appliedHashOf(live)

@@ -1,11 +1,12 @@
 // When a Cluster is deleted, deletes or keeps its volumes according to `spec.deletionPolicy`.
 //
-// Kubernetes deletes a volume claim together with its owner, so the claims have no owner while the
-// Cluster exists. Changing the policy to Retain therefore protects the data at once, even if the
+// While the Cluster exists, its volume claims have no owner reference, so garbage collection cannot
+// delete them. A change of the policy to Retain therefore protects the data at once, even if the
 // Cluster is paused or no operator is running.
 //
 // With the policy Delete, the Cluster has a finalizer. When the Cluster is deleted, the operator
-// makes it the owner of its claims and then removes the finalizer.
+// makes the Cluster the owner of the claims and removes the finalizer. Garbage collection then
+// deletes the claims.
 
 import { clusters } from "../../../api/group.ts";
 import { persistentVolumeClaims, statefulSets } from "../../../api/kinds.ts";

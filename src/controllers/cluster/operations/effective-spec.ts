@@ -47,8 +47,8 @@ export type EffectiveSpec = {
   /** Set while all members are stopping or stopped; describes the progress. */
   readonly stopping?: Pick<ShutdownStep, "reason" | "message">;
   /**
-   * True if the operator refuses a change of `spec.version` while an earlier upgrade is unfinished
-   * (the members run different MySQL versions).
+   * True if `spec.version` was changed in the middle of an upgrade, while the members run different
+   * MySQL versions, and the operator has refused that change.
    */
   readonly isMidUpgrade?: boolean;
   /** A warning, set if spec.archive is configured while Backups are disabled. */
@@ -139,8 +139,8 @@ function keepExistingClaimTemplates(
   const { volumeClaimTemplates: live = [] } = running.spec;
   const same = claimTemplatesWithLiveSizeAndLabels(wanted, live);
   const change = describeFirstDifference({ template: same }, { template: live });
-  // The comparison above finds only added and changed fields. To find a label that the user
-  // removed, also check that the desired templates have every existing label.
+  // Also detect a label that the user removed from a claim template. The comparison above misses
+  // that case, because it finds only added and changed fields.
   const difference = change ??
     describeFirstDifference({ labels: labelsOf(live) }, { labels: labelsOf(wanted) });
   const refusal = difference &&

@@ -82,11 +82,12 @@ export function pendingVolumeExpansions({ claims, cluster }: ClusterSnapshot): P
 }
 
 /**
- * Returns the claim templates to put into the StatefulSet during a volume expansion. A
- * StatefulSet's claim templates are immutable, so each desired template gets the size and labels of
- * the existing (`live`) one. A desired size that is smaller than the existing one is left as it is,
- * so that the caller can refuse it. Defaults that the API server added to `live` are not copied, so
- * that every apply sends the same object.
+ * Adjusts the desired claim templates (`wanted`) to match the StatefulSet's existing ones (`live`),
+ * which are immutable. Each template gets the existing labels, and a larger size is reset to the
+ * existing size. A smaller size is not reset, so that the caller can detect and refuse it.
+ *
+ * Defaults that the API server added to `live` are not copied, so that every apply sends the same
+ * object.
  */
 export function claimTemplatesWithLiveSizeAndLabels(wanted: Templates, live: Templates): Templates {
   return wanted.map((template) => {

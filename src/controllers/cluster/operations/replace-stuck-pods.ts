@@ -66,10 +66,10 @@ export function planStuckPodEviction(outdated: readonly OutdatedPod[]): KubeWrit
 function describeChangeSinceCreation(pod: Pod, snapshot: ClusterSnapshot): string | undefined {
   if (isFromOldStatefulSetRevision(pod, snapshot)) return "the StatefulSet's template was changed";
   const podCreatedAt = pod.metadata.creationTimestamp ?? "";
-  // Timestamps have a resolution of one second, so the Pod and a ConfigMap can have equal times. If
-  // the ConfigMap was updated in that second, assume that the Pod has the old content. If the
-  // ConfigMap was created in that second, the Pod has the current content, because a Pod cannot
-  // start before its ConfigMaps exist.
+  // Find a ConfigMap that changed after the Pod was created. Timestamps are in whole seconds, so
+  // the two times can be equal. An update in the same second counts as a change, to be safe. The
+  // creation of the ConfigMap in the same second does not count, because a Pod cannot start before
+  // its ConfigMaps exist.
   const change = snapshot.configChanges.find(({ created, changed }) =>
     changed > podCreatedAt || changed === podCreatedAt && changed > created
   );
@@ -91,10 +91,9 @@ export function isFromOldStatefulSetRevision(
 /**
  * True if a running Pod differs from the StatefulSet's template in a way that needs a restart.
  *
- * Admission control may rewrite a Pod's images and resources, so those fields are not compared
- * directly. The operator compares annotations that record the original values. If an older operator
- * created the Pod, only labels and annotations are compared, which is enough to detect a user's
- * change.
+ * Admission control may rewrite a Pod's images and resources. For those fields, this function
+ * compares the annotations that record the original values. For a Pod from an older operator
+ * version, it compares only labels and annotations, which is enough to detect a user's change.
  */
 export function differsFromPodTemplate(pod: Pod, snapshot: ClusterSnapshot): boolean {
   const template = ownedStatefulSet(snapshot)?.spec.template;

@@ -37,14 +37,15 @@ type ContainerResources = {
  */
 const DEFERRED_RESIZE_TIMEOUT_MINUTES = 5;
 /**
- * The smallest group in which the operator recreates a Pod whose resize the kubelet has deferred.
- * The recreated Pod may be unschedulable, and a smaller group cannot tolerate a missing member.
+ * When the kubelet defers a resize, the operator recreates the Pod only if the group has at least
+ * this many members. The new Pod may be unschedulable, and a smaller group cannot tolerate a
+ * missing member.
  */
 const MIN_MEMBERS_FOR_RESTART = 3;
 
 /**
- * A patch that makes a Pod ineligible for an in-place resize, by removing the hash annotation that
- * `canBeResizedInPlace` checks. The rolling restart then applies the new resources instead.
+ * The patch that abandons the in-place resize of a Pod, so that a rolling restart applies the new
+ * resources instead. It removes the annotation that `canBeResizedInPlace` requires.
  */
 const FALL_BACK_TO_RESTART_PATCH = {
   metadata: { annotations: { [HASH_WITHOUT_RESOURCES_ANNOTATION]: null } },
@@ -75,7 +76,7 @@ export function planNextPodResize(
   const [next] = instances.flatMap((instance) => {
     const { pod } = instance;
     if (pod === undefined || !canBeResizedInPlace(pod, template)) return [];
-    // The kubelet has not finished an earlier resize, and the desired resources have changed since.
+    // True if the desired resources changed again before the kubelet finished an earlier resize.
     const hasUnfinishedResize = findPodResizeCondition(pod) !== undefined &&
       needsResizeRequest(pod);
     return hasOutdatedHash(pod, template) || hasUnfinishedResize
@@ -182,9 +183,9 @@ function resizePatch(pod: Pod, template: Template): { spec: object } {
 /**
  * Returns the current and the desired resources of each long-running container.
  *
- * A finished init container is included too if its requests must be lowered, because its requests
- * still count towards what the Pod reserves on the node. Kubernetes before 1.36 refuses to resize
- * init containers, so on those versions the Pod is restarted instead.
+ * Also includes a finished init container if its requests must be lowered. Kubernetes still counts
+ * those requests when it reserves node capacity for the Pod. Before Kubernetes 1.36, an init
+ * container cannot be resized, so the Pod is restarted instead.
  */
 function compareResources(pod: Pod, { spec }: Template): ContainerResources[] {
   const all = ({ containers, initContainers = [] }: PodSpec) => [...containers, ...initContainers];

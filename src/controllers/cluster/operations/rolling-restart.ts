@@ -93,9 +93,9 @@ export function planMissingPodSpecHashPatches(
   return snapshot.pods.flatMap((object) => {
     const own = annotationsOf(object);
     const hasHash = own[POD_SPEC_HASH_ANNOTATION] !== undefined;
-    // Pods carry two hashes of the Cluster's spec, one with and one without `spec.resources`. A Pod
-    // from an older operator may lack the hash without resources. Add that hash only if the Pod
-    // matches the current spec, because the spec of an outdated Pod is no longer known.
+    // Each Pod has two spec hashes: a full one, and one that leaves out `spec.resources`. A Pod
+    // from an older operator may have only the full hash. The second hash can be computed only from
+    // the current spec, so add it only if the Pod is up to date.
     const isOutdated = own[POD_SPEC_HASH_ANNOTATION] !== desired[POD_SPEC_HASH_ANNOTATION];
     if (hasHash && (isOutdated || own[HASH_WITHOUT_RESOURCES_ANNOTATION] !== undefined)) return [];
     const body = { metadata: { annotations: hasHash ? hashWithoutResources : all } };
@@ -120,8 +120,9 @@ export function planRollingRestart(
   }).toSorted((a, b) => restartPriority(a.instance) - restartPriority(b.instance));
   if (outdated.length === 0) return undefined;
   const members = outdated.map(({ pod, why }) => ({ pod, why }));
-  // The operator has refused a change of spec.version while the members run different MySQL
-  // versions. Restart no further members, because a restart would upgrade them.
+  // The user changed spec.version in the middle of an upgrade, and the operator refused the change.
+  // The Pod template still has that upgrade's image, so pause: each restart would upgrade one more
+  // member.
   if (isMidUpgrade) {
     return {
       members,
@@ -138,7 +139,8 @@ export function planRollingRestart(
   if (delay !== undefined) return { members, blocker: waitingRestartBlocker(delay) };
   const switchesOver = first?.state === "Online" && first.report?.role === "primary" &&
     staying.length > 1 && !(snapshot.parsed.ok && snapshot.parsed.spec.multiPrimary);
-  // Older agents do not perform the switchover check.
+  // Wait for the agent's switchover check only if the restart causes a switchover. Do not wait for
+  // an older agent, which never reports such a check.
   if (!switchesOver || first.report.switchover === undefined) return { members };
   const checking = first.name;
   if (first.report.switchover === "clear") return { members, checking };
@@ -248,10 +250,10 @@ function findReasonToWait(
 }
 
 /**
- * True if the restart of the member `first` must wait until the member `other` has received the
- * changed ConfigMap. The agent of `other` can report that it needs a restart only after the update
- * has reached its Pod, and Pods receive ConfigMap updates in any order. Waiting keeps the restart
- * order, so it is needed only if `other` comes before `first` in that order.
+ * True if the member `other` comes before `first` in the restart order, but has not received the
+ * changed ConfigMap yet. Pods receive ConfigMap updates in any order, and an agent asks for a
+ * restart only after its Pod has the update. The restart of `first` must then wait, or the members
+ * would restart out of order.
  */
 function mayNeedEarlierRestart(other: Instance, first: Instance): boolean {
   const seen = other.report?.pendingBy;

@@ -11,8 +11,8 @@ import type { ClusterSnapshot } from "../model/snapshot.ts";
 export type ScaleDownPlan = {
   readonly members: number;
   /**
-   * A status message that names the members still to be removed, and the condition for removing
-   * them. Undefined once all of them have been removed.
+   * A status message that names the members still to be removed, and says what the removal waits
+   * for. Undefined once all of them have been removed.
    */
   readonly message?: string;
 };
@@ -23,9 +23,9 @@ export function planScaleDown(
   running: number,
 ): ScaleDownPlan {
   const { name } = cluster.metadata;
-  // The `registered` field of a report lists the members in the InnoDB Cluster metadata, and only a
-  // primary's agent sets it. Use the newest report with that field, because the report of a dead
-  // former primary may still be present.
+  // Find the current primary's report. Only a primary reports `registered`, the list of members in
+  // the InnoDB Cluster metadata. Take the newest such report, because a former primary that died
+  // may have left an old one.
   const [primaryReport] = [...reports.values()].filter((report) =>
     report.quorum && report.registered
   )

@@ -38,10 +38,10 @@ export function pauseRolloutIfSidecarUnready(
 }
 
 /**
- * Turns off `publishNotReadyAddresses` on the primary Service when it is no longer needed. That
- * setting keeps a healthy primary reachable while a sidecar makes its Pod unready. Normally an
- * agent turns the setting off. The operator does it too, because a one-member Cluster has no other
- * agent to do it if that member's agent dies.
+ * Turns off `publishNotReadyAddresses` on the primary Service when it is no longer needed. An agent
+ * turns that setting on to keep a healthy primary reachable while a sidecar makes its Pod unready.
+ * Normally an agent also turns it off. The operator is the fallback, for example when the only
+ * agent of a one-member Cluster has died.
  */
 export function planDisablingPublishNotReadyAddresses(
   { cluster, live, now, pods }: ClusterSnapshot,

@@ -67,9 +67,9 @@ export function planAgentUpgrade(
 }
 
 /**
- * True if the Pod's agent does not run the target image. The Pod's current agent image is normally
- * read from an annotation. Older operators did not keep that annotation up to date, so for their
- * Pods the image is read from the container spec.
+ * True if the Pod's agent does not run the target image. The agent's image name is read from a Pod
+ * annotation, which holds the name before admission control rewrote it. If an older operator left
+ * that annotation missing or out of date, the name is read from the container spec.
  */
 function isOutdated(pod: Pod, { named, image }: TargetImage): boolean {
   const agent = agentOf(pod.spec);
@@ -127,9 +127,9 @@ function isAgentRestarting(pod: Pod): boolean {
   const agent = containerStatusOf(pod, AGENT_CONTAINER_NAME);
   if (agent?.ready !== true) return true;
   const { annotations = {} } = pod.metadata;
-  // Do not wait for a restart if the image name in the Pod has not changed. That happens when
-  // admission control rewrites the new name to the one that the container already has. The kubelet
-  // then does not restart the agent.
+  // An upgrade does not always restart the agent. Admission control may rewrite the new image name
+  // back to the container's current one. The kubelet then sees no change, so there is no restart to
+  // wait for.
   const isUnchanged =
     annotations[AGENT_BEFORE_UPGRADE_ANNOTATION] === agentContainerIdAndImage(pod);
   return agent.containerID === annotations[REPLACED_AGENT_ID_ANNOTATION] && !isUnchanged;

@@ -15,9 +15,9 @@ import {
 
 const SERIES: readonly string[] = SUPPORTED_MYSQL_SERIES;
 /**
- * The start of the agent's message about accounts that use mysql_native_password. Such accounts do
- * not block an upgrade to 8.4, which can be configured to accept them. Agents of all versions write
- * this text into their reports, so it must not change.
+ * Identifies the agent's warning that some accounts use mysql_native_password. That warning does
+ * not block an upgrade to 8.4, which can be configured to accept such accounts. Do not change this
+ * text: it must match the start of the message that agents of every version report.
  */
 const NATIVE_PASSWORD_OBSTACLE_PREFIX = "accounts that log in with mysql_native_password";
 

@@ -155,8 +155,8 @@ export function renderServerContainer(context: RenderContext): Container {
     // There is no liveness probe, because a server that is cloning or recovering would fail the
     // probe and must not be killed. The container's script restarts mysqld if it exits.
     //
-    // The preStop hook calls the agent's /drain endpoint. The agent acts on that request only after
-    // it has verified that the Pod is terminating (agent/act/drain-gate.ts).
+    // The preStop hook asks the agent to prepare this member for shutdown (/drain). The agent first
+    // verifies that the Pod is really terminating (agent/act/drain-gate.ts).
     lifecycle: { preStop: { httpGet: { path: "/drain", port: AGENT_PORT, scheme: "HTTP" } } },
     volumeMounts: [...mountsForAllContainers(context), ...tlsMounts(context)],
   };

@@ -143,8 +143,9 @@ function renderRoleBinding(context: RenderContext): RoleBinding {
 
 /**
  * Renders the ConfigMap with the agents' settings, as one JSON file (see src/agent/settings.ts).
- * The number of members is left out, so that scaling does not affect a starting Pod. Agents read
- * that number from the Cluster object, like everything else that may change while a Pod runs.
+ * The file omits the number of members, so that scaling does not change the configuration of a Pod
+ * that is starting. Agents read that number, and all other values that may change while a Pod runs,
+ * from the Cluster object.
  */
 function renderConfigMap(context: RenderContext): ConfigMap {
   const { cluster: { metadata: { name, uid } }, spec } = context;
@@ -159,8 +160,8 @@ function renderConfigMap(context: RenderContext): ConfigMap {
     primaryService: spec.multiPrimary ? null : primaryServiceName(name),
     leaseName: agentLeaseName(name),
     tls: spec.sslSecret !== undefined,
-    // Omit the "archive" key if `spec.archive` is not set, so that upgrading the operator does not
-    // change the settings file.
+    // Omit the "archive" key if `spec.archive` is not set. The file then stays identical to the one
+    // that older operators wrote, so an operator upgrade does not change it.
     ...(spec.archive !== undefined && { archive: spec.archive }),
   };
   return {
@@ -253,9 +254,9 @@ function clientService(context: RenderContext, wanted: ClientService): Service {
  * Renders the PodDisruptionBudget. It keeps the quorum during node drains: a drain evicts one
  * member, and then waits until that member is ONLINE again.
  *
- * An unready Pod may normally be evicted regardless of the budget. Otherwise it would block node
- * drains, and could never be replaced. The exception is a group without persistent volumes, where
- * an unready Pod may hold data that is still needed.
+ * The budget always allows the eviction of an unready Pod, so that such a Pod can be replaced and
+ * does not block a drain. This rule is left out for a group without persistent volumes, because
+ * evicting a Pod there destroys data that may still be needed.
  */
 function renderDisruptionBudget(context: RenderContext): PodDisruptionBudget {
   const { cluster: { metadata, status }, spec } = context;

@@ -1,10 +1,12 @@
 // Renders the volumes of a member's Pod, and each container's mounts.
 //
-// Only the containers that run the operator's image mount the volumes with passwords:
-// `root-password`, `agent-password` and `agent-files`. `agent-files` is an in-memory volume with
-// the agent's option file, the agent's earlier passwords and MySQL Shell's directory. mysqld gets
-// password hashes only. Only the agent container mounts the API token. The in-memory volume `run`
-// is shared between containers, and holds the server's option files, scripts and socket.
+// Three volumes hold passwords: `root-password`, `agent-password` and `agent-files`. Only the
+// containers that run the operator's image mount them; mysqld gets only password hashes. Only the
+// agent container mounts the API token.
+//
+// Two volumes are in memory. `agent-files` holds the agent's option file, the agent's earlier
+// passwords and MySQL Shell's directory. `run` is shared between the containers, and holds the
+// server's option files, scripts and socket.
 
 import {
   agentSecretName,

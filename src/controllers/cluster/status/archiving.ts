@@ -16,9 +16,7 @@ import type { EffectiveSpec } from "../operations/effective-spec.ts";
 
 export type ArchivingConditionInput = {
   readonly cluster: Cluster;
-  /**
-   * The primaries that are ONLINE. Others are left out, because their reports may be out of date.
-   */
+  /** The ONLINE primaries. A primary in any other state may have an out-of-date report. */
   readonly primaries: readonly Instance[];
   readonly stopping: EffectiveSpec["stopping"];
   /** Milliseconds since 1970. */
@@ -28,9 +26,9 @@ export type ArchivingConditionInput = {
 type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
 /**
- * A checkpoint records the time up to which the binary log archive is complete. Archiving counts as
- * late when the newest checkpoint is older than this value plus `spec.archive.intervalSeconds`. The
- * value allows for clock skew, and for agents that report only once a minute.
+ * How far the binary log archive may lag, in addition to `spec.archive.intervalSeconds`, before the
+ * operator reports ArchiveLate. The lag is the age of the newest checkpoint, the time up to which
+ * the archive is complete. The margin covers clock skew, and agents that report only once a minute.
  */
 const MAX_CHECKPOINT_AGE_MS = 300_000;
 
@@ -86,11 +84,11 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
 }
 
 /**
- * Returns the stored Archiving condition if its reason is ArchiveLate. An archiving failure thus
- * stays visible across restarts and failovers, until an agent reports new progress.
+ * Keeps a stored ArchiveLate condition until an agent reports a new recovery window. An archiving
+ * failure thus stays visible across restarts and failovers.
  *
- * Older agents never report progress. With such an agent, the failure is cleared as soon as the
- * primary's report has no archiving error.
+ * Older agents never report a recovery window. So if the status has no window, the failure is
+ * cleared as soon as a primary is ONLINE and reports no archiving error.
  */
 function unresolvedFailure(
   { cluster, primaries }: ArchivingConditionInput,
@@ -115,8 +113,8 @@ function unconfirmedCondition([primary]: readonly Instance[]): ConditionState {
 }
 
 /**
- * The recovery window that the primary reports for the current epoch (the current unbroken
- * transaction history). With several primaries, returns the window that ends latest.
+ * Returns the recovery window from the primary's report. A window from an earlier transaction
+ * history ("epoch") is ignored. With several primaries, returns the window that ends latest.
  */
 function reportedWindow(
   cluster: Cluster,

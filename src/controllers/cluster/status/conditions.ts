@@ -61,9 +61,9 @@ export function deriveConditions(
     ),
   };
   const main = { ready: ready(facts), progressing: progressing(facts), applied: applied(facts) };
-  // After an outage, the agents may propose a recovery plan for the user to approve. The plan may
-  // list an unreachable member as "Absent". In that case, do not report that approval is needed:
-  // the member may still return and make the plan unnecessary.
+  // After an outage, the agents may propose a recovery plan that the user must approve. Report that
+  // approval is needed only if the agents can reach every member in the plan. An unreachable
+  // ("Absent") member may still return and make the plan unnecessary.
   const awaitsApproval = facts.stopping === undefined &&
     summary.instances.some(({ report }) =>
       report?.plan?.members.every(({ fate }) => fate !== "Absent")

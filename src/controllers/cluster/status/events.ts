@@ -90,9 +90,8 @@ export type ClusterStatusChange = {
 };
 
 /**
- * An agent that cannot proceed reports a wait reason. The reasons listed here clear without user
- * action, and cause the Normal Event InstanceWaiting. All others cause the Warning Event
- * InstanceStuck.
+ * The reasons for which an agent may be waiting that resolve without user action. They cause the
+ * Normal Event InstanceWaiting. Any other reason causes the Warning Event InstanceStuck.
  */
 const TRANSIENT_WAIT_REASONS = new Set<string>([
   "ServerStarting",
@@ -162,8 +161,8 @@ function readyReasonEvents({ before, after }: ClusterStatusChange): EventContent
 }
 
 /**
- * Returns an Event if the condition's reason or message has changed, and its current reason is one
- * of `reasons`. The Event gets that same reason.
+ * Returns an Event if the reason or message of the condition `type` has changed. Only the reasons
+ * listed in `reasons` cause an Event. The Event copies the condition's reason and message.
  */
 function eventOnNewReason(
   { before, after }: ClusterStatusChange,

@@ -52,8 +52,8 @@ const SEVERE_WAIT_REASONS: readonly WaitReason[] = [
 ];
 
 /**
- * The entries of SEVERE_WAIT_REASONS that indicate a real fault even while a stopped Cluster is
- * starting again. The other entries can occur briefly during a normal start.
+ * The subset of SEVERE_WAIT_REASONS that always indicates a fault. The other reasons in that list
+ * can also occur briefly, without any fault, when a stopped Cluster starts again.
  */
 export const PERSISTENT_FAULT_REASONS: readonly WaitReason[] = [
   "SplitBrain",
@@ -79,9 +79,9 @@ export function isStartingAfterStop(
 }
 
 /**
- * True if the group has lost a member, that is, if a member that once joined is not ONLINE now. The
- * result stays true until all members are back. This matters when a lost member's Pod is recreated:
- * the new Pod has no agent report yet, and would otherwise look like a new member.
+ * True if a member that once joined the group is no longer ONLINE. The result stays true until all
+ * members are back. Without that rule, a lost member whose Pod was just recreated would look like a
+ * new member, because the new Pod has no agent report yet.
  */
 export function hasLostMembers(
   { snapshot: { cluster }, absent, created }: ClusterConditionInput,
@@ -117,17 +117,16 @@ export function mostSevereAgentWaitReason(
 ): ConditionReason | undefined {
   const waits = new Set(instances.flatMap(({ report }) => report?.waiting?.reason ?? []));
   const severe = among.find((reason) => waits.has(reason));
-  // If the InnoDB Cluster metadata is missing, the agents report the wait reason ForeignData, which
-  // is only a symptom. If an agent also reports the real cause, MetadataDamaged, return that
-  // instead.
+  // Prefer the cause to the symptom. Missing InnoDB Cluster metadata (MetadataDamaged) also makes
+  // the agents report ForeignData, so return MetadataDamaged if both are reported.
   const isMetadata = problems.some(({ reason }) => reason === "MetadataDamaged");
   return severe === "ForeignData" && isMetadata ? "MetadataDamaged" : severe;
 }
 
 /**
- * Builds a status message that describes each member that is not ONLINE, has a waiting agent, or is
- * a read-only primary. It also describes any Pods that fail to start with an outdated
- * configuration.
+ * Builds a status message about the unhealthy members. A member is included if it is not ONLINE, if
+ * its agent is blocked, or if it is a read-only primary. The message also lists Pods that fail to
+ * start with an outdated configuration.
  */
 export function describeUnhealthyMembers(
   { instances, plan: { outdated = [] } }: ClusterConditionInput,

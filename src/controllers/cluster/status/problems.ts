@@ -62,9 +62,9 @@ export function findClusterProblems(observed: ProblemInput): Problem[] {
 
 /**
  * Keeps a stored SchemasDiffer warning until an agent reports that the members' schemas are equal.
- * Only the primary's agent detects differing schemas, and that result is lost on a restart or
- * switchover. The warning must stay, because one member's volume may still hold the only copy of a
- * table.
+ * Only the primary's agent compares the schemas, and it forgets the result on a restart or
+ * switchover. The warning must outlast those, because one member's volume may still hold the only
+ * copy of a table.
  */
 function keepSchemaWarning({ instances, stored }: ProblemInput): Problem[] {
   if (instances.some(({ report, state }) => state === "Online" && report?.schemasEqual)) return [];

@@ -32,13 +32,13 @@ const STALLED_REASONS: readonly ConditionReason[] = [
 ];
 
 /**
- * True if the plan updates the StatefulSet. In that case, `plan.rollout` (the rolling restart) and
- * `plan.trial` (the preflight check) still refer to the previous spec.
+ * True if the plan updates the StatefulSet. The plan's rolling restart (`rollout`) and preflight
+ * check (`trial`) are then out of date, because they were computed from the existing StatefulSet.
  */
 export function doesPlanUpdateStatefulSet({ actions }: ClusterPlan): boolean {
-  // Not every apply is an update. If admission control has altered the stored StatefulSet, the
-  // operator may send the same content again. So count an apply only if its hash differs from the
-  // hash of the previous apply.
+  // Count an apply as an update only if its content hash differs from that of the previous apply.
+  // The operator may also resend unchanged content, after admission control has altered the stored
+  // StatefulSet.
   return actions.some(({ live, object }) =>
     object.kind === "StatefulSet" && appliedHashOf(object) !== appliedHashOf(live)
   );

@@ -17,7 +17,8 @@ export type InitFromVolumeClaimsState =
   /** The backup in `spec.initFrom` is already restored. The volumes may also hold later writes. */
   | { readonly state: "restored" }
   /**
-   * The restore Job may run. The Job itself refuses to overwrite data on the first member's volume.
+   * No earlier use of the volumes was detected, so the restore Job may run. As a safeguard, the Job
+   * still refuses to overwrite any data that it finds on the first member's volume.
    */
   | { readonly state: "free" }
   | { readonly state: "deleting" | "occupied"; readonly message: string };
@@ -36,9 +37,9 @@ export function classifyVolumeClaimsForRestore(
   const first = claims.find(({ metadata }) => metadata.name === name);
   const restored = first?.metadata.annotations?.[INIT_FROM_ANNOTATION];
   if (restored === hashOfInitFrom(effective)) return { state: "restored" };
-  // Detect whether an earlier Cluster of this name had running members. Member 0's claim proves
-  // nothing, because a failed restore also leaves that claim behind. So look for another member's
-  // claim that is older than this Cluster.
+  // An earlier Cluster of this name may have left data on these volumes. To detect that, look for a
+  // claim that is older than this Cluster. Skip member 0's claim, because a failed restore leaves
+  // that claim behind even if no member ever ran.
   const hadMembers = claims.some((claim) => claim !== first && isOlderThanCluster(claim, cluster));
   if (restored === undefined && !hadMembers) return { state: "free" };
   const message =

@@ -21,9 +21,9 @@ export function activeRestoreName({ cluster, restoring }: RestoreInput): string 
 }
 
 /**
- * True while only member 0 may run, after a Restore with `previousData: Delete`. With that setting,
- * each member deletes its old data when it starts. To keep the old data until the restore has
- * worked, the other members stay stopped until member 0's mysqld runs on the restored data.
+ * True if member 0 must start alone after an in-place Restore with `previousData: Delete`. With
+ * that setting, each member deletes its old data when it starts. The other members therefore stay
+ * stopped, and keep their old data, until member 0 has started on the restored data.
  */
 export function mustStartOnlyFirstMember(
   { cluster, reports }: Pick<ClusterSnapshot, "cluster" | "reports">,

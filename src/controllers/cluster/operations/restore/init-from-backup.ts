@@ -2,9 +2,9 @@
 // the data to the first member's volume. That member starts on the restored data
 // (src/agent/init/scripts.ts) and creates the group. The other members are cloned.
 //
-// No restore Job starts if the first member's claim is marked as restored, or if the Cluster
-// already has a StatefulSet or a group. Before that point, the user can correct the spec, which
-// starts a new Job. If a Job runs again after a successful restore, it does not repeat the restore.
+// The restore is complete once the first member's claim is marked as restored, or the Cluster has a
+// StatefulSet or a group. No Job starts after that. Until then, the user can correct the spec,
+// which starts a new Job. A Job that finds the data already restored does not restore it again.
 
 import {
   type ConditionReason,
@@ -114,8 +114,8 @@ export function planInitFromBackup(
       ? parseRecoveryPoint(outcome.message)
       : undefined;
     const point = reached ?? recorded;
-    // Write `status.restoredTo` before annotating the volume claim as restored. Once
-    // `status.restoredTo` is set, the API server rejects further changes to `spec.initFrom`.
+    // Write `status.restoredTo` first, because the API server then rejects changes to
+    // `spec.initFrom`. The spec thus cannot change after the volume claim is marked as restored.
     const actions = [
       ...reached ? [planRecoveryPointStatusPatch(cluster, reached)] : [],
       planMarkingClaimAsRestored(claim, effective),
