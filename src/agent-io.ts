@@ -70,7 +70,7 @@ export type AgentIo = {
    * mysqld runs when it next starts. Call it only after the local server has accepted the password.
    */
   readonly adoptPassword: (password: Secret) => Promise<void>;
-  /** Resolves to undefined if the Cluster has no metrics exporter. */
+  /** Reads the metrics exporter's MySQL password. Undefined if the Cluster has no exporter. */
   readonly readExporterPassword: () => Promise<Secret | undefined>;
   /** Whether the mysqld process is running, as recorded by its wrapper script mysqld.sh. */
   readonly isRunning: () => Promise<boolean>;
@@ -80,7 +80,10 @@ export type AgentIo = {
   /** Resolves to undefined if the spec has no binary log archive. */
   readonly openArchive: () => Promise<BinlogArchiveLocation | undefined>;
   readonly disk: DiskIo;
-  /** Absent in the simulation, whose fake servers have no files. */
+  /**
+   * The marker file which records that this server assigns different GTIDs than its group does (see
+   * agent/tasks/drift/gtid-numbering.ts). Undefined in simulation tests, which have no files.
+   */
   readonly misnumbering?: GtidMisnumberingMarkerFile;
   readonly serverFiles: MyCnfFilesReader;
   /** Reads accounts from the grant tables. Absent in the simulation, which has no such tables. */
@@ -161,10 +164,11 @@ export function createAgentIo(
     disk: createDiskIo(volumeDirectory),
     misnumbering: new GtidMisnumberingMarkerFile(places.dataDirectory),
     serverFiles: async () => ({
-      // `by` is a hash of the mounted configuration files. It tells the operator which version of
-      // the configuration the agent has checked.
-      // The hash is computed before the files are read below. If the files change between those two
-      // steps, the agent reports the old hash, so the operator waits for a newer report.
+      // `by` is a hash of the mounted configuration files. The agent reports it to the operator, to
+      // show which version of the configuration it has checked.
+      //
+      // The hash is computed first, and the files are then read again for the check. If they change
+      // in between, the reported hash is the old one, and the operator waits for the next report.
       by: hashConfigTexts(
         await readFile(`${config.configDirectory}/${SETTINGS_FILE}`, "utf8"),
         await readOptionalFile(config.userConfigFile),

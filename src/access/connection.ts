@@ -101,8 +101,9 @@ function credentialsOf(
 }
 
 /**
- * Returns the bearer token, if one is configured. If the kubeconfig has both `token` and
- * `tokenFile`, `token` is used only until the file has been read successfully.
+ * Returns the bearer token, if one is configured. If the kubeconfig has both a `tokenFile` and an
+ * inline token, the file takes precedence. The inline token (`fallbackToken`) is used only as long
+ * as the file has never been readable.
  */
 async function readToken(
   { token, fallbackToken }: CredentialSources,
@@ -141,9 +142,9 @@ function pluginOf(
 }
 
 /**
- * Returns the new credentials (`now`), but reuses each object from `old` whose content is
- * unchanged. Callers can then detect a change with `===`. If nothing changed, the result is `old`
- * itself. If only the token changed, the result contains `old.tls`.
+ * Returns the new credentials (`now`), but keeps the old objects where nothing has changed, so that
+ * callers can detect a change with `===`. If the credentials are equal, the result is `old` itself.
+ * If only the token differs, the result shares its `tls` object with `old`.
  */
 function reuseUnchanged(old: Credentials, now: Credentials): Credentials {
   if (!isDeepStrictEqual(old.tls, now.tls)) return now;

@@ -22,7 +22,7 @@ export type ApiServerAccessSettings = {
   clientCert?: InlineOrFileSource | undefined;
   clientKey?: InlineOrFileSource | undefined;
   token?: InlineOrFileSource | undefined;
-  /** The kubeconfig's inline `token`. It is used until `tokenFile` has been read successfully. */
+  /** The kubeconfig's inline token, as a fallback in case its `tokenFile` cannot be read. */
   fallbackToken?: Secret | undefined;
   exec?: ExecPlugin | undefined;
   /**

@@ -66,8 +66,8 @@ const TUNNEL_TIMEOUT_MS = 10_000;
 const MAX_HEAD_BYTES = 16_384;
 
 /**
- * Opens a tunnel to the API server through the proxy. The certificate of an HTTPS proxy may also be
- * signed by `ca`, the Kubernetes cluster's certificate authority.
+ * Opens a tunnel to the API server through the proxy. `ca` is the Kubernetes cluster's CA
+ * certificate. When connecting to an HTTPS proxy, it is trusted in addition to the default CAs.
  */
 export function openProxyTunnel(
   proxy: URL,

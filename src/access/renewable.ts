@@ -20,9 +20,9 @@ export class RenewableCredential<T extends object> {
   #lastError = "";
 
   /**
-   * `load` fetches the credential. A rejected credential is reloaded only if the last load is at
-   * least `minIntervalMs` old. An earlier reload would most likely return a credential that the
-   * server also rejects.
+   * `load` fetches the credential. When the server rejects a credential, it is reloaded only if
+   * `minIntervalMs` has passed since the last load. A credential that is reloaded sooner would most
+   * likely be rejected too.
    */
   constructor(
     load: (refused: boolean) => Promise<ValueWithLifetime<T>>,

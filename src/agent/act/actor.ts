@@ -1,11 +1,13 @@
 // Runs the agent's actions, at most one at a time. Actions run in the background, so that
-// observations, probes and role labels stay current. The agents of a Cluster share one Lease as a
-// lock. After acquiring it, the agent observes and decides again, and runs the action only if it
-// chooses the same action type.
+// observations, probes and role labels stay current.
 //
-// Even START GROUP_REPLICATION on the local server needs the Lease. MySQL Shell resets the
-// passwords of all recovery accounts whenever it adds a member. A server that starts Group
-// Replication at that moment would fail to log in to its donor for a minute.
+// The agents of a Cluster share one Lease as a lock. The servers' state may change while an agent
+// waits for the Lease. So after acquiring it, the agent observes and decides again. It runs the
+// action only if the new decision has the same action type.
+//
+// Even START GROUP_REPLICATION on the local server needs the Lease. Another agent may be adding a
+// member, and MySQL Shell then resets the passwords of all recovery accounts. A server that starts
+// Group Replication at that moment would fail to log in to its donor for a minute.
 //
 // This file also tracks failures and their backoff. The actions themselves are in perform.ts.
 
@@ -55,8 +57,8 @@ const PERSISTENT_BACKOFF_MS = 30_000;
  */
 const UNREACHABLE_BACKOFF_MS = 2_000;
 /**
- * Delay before a blocked switchover is retried. It gives the periodic check in
- * tasks/switchover-check.ts time to find the blocking connection.
+ * Delay before a switchover is retried after it was found to be blocked. Meanwhile, the periodic
+ * check in tasks/switchover-check.ts has time to find the client connection that blocks it.
  */
 const SWITCHOVER_RETRY_DELAY_MS = 3_000;
 const PERSISTENT_FAILURE_KINDS: ReadonlySet<string> = new Set([
@@ -111,17 +113,17 @@ export class ActionRunner {
   }
 
   /**
-   * Whether an action may have changed super_read_only since `at` (monotonic milliseconds). The
-   * fencing loop (guard.ts) does not enforce that setting while this is true. Waiting for the Lease
-   * does not count, so that a slow API server cannot delay fencing.
+   * Whether an action may have changed super_read_only since `at` (monotonic milliseconds). If so,
+   * the fencing loop (guard.ts) does not turn super_read_only on. An action that is still waiting
+   * for the Lease is ignored here, so that a slow API server cannot delay fencing.
    */
   ranSince(at: number): boolean {
     return this.#performing || this.#endedAt >= at;
   }
 
   /**
-   * The type of the action that is executing now, if it may make the server writable. Undefined
-   * while the action still waits for the Lease.
+   * The type of the executing action. Set only for actions that may turn super_read_only off, and
+   * only after the agent has acquired the Lease.
    */
   get performing(): string | undefined {
     return this.#performing ? this.#running?.type : undefined;
@@ -137,7 +139,8 @@ export class ActionRunner {
     if (this.#running !== undefined || this.#stopped) return;
     const { failures } = this.#history;
     const isNewMaintenance = isMaintenanceAction(action) && failures[action.type] === undefined;
-    // The member is healthy again, so earlier failures no longer matter.
+    // The action "steady" and maintenance actions are chosen only for a healthy member. So the
+    // member has recovered, and its earlier failures can be forgotten.
     if (isNewMaintenance || (action.type === "steady" && action.postponed !== true)) {
       this.#history = NO_FAILURES;
       this.#failingMaintenance = undefined;
@@ -157,7 +160,7 @@ export class ActionRunner {
     });
   }
 
-  /** Records when the server's auto-rejoin began. */
+  /** Records the start time of MySQL's auto-rejoin, or clears that time if `trying` is false. */
   noteAutoRejoin(trying: boolean): void {
     const since = this.#history.autoRejoinSince;
     if (trying === (since !== undefined)) return;
@@ -191,9 +194,9 @@ export class ActionRunner {
 
   #postpone({ message }: SwitchoverPostponed): void {
     const { clock, log } = this.#options;
-    // Make sure that `failures` has a count for "set-primary", even if that count is 0.
-    // `startIfIdle` treats a switchover without a count as new, and would clear the retry delay
-    // that is set below.
+    // A postponed switchover is not a failure, but it still needs an entry in `failures`. Without
+    // one, `startIfIdle` would reset the failure history, including the `retryAt` that is set
+    // below.
     const failures = { "set-primary": 0, ...this.#history.failures };
     this.#history = {
       ...this.#history,
@@ -244,9 +247,9 @@ export class ActionRunner {
     const { attempt } = this.#running ?? { attempt: 1 };
     this.#options.log.info("instance action begins", { ...action, action: action.type, attempt });
     this.#hasStarted = true;
-    // While `#performing` is true, the fencing loop (guard.ts) does not enforce super_read_only.
-    // START GROUP_REPLICATION and maintenance actions never need to turn super_read_only off, so
-    // `#performing` stays false for them.
+    // `#performing` stops the fencing loop (guard.ts) from turning super_read_only on. Set it only
+    // for actions that may need a writable server. START GROUP_REPLICATION and maintenance actions
+    // work without turning super_read_only off.
     this.#performing = action.type !== "start-group-replication" && !isMaintenanceAction(action);
     try {
       await this.#options.perform(action, facts, permit);

@@ -61,7 +61,10 @@ export class SwitchoverBlockerKiller {
       "caught up. Wait, or reduce the write load";
   }
 
-  /** Whether `target` catches up with the primary within the allowed lag. @throws SqlError */
+  /**
+   * Waits up to MAX_LAG_SECONDS for `target` to catch up with the primary, and returns whether it
+   * did. @throws SqlError
+   */
   async waitForSecondaryCatchUp(target: ViewMember): Promise<boolean> {
     const primary = await this.#session(this.#primary);
     return await waitForSecondaryCatchUp(
@@ -72,11 +75,11 @@ export class SwitchoverBlockerKiller {
 
   /**
    * Kills the connections that would block a switchover, and returns those that are still open. A
-   * killed statement keeps blocking until it is rolled back, so call this until the list is empty.
+   * killed statement keeps blocking until it is rolled back, so call this until the result is
+   * empty.
    *
-   * The list contains only connections that the first call found. Newer ones are killed too, but
-   * not listed. Otherwise the list would never become empty while an application keeps
-   * reconnecting.
+   * Connections that start to block after the first call are killed too, but are not returned.
+   * Otherwise an application that keeps reconnecting would make the caller wait forever.
    * @throws SqlError
    */
   async end(): Promise<readonly SwitchoverBlocker[]> {

@@ -18,7 +18,8 @@ export type ActionDependencies = ContextFields<"identity" | "shell" | "log"> & {
   /** Saves the transactions that a clone will discard, and returns the directory. */
   readonly saveErrant: (session: Session, discarded: DataToDiscard) => Promise<string>;
   /**
-   * How to connect to the primary to write no-op transactions during a join (join-heartbeat.ts).
+   * Connection options for the no-op transactions that the agent writes on the primary while a
+   * server joins. These writes work around a MySQL bug (see join-heartbeat.ts).
    */
   readonly heartbeat: PeerConnectionOptions;
   /** Makes the member at the address `request.to` the primary. @throws SwitchoverPostponed */
@@ -52,15 +53,18 @@ export class ActionError extends Error {
 export type ActionLeaseHandle = {
   /** False once the Lease is lost or the agent is stopping. No further step may start then. */
   readonly isStillHeld: () => boolean;
-  /** Aborted only when the process must exit. Losing the Lease never interrupts a step. */
+  /**
+   * Interrupts the action's current step. Aborted only when the agent's process must exit, and not
+   * when the Lease is lost.
+   */
   readonly signal: AbortSignal;
 };
 
 export type ActionContext = { options: ActionDependencies; permit: ActionLeaseHandle };
 
 /**
- * The MySQL Shell operations that add members to a group. For these, MySQL Shell always connects to
- * the primary, or to the server that is about to become the primary.
+ * The MySQL Shell operations that make servers join a group. The agent always runs them on the
+ * primary or, in a reboot from complete outage, on the future primary.
  */
 const JOINING_CALLS = new Set<string>(["add-instance", "rejoin-instance", "reboot-cluster"]);
 

@@ -10,7 +10,10 @@ import { isOnline, rejectsClients } from "../decide/facts.ts";
 
 type Attempt = { done: boolean; session?: Session | undefined };
 
-/** Checks whether a server that is ONLINE, but still refuses clients, has applied its backlog. */
+/**
+ * Checks whether a server that has just come ONLINE has applied its backlog of transactions. The
+ * agent refuses clients until it has.
+ */
 export class ApplierBacklogCheck {
   readonly #open: () => Promise<Session>;
   /** The current check, running or finished. A new check starts each time the server rejoins. */
@@ -21,8 +24,8 @@ export class ApplierBacklogCheck {
   }
 
   /**
-   * Whether a member that is ONLINE and still refuses clients has applied its backlog. Never
-   * blocks.
+   * Returns true once the member has applied its backlog. Never blocks, because the check runs in
+   * the background. Returns false if the member is not ONLINE or already admits clients.
    */
   check(member: MemberFacts): boolean {
     if (!isOnline(member) || !rejectsClients(member)) {

@@ -3,14 +3,14 @@
 // stops. It is not a node drain.
 //
 // The kubelet's request carries no credentials and looks like any other caller's. So the agent
-// drains only if one of the following confirms that the Pod is stopping:
+// drains only if it can confirm that the Pod is stopping:
 //
-//  - The API server shows that the Pod is being deleted, or is gone.
-//  - The wrapper script mysqld.sh reports SIGTERM (init/stop-signal.ts).
+//   1. The agent drains if the API server shows that the Pod is being deleted or is gone.
+//   2. Otherwise the agent answers 403. The kubelet sends SIGTERM despite that answer. The agent
+//     drains when the wrapper script mysqld.sh reports the signal (init/stop-signal.ts).
 //
-// If the API server does not confirm it, the agent answers 403 and watches for SIGTERM, which the
-// kubelet sends regardless of the answer. This covers an unreachable API server, and stops that set
-// no deletionTimestamp (graceful node shutdown, node-pressure eviction, a container restart).
+// Step 2 is needed if the API server is unreachable, or if the Pod stops without being deleted
+// (graceful node shutdown, node-pressure eviction, a container restart).
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { type Pod, pods } from "../../api/kinds.ts";
@@ -61,8 +61,8 @@ export class PreStopRequestAuthorizer {
     this.#offerFile = `${options.runDirectory}/${AGENT_WILL_DRAIN_MARKER_FILE}`;
     this.#requestFile = `${options.runDirectory}/${DRAIN_REQUEST_MARKER_FILE}`;
     this.#readRefusal = coalesceConcurrentCalls(options.clock, () => this.#findRefusalReason());
-    // Remove any signal files that a killed agent process left behind. Otherwise, on SIGTERM,
-    // mysqld.sh would wait for a drain that no agent is going to run.
+    // A killed agent process may have left the file "drain.offered" or "drain.requested" behind.
+    // Remove both. Otherwise, on SIGTERM, mysqld.sh would wait for a drain that no agent will run.
     this.#removeSignalFiles();
   }
 

@@ -1,10 +1,10 @@
 // Prepares a stopping Pod for the shutdown of mysqld, which is called a drain here. A drain
 // performs a switchover, points the primary Service at the new primary and disconnects clients.
 // drain-gate.ts first verifies that the Pod is stopping. If the drain times out, or no member can
-// take over, the group elects a primary when mysqld stops.
+// be promoted, the group elects a primary when mysqld stops.
 //
-// This file also performs the switchovers for a user's request, a scale-down or an agent upgrade.
-// These switchovers wait for a blocking client to finish. A drain kills that client's connection.
+// This file also runs planned switchovers (user request, scale-down, agent upgrade). If a client
+// blocks a planned switchover, the agent waits. In a drain, it kills that client's connection.
 
 import { startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -42,10 +42,10 @@ export type SwitchoverAndShutdownOptions = ContextFields<Dependencies> & {
 const DRAIN_TIMEOUT_MS = 45_000;
 const POLL_INTERVAL_MS = 200;
 /**
- * Delay between the Pod's deletion and the switchover. After each EndpointSlice change, kube-proxy
- * applies no further change for 1 s (the default minSyncPeriod for iptables and nftables). Deleting
- * this Pod causes one such pause. In a node drain, deleting the node's other Pods causes another.
- * This delay outlasts both pauses, so kube-proxy routes clients to the new primary immediately.
+ * How long a drain waits before the switchover, so that kube-proxy can route clients to the new
+ * primary at once. kube-proxy pauses for 1 s after each EndpointSlice change (its default
+ * minSyncPeriod for iptables and nftables). Deleting this Pod causes one such pause. In a node
+ * drain, deleting the node's other Pods causes a second one. This delay outlasts both.
  */
 const KUBE_PROXY_DELAY_MS = 2_500;
 /** With a shorter termination grace period than this, the drain skips or shortens its waits. */
@@ -65,7 +65,7 @@ const MAX_SHELL_ATTEMPTS = 3;
 const PRIMARY_POLL_INTERVAL_MS = 50;
 /** How long to wait for the new primary after MySQL Shell has exited. */
 const NEW_PRIMARY_TIMEOUT_MS = 5_000;
-/** How long clients are refused after a drain, if mysqld does not stop as expected. */
+/** After a drain, the agent refuses clients for this long if mysqld unexpectedly keeps running. */
 const FENCE_DURATION_MS = 60_000;
 
 export class SwitchoverAndShutdownHandler {
@@ -133,7 +133,7 @@ export class SwitchoverAndShutdownHandler {
       // could reach the Pod that has replaced this one.
       if (pod === "gone") return "the Pod is gone, so the switchover is skipped";
       if (pod === "shortGrace") prepareMs = SHORT_PREPARE_TIMEOUT_MS;
-      // During this wait the server stays ready and keeps accepting connections and writes.
+      // Wait out kube-proxy's pause after the Pod's deletion. The server keeps serving meanwhile.
       if (pod === "longGrace") {
         await clock.sleep(KUBE_PROXY_DELAY_MS, signal);
         continue;
@@ -166,7 +166,7 @@ export class SwitchoverAndShutdownHandler {
     if (pod === "unknown") return undefined;
     if (podUid !== "" && pod?.metadata.uid !== podUid) return "gone";
     const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = pod?.metadata ?? {};
-    // The wait for kube-proxy is needed only if the Pod's deletion changes an EndpointSlice.
+    // A Pod that is not being deleted changes no EndpointSlice, so skip the wait for kube-proxy.
     if (deletionTimestamp === undefined) return undefined;
     return deletionGracePeriodSeconds >= MIN_LONG_GRACE_SECONDS ? "longGrace" : "shortGrace";
   }
@@ -179,7 +179,7 @@ export class SwitchoverAndShutdownHandler {
     const deadline = clock.monotonic() + prepareMs;
     let blockers: SwitchoverBlockerKiller | undefined;
     try {
-      // Members may stop or be elected during the wait, so each iteration chooses a target again.
+      // The group can change while this loop waits, so choose the future primary again each time.
       for (;;) {
         const local = await observe(signal);
         const own = local.server === "up" && isPrimary(local.member) && ownMemberRow(local.member);
@@ -192,8 +192,8 @@ export class SwitchoverAndShutdownHandler {
           await clock.sleep(POLL_INTERVAL_MS, signal);
           continue;
         }
-        // Give up on the switchover, because it would block writes until the killed statement is
-        // rolled back. The election that follows mysqld's shutdown does not wait for the rollback.
+        // A killed statement is still rolling back, and a switchover would block writes meanwhile.
+        // So give up. The election after mysqld's shutdown does not wait for the rollback.
         if (state === "blocked") throw new Error(ROLLBACK_PENDING_MESSAGE);
         if (!isStillHeld()) throw new Error("the Lease was lost");
         return await this.#switchTo(target, blockers, signal);
@@ -203,9 +203,9 @@ export class SwitchoverAndShutdownHandler {
     }
   }
 
-  // Kills blocking connections and checks the new primary's lag. Returns "blocked" while a killed
-  // connection is still open. Returns "soon" (try again) if the new primary lags or a server is at
-  // max_connections. Returns "ready" otherwise, even after an error, so the switchover proceeds.
+  // Kills the connections that block a switchover, and checks the lag of `target`. Returns
+  // "blocked" if a killed connection is still open. Returns "soon" (retry) if `target` lags or a
+  // server is at max_connections. Otherwise returns "ready", even after an unexpected error.
   async #prepare(
     blockers: SwitchoverBlockerKiller,
     target: ViewMember,

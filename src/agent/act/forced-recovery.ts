@@ -44,9 +44,9 @@ export async function rebootCluster(
 // Discards the transactions that the seed (the member that reboots the group) has received but
 // cannot apply.
 //
-// Such a transaction may have been acknowledged to a client. If so, the member that served that
-// client still has the transaction. The approved recovery plan has warned the user about this, by
-// listing that member as "Absent" or "Diverges".
+// A client may have been told that such a transaction was committed. In that case the transaction
+// still exists on the member where the client ran it. The recovery plan lists that member as
+// "Absent" or "Diverges", so the user saw the risk before approving the plan.
 async function discardReceived(planned: string, { options, permit }: ActionContext): Promise<void> {
   await options.local.withSession(async (session) => {
     const { conflict, executed, received } = await readGtidsAndMetadata(session);

@@ -1,7 +1,7 @@
-// The fencing loop. It keeps clients and writes away from the local server while that is unsafe,
-// with offline_mode and super_read_only, as decided by decide/guards.ts. The loop is separate from
-// the agent's main loop, has its own SQL session and takes no Lease. So it never waits for peers,
-// the API server or an action.
+// The fencing loop. When the local server must not serve clients or accept writes, the loop sets
+// offline_mode or super_read_only. decide/guards.ts makes those decisions. The loop is separate
+// from the agent's main loop, has its own SQL session and takes no Lease. So it never waits for
+// peers, the API server or an action.
 
 import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -44,7 +44,7 @@ export type FencingContext = {
 
 export type FencingLoopOptions = {
   readonly open: () => Promise<Session>;
-  /** `at` is the monotonic time at which the observation began. */
+  /** Returns the agent's state. `at` is the monotonic time at which the server was observed. */
   readonly context: (at: number) => FencingContext;
   readonly expulsion: Pick<ExpulsionObserver, "isSuspected" | "awaitsConfirmation" | "check">;
   readonly clock: Clock;
@@ -67,9 +67,10 @@ const SHARED_READ_WINDOW_MS = 10;
  */
 const REMOTE_SHELL_TIMEOUT_MS = 5_000;
 /**
- * Minimum time before the agent turns super_read_only on a second time. MySQL Shell on another
- * member may have turned the setting off on purpose, and needs time to finish. The delay must stay
- * short, because a failed START GROUP_REPLICATION can also leave the server writable.
+ * If the server becomes writable after the agent has set super_read_only, the agent does not set it
+ * again until this long after the first time. MySQL Shell on another member may have made the
+ * server writable on purpose, and needs time to finish. The delay must stay short, because the
+ * cause may also be a failed START GROUP_REPLICATION.
  */
 const REFENCE_DELAY_MS = 2_500;
 
@@ -113,9 +114,9 @@ export class FencingLoop {
   }
 
   /**
-   * Lets the agent's main loop reuse this loop's query of the member state. Both loops wake at the
-   * same moment, so this saves a query. Returns undefined if this loop's session is closed, or is
-   * busy with a fencing statement, which may be slow.
+   * Reads the member state for the agent's main loop. The main loop and the fencing loop poll at
+   * the same moment, so they can share one SQL query. Returns undefined if the fencing loop's
+   * session is closed or is running a fencing statement, which may be slow.
    */
   share(): Promise<MemberStateObservation> | undefined {
     const session = this.#session;
@@ -187,8 +188,8 @@ export class FencingLoop {
     const isRemoteShellActive = mayBeStarting && isNewlyWritable;
     const busy = acting || isRemoteShellActive;
     const { awaitsConfirmation } = this.#options.expulsion;
-    // Cancel the backlog check on a member that is leaving. The check would never complete, and
-    // would delay shutdown by a minute.
+    // If the member is leaving the group, stop waiting for it to apply its backlog (catch-up.ts).
+    // That wait would never end, and would delay mysqld's shutdown by a minute.
     if (leaving) this.#catchUp.close();
     const caughtUp = !leaving && this.#catchUp.check(member);
     const guards = decideFencing({

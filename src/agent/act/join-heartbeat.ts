@@ -22,25 +22,27 @@ import { isPrimary } from "../decide/facts.ts";
 import { parseAddress, type PeerConnectionOptions } from "../observe/peers.ts";
 
 /**
- * How often the primary is checked for new transactions with tagged GTIDs. The agent must follow
- * each of them with a no-op transaction, and has only about 200 ms to do so. After that, the
- * joining server contacts the group, and all commits wait until the server is a member.
+ * How often the agent checks the primary for new transactions with tagged GTIDs. After each one,
+ * the agent has only about 200 ms to write a heartbeat (a no-op transaction). The joining server
+ * then contacts the group, which blocks all commits, including the heartbeat, until it has joined.
  */
 const POLL_INTERVAL_MS = 20;
-/** The delay after an error, and while the server is not a writable primary. */
+/** Delay before the next poll if this poll failed, or if the server is not a writable primary. */
 const RETRY_DELAY_MS = 100;
 const SQL_TIMEOUT_MS = 2_000;
 /**
- * The agent stops writing heartbeats after this many consecutive failures. One failure is not
- * enough, because a write can time out on a busy primary. A limit is needed because, without
- * quorum, every write hangs and would pile up on the server.
+ * The agent stops writing heartbeats after this many consecutive failures. Without a limit, hanging
+ * writes would pile up on a primary that has lost quorum. The limit is more than one, because a
+ * single write can time out on a busy primary.
  */
 const MAX_FAILED_WRITES = 5;
 
 /**
  * Runs `join`, and meanwhile writes heartbeats (no-op transactions) on the server `primary`.
- * Heartbeats are written only while that server is a primary. `join` starts after the first
- * attempt, because a slow login could otherwise outlast the join. Rethrows errors from `join`.
+ * Heartbeats are written only while that server is a primary. Rethrows errors from `join`.
+ *
+ * `join` starts only after the heartbeat writer's first attempt to log in and poll. Otherwise, with
+ * a slow login, the join could finish before any heartbeat is written.
  */
 export async function withNoOpWritesDuringJoin<T>(
   options: PeerConnectionOptions,

@@ -152,7 +152,8 @@ async function createCluster(
   await recordBootstrap(await verifyCreatedGroup(context.options), facts, context);
 }
 
-// Verifies that the metadata is complete, since MySQL Shell's success does not prove it.
+// Verifies that the new group's InnoDB Cluster metadata is complete. MySQL Shell can report success
+// even if it is not.
 async function verifyCreatedGroup({ identity, local }: ActionDependencies): Promise<string> {
   const { creating, groupName, metadata } = await local.withSession(readGtidsAndMetadata);
   const hasClusterName =
@@ -210,8 +211,8 @@ async function startMember(
   const join = hasLeft ? startGroupReplicationWithRandomAddressCase : startGroupReplication;
   const start = () =>
     options.local.withSession(async (session) => {
-      // Turn super_read_only on first. If START GROUP_REPLICATION fails, it resets super_read_only
-      // to the value from before the statement, which must not be OFF.
+      // Turn super_read_only on first. A failed START GROUP_REPLICATION restores the setting's
+      // previous value, and must not leave the server writable.
       await enableSuperReadOnly(session);
       if (mustStopBeforeRejoin(server)) await stopGroupReplication(session);
       assertLeaseHeld(permit);

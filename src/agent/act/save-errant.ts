@@ -1,8 +1,10 @@
 // Saves the transactions that a clone will discard. A clone overwrites the data directory, so they
-// are saved in a separate directory on the same volume. That directory gets a readable list of the
-// transactions, and full copies of the binary and relay logs that contain them. The list has no row
-// data: `mysqlbinlog --verbose` shows the rows, and `mysqlbinlog | mysql` replays them. If the
-// member's rows differ from the group's and no errant transaction explains it, every log is saved.
+// are saved in a separate directory on the same volume.
+//
+// That directory holds a readable list of the transactions, and full copies of the binary and relay
+// logs that contain them. The list has no row data. `mysqlbinlog --verbose` shows the rows in the
+// saved logs, and `mysqlbinlog | mysql` replays them. If a replication error shows that the
+// member's rows differ from the group's, the cause is unknown, so every log is saved.
 //
 // The directory is written under a temporary name, synced and then renamed. So it is complete if it
 // exists, and saving the same transactions again does nothing.

@@ -64,7 +64,10 @@ export type AgentAction =
   }
   /** Remove the metadata entry of a server whose volume was replaced. */
   | { readonly type: "remove-instance"; readonly via: string }
-  /** Remove a member in a scale-down. If `online` is false, only its metadata entry is removed. */
+  /**
+   * Remove a member in a scale-down. If the member is not ONLINE, only its entry in the InnoDB
+   * Cluster metadata is removed.
+   */
   | {
     readonly type: "remove-member";
     readonly address: string;

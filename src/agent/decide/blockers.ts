@@ -2,14 +2,14 @@
 // primary refuses new transactions and waits for the running ones. So one slow connection can block
 // all writes.
 //
-// MySQL has a timeout for that wait, but the timeout ends only explicit transactions and statements
-// that have already written to the binary log. Other statements keep blocking.
+// MySQL's own timeout for that wait is not enough. It ends explicit transactions, and it ends
+// statements that have already written to the binary log. Any other statement keeps blocking.
 
 import type { Client } from "../../mysql/clients.ts";
 
 /**
- * A statement counts as long-running once MySQL reports this duration for it. MySQL counts whole
- * seconds, so a reported 2 s means an actual 1 to 2 s.
+ * A statement counts as long-running once MySQL reports that it has run for this many seconds.
+ * MySQL counts in whole seconds, so it can report 2 s after little more than 1 s.
  */
 const LONG_STATEMENT_SECONDS = 2;
 /**

@@ -1,11 +1,13 @@
 // Pure: the next action when no group with quorum is reachable. If the group was never created, the
 // member with ordinal 0 creates it. Otherwise recovery/reboot.ts decides.
 //
-// Creating the group has three steps. The agent records its intent in `status.bootstrap`, creates
-// the group, and then sets `status.bootstrap.at`. Until the last step, no client is routed to the
-// group and no member joins it. So the agent can safely undo the creation and try again, which
-// keeps any data that was restored from a backup. After the last step, no agent creates another
-// group.
+// The agent creates the group in three steps:
+//   1. It records in `status.bootstrap` which server is about to create the group.
+//   2. It creates the group.
+//   3. It sets `status.bootstrap.at`. From then on, no agent creates another group.
+//
+// Before step 3, no client is routed to the group and no member joins it. So the agent can safely
+// undo an interrupted creation and try again. Undoing it keeps any data restored from a backup.
 
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
@@ -40,8 +42,9 @@ export function decideWhenNoGroupRuns(facts: Facts, local: ServerWithData): Agen
 
 // Returns the names of the replication groups whose data is on retained volumes. A retained volume
 // is left over from a deleted Cluster of the same name.
-// The list is empty once status.bootstrap.serverUuid is set. From then on, a group found on the
-// volumes may be the one that this Cluster is creating.
+//
+// Returns an empty list once this Cluster has started to create its own group, which sets
+// status.bootstrap.serverUuid. A group found on the volumes could then be that new group.
 function retainedGroups(facts: Facts, local: ServerWithData, cluster: ClusterFacts): string[] {
   if (cluster.bootstrap.serverUuid !== undefined) return [];
   const servers = [local, ...facts.peers.filter((peer) => peer.reachable)];

@@ -2,9 +2,10 @@
 // checks. The decision continues in steady.ts (the member is healthy), join.ts (the server is
 // outside a running group) or bootstrap.ts (no group is running).
 //
-// Three rules protect the data at every step. The agent waits if something that it needs to know is
-// unknown. It never acts on an observation older than MAX_OBSERVATION_AGE_MS. It discards no transaction
-// without the user's consent.
+// Three rules protect the data at every step:
+//   1. If information that the decision needs is missing, the agent waits.
+//   2. The agent never acts on an observation older than MAX_OBSERVATION_AGE_MS.
+//   3. The agent discards transactions only with the user's consent.
 
 import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
 import { decideWhenNoGroupRuns } from "./bootstrap.ts";
@@ -150,8 +151,7 @@ function majorityIsUnreachable({ member }: RunningServer): AgentAction | undefin
 function creationIsNotRecorded(facts: Facts, local: RunningServer): AgentAction | undefined {
   const { cluster, self } = facts;
   const { data, member } = local;
-  // This check needs the InnoDB Cluster metadata in `data`. Skip the check if the metadata has not
-  // been read.
+  // `data` holds the InnoDB Cluster metadata, and is undefined until that has been read.
   if (stateOf(member) !== "ONLINE" || data === undefined) return undefined;
   if (self.ordinal !== 0 || cluster === undefined || cluster.bootstrap.at !== undefined) {
     return undefined;

@@ -1,17 +1,18 @@
 // Pure: overrides the chosen action when the data volume is full or stalled. Such a server stays
-// ONLINE, even as PRIMARY, while all its commits hang. The agent reports the problem, skips actions
-// that need the disk, and makes a primary leave the group so that another is elected. As after a
-// crash, unacknowledged transactions may or may not have reached the group.
+// ONLINE, even as PRIMARY, while all its commits hang. The agent reports the problem and skips
+// actions that need the disk. If the server is the primary, the agent makes it leave the group, so
+// that another member is elected. The hanging commits then may or may not have reached the group,
+// just as after a crash.
 
 import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
 import { type DiskProblem, type Facts, isPrimary, stateOf } from "./facts.ts";
 
 /**
- * The wait reasons that a full or stalled disk can cause. While the disk has such a problem, the
- * agent reports the disk problem in place of these reasons. Any other reason is more serious, and
- * is still reported.
+ * Wait reasons that can be symptoms of a full or stalled disk. During a disk problem, the agent
+ * reports "DiskFull" or "DiskStalled" instead of these. Reasons that are not listed here are more
+ * serious than the disk problem, and are reported unchanged.
  *
- * "Diverged" is in the list for the case that every disk is full. The peers then cannot store this
+ * "Diverged" can be a symptom when every member's disk is full. The peers then cannot store this
  * member's last transactions, so those transactions look errant. The agent must not offer to
  * discard them.
  */
@@ -30,10 +31,7 @@ const DISK_SYMPTOM_REASONS: ReadonlySet<string> = new Set([
  */
 export const DISK_FAILOVER_DELAY_MS = 15_000;
 
-/**
- * Returns the action to take, given the state of the data volume. While the volume accepts writes,
- * that is the given action.
- */
+/** Returns `action`, or replaces it with a wait or a failover if the data volume has a problem. */
 export function overrideOnDiskProblem(action: AgentAction, facts: Facts): AgentAction {
   const { disk } = facts;
   const isHealthy = action.type === "steady" || isMaintenanceAction(action);
@@ -63,9 +61,9 @@ export function diskProblemWaitAction(disk: DiskProblem): Extract<AgentAction, {
     );
 }
 
-// A primary leaves the group only if another member has no backlog and a working disk. If all disks
-// are full, the primary stays, because its disk may hold the only durable copy of the last
-// acknowledged transactions.
+// Whether a primary with a disk problem should leave the group. It leaves only if another member
+// has a working disk and has applied all its transactions. If all disks are full, the primary
+// stays, because it may hold the only durable copy of the last acknowledged transactions.
 function mustFailOver({ cluster, history, local, now, self }: Facts, disk: DiskProblem): boolean {
   if (local.server !== "up" || self.multiPrimary || !isPrimary(local.member)) return false;
   const { members, uuid } = local.member;

@@ -63,7 +63,7 @@ export type ClusterFacts = {
   readonly createdAt: string;
   readonly members: number;
   readonly recovery: ClusterSpec["recovery"];
-  /** Undefined if the spec is invalid. */
+  /** The Cluster's spec.groupReplication. Undefined if the spec is invalid. */
   readonly groupReplication?: ClusterSpec["groupReplication"] | undefined;
   /** Hash of the recovery plan that the user approved. */
   readonly approvedPlan?: string | undefined;
@@ -97,16 +97,18 @@ export type ClusterFacts = {
      */
     readonly at?: string | undefined;
   };
-  /** True if the group may only be created on the data of a restored backup. */
+  /**
+   * True if the Cluster is initialised from a backup. The agent then never creates an empty group.
+   */
   readonly startsFromBackup?: boolean;
 };
 
 /** How the local server's GTID sets differ from the group's. Sets are in MySQL's text form. */
 export type GtidDifference = {
   /**
-   * Errant transactions: those that only the local server has. Transactions that a reboot from
-   * complete outage discarded count as errant too, even if the rebooted group has assigned the same
-   * GTIDs to new transactions.
+   * Errant transactions: those that only the local server has. This includes transactions that the
+   * group discarded in a reboot from complete outage. They are errant even if the group has since
+   * reused their GTIDs for new transactions.
    */
   readonly errant: string;
   /** Transactions that the group has and the local server lacks. */
@@ -176,8 +178,8 @@ export type DiskProblem = {
 };
 
 /**
- * Whether another member's volume may hold data, judging by its PersistentVolumeClaim and by the
- * instance report on its Pod.
+ * Whether another member's volume may hold data. The agent infers this from that member's
+ * PersistentVolumeClaim, and from the report that the member's agent publishes on its Pod.
  */
 export type PeerVolume = { readonly address: string; readonly mayHoldData: boolean };
 
@@ -196,8 +198,8 @@ export type Facts = {
   readonly local: LocalServerState;
   /**
    * The server_uuid of the server that answers at this Pod's DNS name. It differs from the local
-   * server's UUID if a new Pod of the same name has replaced this Pod. The new Pod's UUID stays set
-   * here even while that Pod does not answer.
+   * server's UUID if a new Pod of the same name has replaced this Pod. Once the agent has seen such
+   * a replacement, it keeps this value even while the new Pod does not answer.
    */
   readonly uuidAtOwnAddress?: string | undefined;
   /** Observations of the other members' servers. Empty unless the decision needs them. */
@@ -247,8 +249,9 @@ export function addressOf(row: ViewMember): string {
 }
 
 /**
- * Whether the server can reach a majority of the group, counting members as the AdminAPI does.
- * False if a peer has shown that the server was expelled.
+ * Whether the server can reach a majority of the group. As in MySQL Shell's AdminAPI, ONLINE and
+ * RECOVERING members count as reachable, and peers in ERROR are left out of the total. False if a
+ * peer has shown that the server was expelled.
  */
 export function hasQuorum(member: MemberFacts): boolean {
   if (member.expelledIn !== undefined) return false;
@@ -314,7 +317,7 @@ export function isInMetadata(metadata: AdminApiMetadata | undefined, uuid: strin
   return metadata?.instances.some((row) => row.uuid === uuid) === true;
 }
 
-/** Whether the server has ever held anything but the system tables. */
+/** Whether the server has any executed GTIDs, user databases or InnoDB Cluster metadata. */
 export function hasData(data: DataFacts): boolean {
   return data.executed !== "" || data.userSchemas > 0 || data.metadata !== undefined;
 }

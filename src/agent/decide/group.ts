@@ -41,8 +41,8 @@ export function findRunningGroup(facts: Pick<Facts, "peers">): Group {
   const other = online.find((peer) => !sameGroup(newest, peer));
   if (other !== undefined) return { type: "split", message: describeSplit(newest, other) };
   const view = newest.member.members;
-  // Ignore a peer if another peer's newer Group Replication view does not list it. A server that
-  // was expelled while its process was suspended still reports ONLINE for a few seconds.
+  // Ignore peers that are missing from the newest Group Replication view, if their own view is
+  // older. A server that was expelled while suspended still reports ONLINE for a few seconds.
   const members = online.filter(({ member: { uuid, viewId } }) =>
     !isOlderView(viewId, newest.member.viewId) || view.some((row) => row.uuid === uuid)
   );
@@ -59,8 +59,9 @@ export function findRunningGroup(facts: Pick<Facts, "peers">): Group {
   };
 }
 
-// Two peers with quorum are in the same group only if their member lists overlap. Two majorities of
-// one group always share a member, even if one peer's list is older.
+// Whether two peers with quorum are in the same group: the group names are equal, and the peers'
+// member lists overlap. An outdated list does not cause a false result, because any two majorities
+// of one group have a member in common.
 function sameGroup(a: ReachablePeer, b: ReachablePeer): boolean {
   if (a.data.groupName !== b.data.groupName) return false;
   return a.member.members.some((row) => b.member.members.some(({ uuid }) => uuid === row.uuid));

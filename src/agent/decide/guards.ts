@@ -30,7 +30,10 @@ export type FencingInput = {
   readonly member: MemberFacts;
   /** How long the server has been outside the group with offline_mode off. */
   readonly unfencedMs: number;
-  /** True if MySQL Shell may be reconfiguring this server, and so controls super_read_only. */
+  /**
+   * True if MySQL Shell may be reconfiguring this server. The agent then does not turn
+   * super_read_only on.
+   */
   readonly busy: boolean;
   /** The server has applied every transaction that was acknowledged before it came ONLINE. */
   readonly caughtUp: boolean;
@@ -39,8 +42,8 @@ export type FencingInput = {
   /** The server is leaving the group. */
   readonly leaving: boolean;
   /**
-   * How long this primary has stayed read-only because the agent set super_read_only. Zero while an
-   * action is running.
+   * How long this server has been a primary with super_read_only on. Zero if the agent was not the
+   * one that turned the setting on, or if an action is running.
    */
   readonly readOnlyMs: number;
   /**
@@ -53,12 +56,13 @@ export type FencingInput = {
 };
 
 /**
- * How long the agent waits before it turns offline_mode on, if the server may be starting Group
- * Replication.
+ * When offline_mode is turned off on a server outside the group, the agent waits this long before
+ * it turns the setting on again.
  *
- * Turning offline_mode on kills every non-administrator session, including the threads that start
- * Group Replication. Those threads run right after offline_mode is turned off, for about 50 ms
- * (longer on a busy node). Killing them would make the start fail.
+ * The reason is that the server may be starting Group Replication. The threads that start it run
+ * right after offline_mode is turned off, for about 50 ms (longer on a busy node). Turning
+ * offline_mode on kills every non-administrator session, including those threads, so the start
+ * would fail.
  *
  * During the wait, the agent kills client connections and refuses new ones through init_connect.
  */
@@ -66,8 +70,8 @@ export const OFFLINE_MODE_DELAY_MS = 3_000;
 
 /**
  * How long a new primary may stay read-only before the agent turns super_read_only off. Normally
- * the election turns the setting off. But the agent may have turned it on again just as the server
- * was elected.
+ * Group Replication turns it off when it elects the primary. This timeout repairs a race in which
+ * the agent turns the setting on again just after the election.
  */
 const ELECTION_TIMEOUT_MS = 5_000;
 
@@ -96,11 +100,12 @@ export function decideFencing(input: FencingInput): readonly FencingStep[] {
   if (paused) return guards;
   const isOpen = isUnfencedOutsideGroup(member);
   const mayEnterOfflineMode = stateOf(member) === "ONLINE" || unfencedMs >= OFFLINE_MODE_DELAY_MS;
-  // Refuse clients before setting super_read_only, because setting it waits for running commits.
+  // Keep clients out first, and set super_read_only last. That SET statement can be slow, because
+  // it waits for running commits.
   const mustRefuse = !isOnline(member) && !member.refusing && !(isOpen && mayEnterOfflineMode);
   if (isOpen && mayEnterOfflineMode) guards.push("enterOfflineMode");
-  // Also refuse clients through init_connect. MySQL Shell turns offline_mode off during a rejoin,
-  // and init_connect then still keeps clients out.
+  // Also refuse clients through init_connect. This keeps them out when MySQL Shell turns
+  // offline_mode off during a rejoin.
   if (mustRefuse) guards.push("refuseClients");
   const demoted = before?.uuid === member.uuid && isPrimary(before) && !isPrimary(member);
   if (demoted || (isOpen && mustRefuse)) guards.push("endClients");
@@ -124,16 +129,16 @@ function isOutsideGroup(member: MemberFacts): boolean {
   return state === "OFFLINE" || state === "ERROR";
 }
 
-// Whether the server has left the group. Returns false if the server was still ONLINE in the
-// previous observation. During a view change, the server's row can briefly be missing from the
-// member table, and the server then looks OFFLINE.
+// Whether the server has left the group. A single OFFLINE observation right after an ONLINE one is
+// not enough. During a view change, the server's row can briefly be missing from the member table,
+// which makes the server look OFFLINE.
 function hasLeft(before: MemberFacts | undefined, member: MemberFacts): boolean {
   return isOutsideGroup(member) && !(before !== undefined && isOnline(before));
 }
 
-// Whether two consecutive observations show a writable secondary. One is not enough: an election
-// may already have cleared super_read_only on a new primary that is still listed as a secondary.
-// Setting super_read_only there again would block all writes.
+// Whether two consecutive observations show a writable secondary. A single observation could show a
+// newly elected primary, which can be writable while it is still listed as a secondary. Setting
+// super_read_only on that server would block all writes.
 function isWritableSecondary(before: MemberFacts | undefined, member: MemberFacts): boolean {
   const secondary = (facts: MemberFacts): boolean =>
     isOnline(facts) && ownMemberRow(facts)?.role === "SECONDARY" && !facts.superReadOnly;

@@ -32,8 +32,8 @@ import type { RunningGroup } from "./group.ts";
 const CLONE_THRESHOLD = 100_000;
 /**
  * An empty server is cloned if it lacks more transactions than this. The value is lower than
- * CLONE_THRESHOLD, because an empty server would have to replay the group's entire binary log
- * history, which is at least as large as the data that a clone copies.
+ * CLONE_THRESHOLD because a clone pays off sooner for an empty server. That server would otherwise
+ * replay the group's entire binary log history, which is at least as large as the data.
  */
 const EMPTY_SERVER_CLONE_THRESHOLD = 10_000;
 /** How long the agent waits for MySQL's auto-rejoin after an expulsion. */
@@ -145,8 +145,8 @@ function rejoin(facts: Facts, local: ServerWithData, group: RunningGroup): Agent
 }
 
 /**
- * Whether this member should stay outside the group because a scale-down is removing it. False
- * while any of the remaining members is not ONLINE, because the group then still needs this member.
+ * Whether this member should stay outside the group because a scale-down is removing it. It stays
+ * outside only if all members that will remain are ONLINE. Otherwise the group still needs it.
  */
 function isBeingRemoved({ cluster, self }: Facts, { online }: RunningGroup): boolean {
   const { members = 0 } = cluster ?? {};
@@ -163,10 +163,10 @@ function waitForRemoval(members: number): AgentAction {
 }
 
 /**
- * Whether the group was rebooted from complete outage while this server was away. Normally, the
- * UUID in each GTID is the group name or the view change UUID. In a reboot, however, the rebooting
- * member writes transactions under its own server_uuid. So a missing GTID with any other UUID shows
- * that this server has missed a reboot.
+ * Whether the group was rebooted from complete outage while this server was away. The group's GTIDs
+ * normally start with the group name or with group_replication_view_change_uuid. During a reboot,
+ * the rebooting member writes GTIDs that start with its own server_uuid. So if this server lacks a
+ * GTID that starts with neither of the two usual UUIDs, it has missed a reboot.
  */
 function missedReboot({ relation }: Facts, local: ServerWithData, group: RunningGroup): boolean {
   const missing = normaliseGtidSet(relation?.missing ?? "");
@@ -175,7 +175,10 @@ function missedReboot({ relation }: Facts, local: ServerWithData, group: Running
   return missing !== "" && !missing.split(",").every(isOfGroup);
 }
 
-/** The next action for a server whose UUID is not in the metadata, although its address may be. */
+/**
+ * The next action for a server that is not registered in the metadata. The metadata may still list
+ * its address with an old server_uuid, if the Pod's volume was replaced.
+ */
 function join(facts: Facts, local: ServerWithData, group: RunningGroup): AgentAction {
   const { cluster, relation, self } = facts;
   if (cluster === undefined || relation === undefined) return waitForApiServer();
@@ -211,12 +214,12 @@ export function decideWhenNotInMetadata(facts: Facts): AgentAction {
   if (cluster.bootstrap.at === undefined) {
     return wait("WaitingForPrimary", "instance 0 has not finished creating the group yet");
   }
-  // Leave the group if a scale-down has already removed this member. The member can have rejoined
-  // before its agent saw the lower spec.members.
+  // A scale-down has removed this member from the metadata, so leave the group. This happens if the
+  // member rejoined before its agent saw the reduced spec.members.
   if (cluster.members > 0 && self.ordinal >= cluster.members) return { type: "leave-group" };
   const primary = primariesOf(local.member)[0];
-  // This server may have been elected primary before it was registered in the metadata. MySQL Shell
-  // can then add it through any other ONLINE member.
+  // Choose the peer to which MySQL Shell connects in order to add this server. That is normally the
+  // primary. If this server has itself been elected primary, any other ONLINE member will do.
   const elected = primary?.uuid === local.member.uuid;
   const contact = facts.peers.find((peer) =>
     peer.reachable && stateOf(peer.member) === "ONLINE" &&
@@ -231,9 +234,9 @@ export function decideWhenNotInMetadata(facts: Facts): AgentAction {
   if (contact.data.metadata?.clusters.some(({ name }) => name === self.clusterName) !== true) {
     return wait("ForeignData", "this server's group has the metadata of a different Cluster");
   }
-  // The metadata still lists this address with the server_uuid of the Pod's previous volume,
-  // because a rejoin was interrupted. MySQL Shell refuses to add this server until that entry is
-  // removed.
+  // After an interrupted rejoin, the metadata can still list this address with an old server_uuid,
+  // from before the Pod's volume was replaced. Remove that entry, because MySQL Shell refuses to
+  // add this server while it exists.
   if (listsAddress(contact.data.metadata, self.address)) {
     return { type: "remove-instance", via: contact.address };
   }

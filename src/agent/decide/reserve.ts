@@ -21,8 +21,8 @@ const RESERVE_DURATION_MS = 10_000;
 
 /**
  * Whether max_connections should be above its normal value now. While it is raised, the agent also
- * limits each account's new connections, which can slow down applications. So the normal value is
- * restored as soon as it would leave RESERVE_PER_ACCOUNT connections free.
+ * limits each account's new connections, which can slow down applications. So the raise ends as
+ * soon as the connection count is at least RESERVE_PER_ACCOUNT below the normal limit.
  */
 export function shouldRaiseMaxConnections(
   { connected, isOpen, limit, sinceFullMs }: ConnectionUsage,

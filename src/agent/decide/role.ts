@@ -82,15 +82,15 @@ function rolesOfMembers(
 }
 
 /**
- * The wait reasons that the agent of a primary reports while the InnoDB Cluster metadata does not
- * list that primary. The reason is "ForeignData" if an ONLINE peer is reachable, and otherwise
- * "WaitingForPrimary".
+ * If a primary is missing from the InnoDB Cluster metadata, its agent waits with one of these
+ * reasons: "ForeignData" if it can reach an ONLINE peer, and otherwise "WaitingForPrimary".
  */
 const UNREGISTERED_REASONS = ["ForeignData", "WaitingForPrimary"];
 
 /**
- * The member's role for binary log archiving. A primary still accepts writes while its metadata is
- * damaged or the Cluster is paused, so it keeps the role "primary" in those cases.
+ * The member's role, as used by the binary log archiver. A primary keeps the role "primary" even
+ * while the Cluster is paused or the InnoDB Cluster metadata is damaged. It still accepts writes
+ * then, and those writes must be archived.
  */
 export function roleForBinlogArchiving(
   { cluster, local }: Pick<Facts, "cluster" | "local">,

@@ -109,10 +109,10 @@ function isOnlineAt({ member }: RunningServer, address: string): boolean {
   return member.members.some((row) => row.state === "ONLINE" && addressOf(row) === address);
 }
 
-// MySQL Shell's "create-cluster" labels the first member with its address in the InnoDB Cluster
-// metadata. The other members are labelled with their Pod names. Once all members have joined, this
-// function gives the first member its Pod name too. A label other than the address is kept, because
-// the user may have set it.
+// Changes the first member's label in the InnoDB Cluster metadata to its Pod name, once all members
+// have joined. The other members already have such labels, but MySQL Shell's "create-cluster"
+// labels the first member with its address. If the label is no longer the address, the user may
+// have set it, so it is kept.
 function relabelMember(
   { cluster }: Facts,
   { data, member }: RunningServer,

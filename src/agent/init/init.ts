@@ -44,8 +44,8 @@ export type AgentInitOptions = {
   /** UID of the Restore that provides the group's initial data, or "". */
   readonly restoreUid?: string;
   /**
-   * The group_replication_group_name that the Cluster had before the Restore, or "". Data that
-   * belongs to that group is moved aside.
+   * The group_replication_group_name that the Cluster had before the Restore, or "". If the volume
+   * still holds that group's data directory, the directory is renamed.
    */
   readonly endedGroup?: string;
   readonly previousData?: PreviousDataPolicy;
@@ -53,8 +53,8 @@ export type AgentInitOptions = {
 };
 
 /**
- * The file with a copy of the operator's built-in mysqld settings. The copy is made when my.cnf is
- * written.
+ * The name of a file that holds only the operator's built-in mysqld settings, without the user's.
+ * It is written together with my.cnf.
  */
 export const BUILT_IN_SETTINGS_FILE = "own.cnf";
 
@@ -118,9 +118,11 @@ export async function writeMysqldStartupFiles(options: AgentInitOptions): Promis
 }
 
 /**
- * Writes the SQL file that repairs the agent's account each time mysqld restarts. Call this only
- * after the agent has logged in with `agentPassword`. Also deletes the SQL files that the init
- * container used. In Pods from earlier operator versions, those files still contain passwords.
+ * Writes the SQL file that mysqld runs on each restart to repair the agent's account. Call this
+ * only after the agent has logged in with `agentPassword`.
+ *
+ * Also deletes the SQL files with which the init container initialised the server. In Pods created
+ * by earlier operator versions, those files still contain passwords.
  */
 export async function writeStartupSql(
   { runDirectory, settings: { clusterUid } }: ClientFileOptions,

@@ -101,10 +101,10 @@ ${isFirst ? "" : renderDeletePreviousData({ volumeDirectory }, mark)}
 }
 
 /**
- * Renders the shell command that deletes the data from before a Restore, if the Restore asks for
- * that. The first member deletes its old data only after mysqld has started on the restored data.
- * The other members delete theirs immediately, to free space for their clone. That is safe because
- * the operator starts the other members only after the first member's server is up.
+ * Renders the shell command that deletes a volume's old data directory after a Restore, if the
+ * Restore asks for that. Instance 0, which receives the backup, runs the command only after mysqld
+ * has started on the restored data. The other members run it immediately, to free space for their
+ * clone. That is safe, because the operator starts them only after instance 0's server is up.
  */
 function renderDeletePreviousData(
   { volumeDirectory }: Pick<StartupScriptPaths, "volumeDirectory">,

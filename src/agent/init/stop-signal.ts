@@ -3,9 +3,9 @@
 // the MySQL image has no HTTP client. The agent's side is in act/drain-gate.ts.
 
 /**
- * If this file exists, mysqld.sh waits on SIGTERM until the agent has drained the member (switched
- * over and disconnected clients). The agent creates the file when it refuses to drain in the
- * preStop hook.
+ * The agent creates this file when it refuses the preStop hook's request to drain the member (to
+ * switch over and disconnect clients). The file offers a later drain: if it exists when SIGTERM
+ * arrives, mysqld.sh requests the drain and waits for it before stopping mysqld.
  */
 export const AGENT_WILL_DRAIN_MARKER_FILE = "drain.offered";
 /**

@@ -28,8 +28,8 @@ export function restrictSessionsToMembers(
     if (isLocal || podNameOfMember(identity, options.server) !== undefined) {
       return await open(options);
     }
-    // The agent has not contacted this server, so it may be running. `alive: true` stops callers
-    // from treating the server as down.
+    // Refuse to connect. The server may well be running, so set `alive: true` to stop callers from
+    // treating it as down.
     throw new SqlError(`${host}:${port} is not a member of this Cluster`, { alive: true });
   };
 }

@@ -1,7 +1,8 @@
 // Detects that the group has expelled the local server before the server itself notices. The group
-// expels a member that is cut off from one peer or was frozen. For another 3 to 5 s that member
-// still reports ONLINE with quorum, and would serve stale reads while a new primary accepts writes.
-// So the agent queries the peers in the background, and more often when it suspects an expulsion.
+// can expel a member that was frozen, or that has lost its connection to even one peer. The
+// expelled member still reports ONLINE with quorum for another 3 to 5 s. It would serve stale reads
+// meanwhile, as a new primary accepts writes. So the agent queries the peers in the background, and
+// does so more often when it suspects an expulsion.
 
 import { type MemberFacts, readMemberFacts } from "../../mysql/queries.ts";
 import { type Session, SqlError } from "../../mysql/session.ts";
@@ -14,8 +15,9 @@ const FAST_POLL_INTERVAL_MS = 100;
  * Interval between queries to the peers while no expulsion is suspected. Each query goes to the
  * next peer in turn.
  *
- * In about one expulsion in twenty, the expelled server sees no peer as UNREACHABLE, so the agent
- * suspects nothing. Without these queries, that server would keep serving stale reads.
+ * These queries catch expulsions that come without warning. The usual warning is that the local
+ * server sees a peer as UNREACHABLE, but that sign is missing in about one expulsion in twenty. The
+ * expelled server would then keep serving stale reads.
  */
 const NORMAL_POLL_INTERVAL_MS = 500;
 /**
@@ -120,8 +122,8 @@ export class ExpulsionObserver {
   }
 
   // Queries one peer, and never throws. If the peer does not answer, the agent suspects an
-  // expulsion. The network may be partitioned, and the local server may be expelled before it sees
-  // that peer as UNREACHABLE.
+  // expulsion. The reason is that in a network partition, the group can expel the local server
+  // before that server marks any peer as UNREACHABLE.
   async #queryPeer(address: string, peer: Peer, member: MemberFacts): Promise<void> {
     const { clock } = this.#options;
     peer.isQuerying = true;

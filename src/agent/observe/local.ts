@@ -24,7 +24,10 @@ type LocalOptions = ContextFields<"login" | "open" | "clock"> & {
   readonly isRunning: () => Promise<boolean>;
   /** Sets `expelledIn` if a peer has shown that this member was expelled (see expulsion.ts). */
   readonly checkExpulsion: (member: MemberFacts) => MemberFacts;
-  /** Undefined in simulation tests, whose fake servers have no files. */
+  /**
+   * The marker file which records that this server assigns different GTIDs than its group does (see
+   * tasks/drift/gtid-numbering.ts). Undefined in simulation tests, which have no files.
+   */
   readonly misnumbering?: Pick<GtidMisnumberingMarkerFile, "read"> | undefined;
 };
 
@@ -33,8 +36,9 @@ export type MemberStateObservation = { readonly at: number; readonly member: Mem
 
 const CONNECT_TIMEOUT_MS = 2_000;
 /**
- * The connect timeout for an overloaded server. `withSession` always uses it. Other logins switch
- * to it when one times out although mysqld is running, and switch back after the next fast login.
+ * A longer connect timeout, for an overloaded server. `withSession` always uses it. Other sessions
+ * use it after a login has timed out while mysqld was running. They return to CONNECT_TIMEOUT_MS
+ * after the next fast login.
  */
 const SLOW_CONNECT_TIMEOUT_MS = 6_000;
 const QUERY_TIMEOUT_MS = 3_000;
@@ -67,8 +71,8 @@ export class LocalServerObserver {
   }
 
   /**
-   * Returns any session that is already open. Callers use it when they cannot open a new one. At
-   * max_connections, for example, MySQL admits only one extra administrator connection.
+   * Returns any session that is already open, for callers that cannot open a new one. That happens
+   * at max_connections, for example, where MySQL has only one spare connection for administrators.
    */
   get anySession(): Session | undefined {
     return this.session ?? this.#opened.find(({ broken }) => !broken);
@@ -80,9 +84,9 @@ export class LocalServerObserver {
   }
 
   /**
-   * Observes the local server once, and never throws. Concurrent calls are serialised. If the
-   * fencing loop (act/guard.ts) is querying the member state at the same moment, `share` returns
-   * that query's result, so the query runs only once.
+   * Observes the local server once, and never throws. Concurrent calls are serialised. The optional
+   * `share` reads the member state through the fencing loop (act/guard.ts). That loop polls the
+   * same state, so one SQL query can serve both.
    */
   observe(
     signal: AbortSignal,
@@ -135,9 +139,9 @@ export class LocalServerObserver {
     try {
       if (this.#session === undefined || this.#session.broken) this.#session = await this.open();
       const shared = await share?.()?.catch((error: unknown) => {
-        // The member state query has failed. That query ran on the session of the fencing loop
-        // (act/guard.ts). If it failed quickly, that session was closed, so retry on this session.
-        // If it failed slowly, the server is hanging, so give up.
+        // The query has failed on the fencing loop's session (act/guard.ts). A quick failure means
+        // that only that session was closed, so repeat the query below on the observer's own
+        // session. A slow failure means that the server is hanging, so give up.
         if (this.#options.clock.monotonic() - now > QUERY_TIMEOUT_MS / 2) throw error;
       });
       const { at, member: seen } = shared ??

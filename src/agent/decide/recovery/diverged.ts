@@ -35,9 +35,9 @@ export function decideWhenDiverged(
   const message = describeDivergence(errant, local.data);
   if (cluster?.bootstrap.at === undefined) return wait("Diverged", message);
   const plan = planReclone(facts, local, errant);
-  // spec.recovery.diverged can allow an automatic clone only for errant transactions. If this
-  // member's rows differ from the group's, the clone always needs the user's approval, because this
-  // member's rows may be the correct ones.
+  // spec.recovery.diverged can permit a clone without approval, but only to discard errant
+  // transactions. If the member's rows differ from the group's (`conflict`), the user must always
+  // approve, because the member's rows may be the correct ones.
   const needsApproval = cluster.recovery.diverged === "Report" || conflict !== "";
   if (needsApproval && !isPlanApproved(plan, cluster)) {
     const saved = conflict === "" ? "those transactions" : "its logs";

@@ -45,7 +45,8 @@ export type OutageAssessment = {
 };
 
 /**
- * The cause to report when a server cannot apply received transactions but has no applier error.
+ * A server may be unable to apply the transactions it has received although the replication applier
+ * reports no error. The agent then reports this text as the cause.
  */
 const GTID_RESET_CAUSE = "its GTID set was reset";
 

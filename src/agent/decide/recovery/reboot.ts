@@ -140,11 +140,12 @@ function rebootWhenReady(
 }
 
 /**
- * Stops Group Replication on a member in ERROR, which must happen before a reboot. After losing
- * quorum, a server reports ERROR at once but takes half a minute to leave the group. Until then its
- * unacknowledged transactions are still in flight. They can reach the rebooted group, where the new
- * primary cannot apply them (seen with MySQL 9.7.4). STOP GROUP_REPLICATION returns only once the
- * server has left.
+ * Stops Group Replication on a member in ERROR, which must happen before the group is rebooted.
+ * STOP GROUP_REPLICATION returns only once the server has really left the group.
+ *
+ * A server that loses quorum reports ERROR at once, but takes half a minute to leave. Meanwhile its
+ * unacknowledged transactions are still in flight. They could reach the rebooted group, whose new
+ * primary cannot apply them (seen with MySQL 9.7.4).
  */
 function leaveIfInError({ local }: Facts): AgentAction | undefined {
   const isLeaving = local.server === "up" && stateOf(local.member) === "ERROR";

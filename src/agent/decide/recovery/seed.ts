@@ -1,10 +1,10 @@
 // Pure: the actions of the seed, the member from which the group is rebooted after a complete
 // outage.
 //
-// The seed must apply its relay log before the reboot. MySQL Shell counts the relay log when it
-// chooses the seed, but does not apply that log. It then compares the other members with only the
-// transactions that the seed has executed. So a transaction that is still in the seed's relay log
-// would look errant on the other members.
+// The seed must apply its relay log before the reboot, because MySQL Shell does not do so. MySQL
+// Shell includes the relay log when it chooses the seed. But it checks the other members for errant
+// transactions against only the seed's executed GTIDs. If another member has executed a transaction
+// that is still in the seed's relay log, that transaction would look errant.
 
 import type { RecoveryPlan } from "../../../api/agent/recovery-plan.ts";
 import { type AgentAction, wait } from "../actions.ts";
@@ -44,11 +44,12 @@ function mayLoseTransactions(plan: RecoveryPlan | undefined): boolean {
 }
 
 /**
- * Whether MySQL Shell needs the "force" option for a reboot that would lose no transaction. That
- * happens in two cases:
- * 1. The rebooting member has no applier channel, so MySQL Shell treats it as empty.
- * 2. Another member is empty or needs purged binary logs. A forced reboot leaves that member out,
- * and the member rejoins later.
+ * Whether MySQL Shell would refuse the reboot without the "force" option, even though no
+ * transaction would be lost. That happens in two cases:
+ *   1. The rebooting member lacks the replication channel group_replication_applier. MySQL Shell
+ *     then treats that member as empty.
+ *   2. Another member is empty, or needs binary logs that were purged. A forced reboot leaves that
+ *     member out, and the member rejoins later.
  */
 function shellRefusesSafeReboot({ peers }: Facts, { local, outage }: Seed): boolean {
   const members = peers.filter((peer) => peer.reachable)
