@@ -1,7 +1,7 @@
 // The baselines of the benchmarks: what an administrator would do manually, with the same programs
 // on the same Pods. The Cluster is paused meanwhile, so the agents do not interfere.
 
-import { mysqlOptionFilePath } from "../../src/agent/init/init.ts";
+import { clientOptionFilePath } from "../../src/agent/init/init.ts";
 import { MYSQL_PORT, POD_PATHS } from "../../src/api/agent/pod-paths.ts";
 import { countTransactions } from "../../src/mysql/replication/gtid.ts";
 import { buildShellCommand, type ShellCall } from "../../src/mysql/shell/request.ts";
@@ -71,7 +71,7 @@ export async function formGroup(database: Database, pods: readonly string[]): Pr
   const run = async (call: ShellCall): Promise<void> => {
     const { args, file } = buildShellCommand(call, session, {
       file: "/usr/bin/mysqlsh",
-      optionFile: mysqlOptionFilePath(POD_PATHS.agent),
+      optionFile: clientOptionFilePath(POD_PATHS.agent),
       workDirectory: "/tmp",
       path: "",
     });

@@ -1,5 +1,5 @@
-// Derives scheduling rules and metadata from the members' Pod template. Pure. They are used for Job
-// Pods, and for the preflight Pod, which tests a changed spec before the members get it.
+// Derives the scheduling rules and metadata of Job Pods and of the preflight Pod from the members'
+// Pod template. The preflight Pod tests a changed spec before the members get it. Pure.
 
 import type { PodSpec, PodTemplateSpec } from "../api/kinds.ts";
 import { RESERVED_LABEL_PREFIXES } from "../api/labels.ts";

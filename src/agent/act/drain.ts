@@ -4,7 +4,8 @@
 // be promoted, the group elects a primary when mysqld stops.
 //
 // This file also runs planned switchovers (user request, scale-down, agent upgrade). If a client
-// blocks a planned switchover, the agent waits. In a drain, it kills that client's connection.
+// blocks a planned switchover, the agent waits. In a drain or a forced switchover, the agent kills
+// that client's connection.
 
 import { startDeadline } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";

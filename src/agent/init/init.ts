@@ -152,10 +152,10 @@ export async function writeClientOptionFile(
   password: string,
 ): Promise<void> {
   const text = renderOptionFile({ user: AGENT_USER, password, caFile: caFileIfTls(place) });
-  await replaceFile(mysqlOptionFilePath(agentDirectoryOf(place)), text, 0o600);
+  await replaceFile(clientOptionFilePath(agentDirectoryOf(place)), text, 0o600);
 }
 
-export function mysqlOptionFilePath(agentDirectory: string): string {
+export function clientOptionFilePath(agentDirectory: string): string {
   return `${agentDirectory}/client.cnf`;
 }
 

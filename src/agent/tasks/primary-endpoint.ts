@@ -14,8 +14,8 @@ import {
   hasSidecars,
   primaryPodsBehindService,
   publishesNotReadyAddresses,
-  reasonToStopRoutingToUnready,
   unreadySidecars,
+  whyToExcludeUnreadyPods,
 } from "../../api/cluster/sidecars.ts";
 import type { Finding } from "../../api/agent/findings.ts";
 import { formatTime, startDeadline } from "../../base/clock.ts";
@@ -113,7 +113,7 @@ export class PrimaryServiceReadinessTask implements Task {
     this.#isOverrideOn = service !== undefined && publishesNotReadyAddresses(service);
     if (service === undefined || !this.#isOverrideOn && !needsOverride) return;
     const selected = primaryPodsBehindService(service, await this.#readCandidates(service, signal));
-    const endReason = reasonToStopRoutingToUnready(selected, clock.now());
+    const endReason = whyToExcludeUnreadyPods(selected, clock.now());
     if (this.#isOverrideOn) {
       if (endReason !== undefined) {
         await this.#setOverride(service, { isOn: false, why: endReason }, signal);

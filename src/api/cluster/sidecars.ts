@@ -71,7 +71,7 @@ export function primaryPodsBehindService(
  * Returns why the primary Service must stop routing to unready Pods, or undefined if it may
  * continue. `selected` lists the Pods that the Service routes to.
  */
-export function reasonToStopRoutingToUnready(
+export function whyToExcludeUnreadyPods(
   selected: readonly Pod[],
   now: number,
 ): string | undefined {

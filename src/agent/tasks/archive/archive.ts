@@ -216,11 +216,10 @@ export class BinlogArchiver implements Task {
     if (epoch === undefined) return RETRY_DELAY_MS;
     try {
       // Discard the archive writer if its last run failed or the transaction history (the epoch)
-      // has changed. Discarding it also closes the storage client, so the credentials are read
-      // again.
+      // has changed. The next writer reads the storage credentials again.
       //
-      // This is not done right after the failure, because mysqld may exit before the next run.
-      // #finalUpload then still needs the writer to upload the end of the binary log.
+      // A failed writer is kept until this point, because mysqld may exit between two runs. In that
+      // case #finalUpload uses it to upload the end of the binary log.
       if (this.#isWriterStale || (this.#writer?.epoch ?? epoch) !== epoch) await this.#release();
       this.#isWriterStale = false;
       this.#location ??= await openLocation();

@@ -137,8 +137,9 @@ export class GtidMismatchDetector implements Task {
     return undefined;
   }
 
-  // Marks this member as misnumbered if it gave the test transaction a higher GTID than the peer
-  // did. In the opposite case the peer is misnumbered, and the peer's agent detects that.
+  // Compares the GTIDs that this member and a peer gave to the same transaction. A member that
+  // applied an earlier transaction twice counts one too high, so the member with the higher GTID is
+  // marked as faulty. If that is the peer, its own agent marks it.
   async #markIfHigher(own: Gtid, peer: Gtid): Promise<void> {
     if (own.number <= peer.number) return;
     const { local, log, misnumbering } = this.#options;

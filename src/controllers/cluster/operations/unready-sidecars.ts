@@ -6,8 +6,8 @@ import {
   buildPublishNotReadyAddressesPatch,
   primaryPodsBehindService,
   publishesNotReadyAddresses,
-  reasonToStopRoutingToUnready,
   unreadySidecars,
+  whyToExcludeUnreadyPods,
 } from "../../../api/cluster/sidecars.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import type { Instance } from "../model/instances.ts";
@@ -50,7 +50,7 @@ export function planDisablingPublishNotReadyAddresses(
   const id = kindAndNameKey(services.kind, primaryServiceName(cluster.metadata.name));
   const object = live.get(id) as Service | undefined;
   if (object === undefined || !publishesNotReadyAddresses(object)) return [];
-  const why = reasonToStopRoutingToUnready(primaryPodsBehindService(object, pods), now);
+  const why = whyToExcludeUnreadyPods(primaryPodsBehindService(object, pods), now);
   if (why === undefined) return [];
   const body = { spec: buildPublishNotReadyAddressesPatch(false, multiPrimary) };
   const reason = `publishNotReadyAddresses is turned off: ${why}`;
