@@ -146,7 +146,7 @@ export class MetricRegistry {
   }
 
   /**
-   * Registers the callback `collect`, which runs before each scrape to set metric values.
+   * Registers the callback `collect`, which sets metric values at the start of each scrape.
    *
    * `computed` is an optional gauge that `collect` fills from scratch every time. To save memory,
    * the registry clears that gauge after each scrape.

@@ -13,6 +13,7 @@ const linesWith = (pattern: RegExp): string[] => LINES.filter((line) => pattern.
 
 const CAVEATS = {
   "a generated primary key breaks a later ADD PRIMARY KEY": /invisible primary key.*1068/,
+  "a reader's connection survives a promotion": /`main-replicas` stays open when .* promoted/,
   "a Backup can use any ServiceAccount": /Backup.*any ServiceAccount/,
   "members need a pull Secret for the operator's image":
     /private registry.*`spec\.imagePullSecrets`/,
