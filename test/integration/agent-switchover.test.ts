@@ -2,6 +2,7 @@
 // `scripts/bench.sh switchover` measures how long writes pause.
 
 import t from "tap";
+import { SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
 import { safety } from "../safety.ts";
 import { HEAL_MS } from "./agent-cluster.ts";
 import { runDirectoryOf } from "./agent-drain.ts";
@@ -17,6 +18,14 @@ const untilOver = (running: readonly Running[]) =>
     HEAL_MS,
     () => Promise.resolve(running.every((one) => one.isOver()) || "not yet"),
   );
+
+const ER_NO_SUCH_THREAD = 1094;
+
+/** Kills the connection, unless an agent has done so. */
+const kill = (instance: Instance, { id }: Running) =>
+  instance.sql(`KILL ${id}`).catch((error: { errno?: number }) => {
+    if (error.errno !== ER_NO_SUCH_THREAD) throw error;
+  });
 
 t.test("a switchover is never an outage", async (t) => {
   const stage = await SwitchoverStage.start(t, 15_201);
@@ -65,6 +74,35 @@ t.test("a switchover is never an outage", async (t) => {
     t.match(await stage.drain(primary), /^switched over to/);
     await untilOver(running);
     t.not(await stage.primary(), primary);
+    await stage.settle();
+  });
+
+  await t.test("a lock on the future primary is named, and a drain ends it", async (t) => {
+    const primary = await stage.primary();
+    const [second, third] = [stage.after(primary), stage.after(stage.after(primary))];
+    const snapshot = await stage.run(second, "FLUSH TABLES WITH READ LOCK", "root");
+    const reader = await stage.run(second, "SELECT SLEEP(1000) FROM app.t");
+    const report = await stage.run(third, "SELECT SLEEP(1000) FROM app.updated");
+    await primary.sql("ALTER TABLE app.updated COMMENT 'waits for the report'");
+    const locks = [
+      {
+        member: second,
+        named: `connection ${snapshot.id} (user "root", FLUSH TABLES WITH READ LOCK)`,
+      },
+      { member: third, named: `connection ${report.id} (user "app", metadata lock)` },
+    ];
+    for (const { member, named } of locks) {
+      await stage.request(member);
+      await stage.untilFinding(primary, "SwitchoverBlocked", `for ${named} on ${member.pod}`);
+    }
+    await stage.annotate({ [SET_PRIMARY_ANNOTATION]: null });
+    t.match(await stage.drain(primary), /^switched over to/);
+    const isSecond = await stage.primary() === second;
+    await untilOver([isSecond ? snapshot : report]);
+    t.notOk(reader.isOver(), "a reader that blocks nothing is left alone");
+    await kill(second, reader);
+    await kill(second, snapshot);
+    await kill(third, report);
     await stage.settle();
   });
 

@@ -139,7 +139,7 @@ export class SwitchoverStage {
     connection.on("error", () => isOver = true);
     connection.on("end", () => isOver = true);
     const result = connection.query({ sql, infileStreamFactory: () => new PassThrough() });
-    if (sql.startsWith("LOCK")) await result;
+    if (/^(LOCK|FLUSH)/.test(sql)) await result;
     else {
       result.then(() => isOver = true, () => isOver = true);
       await waitFor("the statement runs", HEAL_MS, async () => {

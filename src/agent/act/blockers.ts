@@ -1,6 +1,9 @@
 // Finds and kills the client connections ("blockers") on the primary that would block a switchover.
 // The primary is usually the local server. During an agent upgrade it is another server, because a
 // secondary's agent then runs the switchover.
+//
+// A client of the future primary is a blocker too, if its lock stops that member from applying
+// transactions. A new primary accepts writes only after it has applied its backlog.
 
 import { AGENT_USER } from "../../api/names.ts";
 import { describeError } from "../../base/errors.ts";
@@ -9,6 +12,7 @@ import {
   ER_KILL_DENIED,
   isRefusingNewTransactions,
   killConnection,
+  readApplierBlockers,
   readClientConnections,
   waitForSecondaryCatchUp,
 } from "../../mysql/clients.ts";
@@ -42,7 +46,7 @@ export class SwitchoverBlockerKiller {
   readonly #options: SwitchoverBlockerKillerOptions;
   readonly #primary: ViewMember;
   readonly #sessions = new Map<string, Session>();
-  readonly #killed = new Set<number>();
+  readonly #killed = new Set<string>(); // server UUID and connection ID
   #initialBlockers: ReadonlySet<number> | undefined;
   #isClosed = false;
 
@@ -55,7 +59,9 @@ export class SwitchoverBlockerKiller {
   async findBlockingReason(target: ViewMember): Promise<string | undefined> {
     const blockers = await this.#find();
     if (blockers.length > 0) return describeBlockers(blockers, this.#nameOf(this.#primary));
-    if (await this.waitForSecondaryCatchUp(target)) return undefined;
+    if (await this.#waitForCatchUp(target)) return undefined;
+    const lockHolders = await this.#findApplierBlockers(target);
+    if (lockHolders.length > 0) return describeBlockers(lockHolders, this.#nameOf(target));
     return `the switchover waits for ${this.#nameOf(target)}, which is more than ` +
       `${MAX_LAG_SECONDS} s behind the primary and would block writes until it has ` +
       "caught up. Wait, or reduce the write load";
@@ -63,14 +69,13 @@ export class SwitchoverBlockerKiller {
 
   /**
    * Waits up to MAX_LAG_SECONDS for `target` to catch up with the primary, and returns whether it
-   * did. @throws SqlError
+   * did. If it did not, kills the connections on `target` whose locks hold it back.
+   * @throws SqlError
    */
-  async waitForSecondaryCatchUp(target: ViewMember): Promise<boolean> {
-    const primary = await this.#session(this.#primary);
-    return await waitForSecondaryCatchUp(
-      { primary, secondary: await this.#session(target) },
-      MAX_LAG_SECONDS,
-    );
+  async catchUpOrUnblock(target: ViewMember): Promise<boolean> {
+    if (await this.#waitForCatchUp(target)) return true;
+    await this.#kill(await this.#findApplierBlockers(target), target);
+    return false;
   }
 
   /**
@@ -122,19 +127,35 @@ export class SwitchoverBlockerKiller {
     );
   }
 
-  async #kill(blockers: readonly SwitchoverBlocker[]): Promise<void> {
+  async #waitForCatchUp(target: ViewMember): Promise<boolean> {
+    const primary = await this.#session(this.#primary);
+    return await waitForSecondaryCatchUp(
+      { primary, secondary: await this.#session(target) },
+      MAX_LAG_SECONDS,
+    );
+  }
+
+  async #findApplierBlockers(target: ViewMember): Promise<SwitchoverBlocker[]> {
+    const clients = await readApplierBlockers(await this.#session(target), AGENT_USER);
+    return clients.map(({ id, lock, user }) => ({ id, user, kind: lock ?? "metadata lock" }));
+  }
+
+  async #kill(blockers: readonly SwitchoverBlocker[], member = this.#primary): Promise<void> {
     const { log, rootAccount } = this.#options;
-    for (const blocker of blockers.filter(({ id }) => !this.#killed.has(id))) {
+    for (const blocker of blockers) {
+      const key = `${member.uuid} ${blocker.id}`;
+      if (this.#killed.has(key)) continue;
       try {
-        await killConnection(await this.#session(this.#primary), blocker.id);
+        await killConnection(await this.#session(member), blocker.id);
       } catch (error) {
-        // Retry as root. If the primary has an older agent, the agent's account may lack the
+        // Retry as root. If the member has an older agent, the agent's account may lack the
         // privilege to kill root's connections.
         if (sqlErrno(error) !== ER_KILL_DENIED) throw error;
-        await killConnection(await this.#session(this.#primary, rootAccount.login), blocker.id);
+        await killConnection(await this.#session(member, rootAccount.login), blocker.id);
       }
-      this.#killed.add(blocker.id);
-      log.warn("ended a connection that blocked the switchover", blocker);
+      this.#killed.add(key);
+      const fields = { ...blocker, member: this.#nameOf(member) };
+      log.warn("ended a connection that blocked the switchover", fields);
     }
   }
 

@@ -25,6 +25,7 @@ import {
 import type { RoleLabelWriter } from "../publish/roles.ts";
 import { ownEndpoint, podNameOfMember } from "../settings.ts";
 import type { SwitchoverBlockerKiller } from "./blockers.ts";
+import { chooseSwitchoverTarget, switchoverCandidates } from "./switchover-target.ts";
 import { ActionError, SwitchoverPostponed, type SwitchoverRequest } from "./call.ts";
 import { RefusedPreStopRequestTracker } from "./drain-refusals.ts";
 
@@ -185,7 +186,8 @@ export class SwitchoverAndShutdownHandler {
         const local = await observe(signal);
         const own = local.server === "up" && isPrimary(local.member) && ownMemberRow(local.member);
         if (!own) return "not the primary";
-        const target = await this.#chooseTarget(switchoverCandidates(local), signal);
+        const candidates = switchoverCandidates(local);
+        const target = await chooseSwitchoverTarget(this.#options, candidates, signal);
         if (target === undefined) return "every other member is stopping too";
         blockers ??= blockersOf(own);
         const state = await this.#prepare(blockers, target);
@@ -213,7 +215,7 @@ export class SwitchoverAndShutdownHandler {
   ): Promise<"ready" | "blocked" | "soon"> {
     try {
       if ((await blockers.end()).length > 0) return "blocked";
-      return await blockers.waitForSecondaryCatchUp(target) ? "ready" : "soon";
+      return await blockers.catchUpOrUnblock(target) ? "ready" : "soon";
     } catch (error) {
       this.#options.log.warn("cannot prepare the switchover", { err: describeError(error) });
       return isConnectionLimitError(sqlErrno(error)) ? "soon" : "ready";
@@ -238,6 +240,7 @@ export class SwitchoverAndShutdownHandler {
         ? await this.#killBlockers(blockers, signal)
         : await blockers.findBlockingReason(target);
       if (hold !== undefined) throw new SwitchoverPostponed(hold);
+      if (force) await blockers.catchUpOrUnblock(target);
       await this.#switchTo(target, blockers, signal);
     } finally {
       blockers.close();
@@ -301,22 +304,6 @@ export class SwitchoverAndShutdownHandler {
     }
   }
 
-  // Picks the most up-to-date candidate whose Pod exists and is not being deleted.
-  async #chooseTarget(
-    candidates: readonly ViewMember[],
-    signal: AbortSignal,
-  ): Promise<ViewMember | undefined> {
-    const { client, identity } = this.#options;
-    for (const candidate of candidates) {
-      const name = podNameOfMember(identity, candidate);
-      if (name === undefined) return candidate;
-      const ref = { namespace: identity.namespace, name };
-      const pod = await client.of(pods).get(ref, signal);
-      if (pod !== undefined && pod.metadata.deletionTimestamp === undefined) return candidate;
-    }
-    return undefined;
-  }
-
   // Polls until the target is the primary, and returns the view ID. Failed polls are expected,
   // because the old primary rejects queries during a switchover.
   async #awaitNewPrimary(
@@ -339,13 +326,4 @@ export class SwitchoverAndShutdownHandler {
     }
     return undefined;
   }
-}
-
-/** ONLINE members other than this one, the most up to date first. */
-export function switchoverCandidates(local: LocalServerState): readonly ViewMember[] {
-  if (local.server !== "up") return [];
-  const own = ownMemberRow(local.member);
-  return local.member.members
-    .filter(({ state, uuid }) => state === "ONLINE" && uuid !== own?.uuid)
-    .toSorted((a, b) => a.queued - b.queued);
 }

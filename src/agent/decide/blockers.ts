@@ -48,10 +48,10 @@ function blockingKind(client: Client, isOverdue: boolean): string | undefined {
 }
 
 /** Describes the connections that a switchover waits for, and the remedy. */
-export function describeBlockers(blockers: readonly SwitchoverBlocker[], primary: string): string {
+export function describeBlockers(blockers: readonly SwitchoverBlocker[], member: string): string {
   const listed = blockers.slice(0, MAX_LISTED_BLOCKERS)
     .map(({ id, kind, user }) => `connection ${id} (user ${JSON.stringify(user)}, ${kind})`);
   const more = blockers.length > MAX_LISTED_BLOCKERS ? " and others" : "";
-  return `the switchover waits for ${listed.join(", ")}${more} on ${primary}, because all writes ` +
+  return `the switchover waits for ${listed.join(", ")}${more} on ${member}, because all writes ` +
     `would be blocked meanwhile. Let that work finish, or run KILL ${blockers[0]?.id} there`;
 }

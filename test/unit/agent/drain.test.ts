@@ -34,7 +34,7 @@ function world({ outcome = { ok: true }, own = {}, members = a.THREE }: World = 
   const server = { blocked: false, lags: false, kills: 0, isWatched: false };
   const blockers = {
     findBlockingReason: () => Promise.resolve(server.blocked ? "connection 7" : undefined),
-    waitForSecondaryCatchUp: () => Promise.resolve(!server.lags),
+    catchUpOrUnblock: () => Promise.resolve(!server.lags),
     end: () => Promise.resolve(server.blocked ? [server.kills++] : []),
     keepKilling: () => server.isWatched = true,
     close: () => server.isWatched = false,

@@ -195,8 +195,10 @@ function stateOfUnreadyOnlineInstance(
   return { state: "Unknown", message: "the member was Online, but its Pod is no longer Ready" };
 }
 
-const READ_ONLY_MESSAGE = "the primary rejects writes because super_read_only was set manually. " +
-  "To allow writes: SET GLOBAL read_only = OFF";
+const READ_ONLY_MESSAGE = "the primary rejects writes because super_read_only is ON. A new " +
+  "primary stays read-only until it has applied its backlog: if SHOW PROCESSLIST shows that " +
+  "replication waits for a lock, KILL the client that holds it. Only if you set super_read_only " +
+  "yourself, run SET GLOBAL read_only = OFF";
 
 function describeReport(report: InstanceReport): string | undefined {
   const { waiting, action, progress, readOnly } = report;

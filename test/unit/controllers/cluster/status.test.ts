@@ -208,7 +208,7 @@ const rows: Row[] = [
     pods: [anOnlinePod(0, 3, { readOnly: true }), ...online.slice(1)],
     conditions: { Ready: "False NoPrimary", Available: "False NoPrimary" },
     status: { onlineMembers: 3, primary: "main-0" },
-    message: /main-0 is Online \(the primary rejects writes .* SET GLOBAL read_only = OFF\)/,
+    message: /main-0 is Online \(the primary rejects writes .* backlog.* Only if you .* = OFF\)/,
   },
   {
     name: "all members are ONLINE, and none of them is a primary",
