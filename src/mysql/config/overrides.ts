@@ -34,7 +34,7 @@ type ExpectedValue = {
    * later and takes effect only after the Pod restarts.
    */
   readonly started: string | undefined;
-  readonly by: "the spec says" | "the operator requires";
+  readonly by: "the spec says" | "the operator requires" | "durable commits need";
 };
 
 /**
@@ -68,6 +68,11 @@ const REQUIRED_DEFAULTS: Readonly<Record<string, string>> = {
   replica_exec_mode: "STRICT",
   replica_skip_errors: "OFF",
   replica_type_conversions: "",
+};
+/** Server defaults that make commits survive a power failure. Only the spec may relax them. */
+const DURABILITY_DEFAULTS: Readonly<Record<string, string>> = {
+  innodb_flush_log_at_trx_commit: "1",
+  sync_binlog: "1",
 };
 const SENSITIVE_VARIABLE_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|credential|^init_/;
 const PRINTABLE_VALUE = /^[\w ,.=+:*/-]{0,300}$/;
@@ -111,6 +116,9 @@ function expectedValues(
   const started = valuesInFile(written);
   const next = valuesInFile(wanted);
   const expected = new Map<string, ExpectedValue>();
+  for (const [name, value] of Object.entries(DURABILITY_DEFAULTS)) {
+    expected.set(name, { value, started: started.get(name) ?? value, by: "durable commits need" });
+  }
   for (
     const [name, value] of variableValuesFromOptions(parseUserSettings(user, series).used, known)
   ) {

@@ -105,6 +105,18 @@ const CASES: Readonly<Record<string, Case>> = {
     says: /RESET PERSIST max_connections$/,
   },
   "one of the operator's defaults": { variable: {}, spec: {}, ours: "max_connections = 500" },
+  "binary log flushing relaxed outside the spec": {
+    variable: { name: "sync_binlog", value: "0", persisted: "0" },
+    says: /^sync_binlog is set to 0, but durable commits need 1\. .*SET GLOBAL sync_binlog = 1$/,
+  },
+  "redo log flushing relaxed outside the spec": {
+    variable: { name: "innodb_flush_log_at_trx_commit", value: "2" },
+    says: /is set to 2, but durable commits need 1/,
+  },
+  "flushing relaxed as the spec says": {
+    variable: { name: "sync_binlog", value: "0", persisted: "0" },
+    spec: { sync_binlog: 0 },
+  },
   "set ahead of a pending restart": {
     variable: { value: "500" },
     written: "max_connections = 100",
