@@ -15,21 +15,20 @@ t.setTimeout(800_000);
 t.test("holds of a switchover", async (t) => {
   const stage = await SwitchoverStage.start(t, 15_221);
 
-  await t.test("a request waits for a member that lags, and force ends a statement", async (t) => {
+  await t.test("a request waits for locks on either member, and force ends them", async (t) => {
     const primary = await stage.primary();
     const next = stage.after(primary);
     const lock = await stage.run(next, "LOCK TABLES app.t READ");
     await stage.request(next);
-    await stage.untilFinding(primary, "SwitchoverBlocked", `${next.pod}, which is more than 2 s`);
+    await stage.untilFinding(primary, "SwitchoverBlocked", `LOCK TABLES) on ${next.pod}`);
     const running = await stage.run(primary, STATEMENTS["LOCK TABLES"]);
     await stage.untilFinding(primary, "SwitchoverBlocked", `connection ${running.id} `);
-    await next.sql(`KILL ${lock.id}`);
     await stage.annotate({ [FORCE_SWITCHOVER_ANNOTATION]: next.pod });
     await stage.untilPrimary(next);
     await waitFor(
-      "the lock is ended",
+      "both locks are ended",
       HEAL_MS,
-      () => Promise.resolve(running.isOver() || "not yet"),
+      () => Promise.resolve(running.isOver() && lock.isOver() || "not yet"),
     );
     t.equal(await stage.primary(), next);
     await stage.annotate({ [FORCE_SWITCHOVER_ANNOTATION]: null });
