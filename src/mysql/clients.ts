@@ -4,7 +4,7 @@
 // performance_schema, including a derived table. `readClientConnections` therefore queries only
 // performance_schema, one table at a time.
 
-import { ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "./session.ts";
+import { ER_NO_SUCH_THREAD, ER_SWITCHOVER_IN_PROGRESS, type Session, sqlErrno } from "./session.ts";
 
 /** A client's connection to mysqld, and what that connection is currently doing. */
 export type Client = {
@@ -139,7 +139,6 @@ export async function addModifiedRowCounts(
   return clients.map((client) => ({ ...client, rowsModified: sizes.get(client.id) ?? 0 }));
 }
 
-const ER_NO_SUCH_THREAD = 1094;
 /** MySQL's error when KILL targets a SYSTEM_USER session and the caller lacks that privilege. */
 export const ER_KILL_DENIED = 1095;
 

@@ -5,7 +5,7 @@
 import { randomInt } from "node:crypto";
 import { ADD_FENCE_MARKER_SQL, REMOVE_FENCE_MARKER_SQL } from "./client-fencing.ts";
 import { CREATE_CLUSTER_MARKER_CHANNEL } from "./queries.ts";
-import { type Session, sqlErrno } from "./session.ts";
+import { ER_NO_SUCH_THREAD, type Session, sqlErrno } from "./session.ts";
 
 /**
  * The timeout is long, because START GROUP_REPLICATION takes a minute to fail if the other members
@@ -231,7 +231,6 @@ export async function undoCreateCluster(
 }
 
 const ER_REPLICA_CHANNEL_DOES_NOT_EXIST = 3074;
-const ER_NO_SUCH_THREAD = 1094; // the connection has already closed
 const KILL_DENIED_ERRORS = [1095, 1227]; // KILL is denied, because the target connection's account has SYSTEM_USER
 
 /**

@@ -3,6 +3,7 @@
 
 import t from "tap";
 import { SET_PRIMARY_ANNOTATION } from "../../src/api/labels.ts";
+import { ER_NO_SUCH_THREAD } from "../../src/mysql/session.ts";
 import { safety } from "../safety.ts";
 import { HEAL_MS } from "./agent-cluster.ts";
 import { runDirectoryOf } from "./agent-drain.ts";
@@ -18,8 +19,6 @@ const untilOver = (running: readonly Running[]) =>
     HEAL_MS,
     () => Promise.resolve(running.every((one) => one.isOver()) || "not yet"),
   );
-
-const ER_NO_SUCH_THREAD = 1094;
 
 /** Kills the connection, unless an agent has done so. */
 const kill = (instance: Instance, { id }: Running) =>

@@ -236,11 +236,13 @@ export class SwitchoverAndShutdownHandler {
     if (primary === undefined) throw new Error("the group has no ONLINE primary");
     const blockers = this.#options.blockersOf(primary);
     try {
-      const hold = force
-        ? await this.#killBlockers(blockers, signal)
-        : await blockers.findBlockingReason(target);
-      if (hold !== undefined) throw new SwitchoverPostponed(hold);
-      if (force) await blockers.catchUpOrUnblock(target);
+      if (force) {
+        await this.#killBlockers(blockers, signal);
+        await blockers.catchUpOrUnblock(target);
+      } else {
+        const hold = await blockers.findBlockingReason(target);
+        if (hold !== undefined) throw new SwitchoverPostponed(hold);
+      }
       await this.#switchTo(target, blockers, signal);
     } finally {
       blockers.close();
@@ -248,7 +250,7 @@ export class SwitchoverAndShutdownHandler {
   }
 
   // Kills the blocking connections, and waits until they have rolled back. @throws on timeout
-  async #killBlockers(blockers: SwitchoverBlockerKiller, signal: AbortSignal): Promise<undefined> {
+  async #killBlockers(blockers: SwitchoverBlockerKiller, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + PREPARE_TIMEOUT_MS;
     while ((await blockers.end()).length > 0) {
