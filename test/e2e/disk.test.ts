@@ -141,7 +141,7 @@ async function says(database: Database, pod: string, reason: string): Promise<vo
   });
 }
 
-/** So does an Event; not asked for every time, as the API's clients send few of one object in a short time. */
+/** An Event names the member and the reason. */
 async function saysInEvent(database: Database, pod: string, reason: string): Promise<void> {
   await waitFor(`an Event of ${pod} with ${reason}`, 30_000, async () => {
     const items = await eventsOf(database);
@@ -149,7 +149,8 @@ async function saysInEvent(database: Database, pod: string, reason: string): Pro
       event.reason === "InstanceStuck" && event.message.startsWith(`${pod} is `) &&
       event.message.includes(`${reason}: `)
     );
-    return found || `${items.length} others`;
+    const stuck = items.filter(({ reason }) => reason === "InstanceStuck");
+    return found || `only ${JSON.stringify(stuck.map(({ message }) => message.slice(0, 80)))}`;
   });
 }
 

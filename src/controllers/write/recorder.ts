@@ -18,6 +18,11 @@ export type EventContent = {
   readonly type: "Normal" | "Warning";
   readonly reason: string;
   readonly message: string;
+  /**
+   * Set if one reason covers several causes. Each cause has its own rate limit, so that a frequent
+   * cause cannot suppress the Event for a rare one.
+   */
+  readonly cause?: string;
 };
 
 export type EventRecorderOptions = {
@@ -70,9 +75,10 @@ export class EventRecorder {
     cancel();
   }
 
-  #mayEmit({ kind, metadata: { namespace, name, uid } }: KubeObject, { reason }: EventContent) {
+  #mayEmit(object: KubeObject, { reason, cause }: EventContent): boolean {
+    const { kind, metadata: { namespace, name, uid } } = object;
     const now = this.#options.clock.monotonic();
-    const key = [kind, namespace, name, uid, reason].join("\0");
+    const key = [kind, namespace, name, uid, reason, cause].join("\0");
     const tokens = this.#limiters.get(key) ?? new TokenBucket(RATE_LIMIT, now);
     this.#limiters.delete(key);
     this.#limiters.set(key, tokens);

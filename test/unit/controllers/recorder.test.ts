@@ -88,6 +88,18 @@ t.test("two that undo each other's changes are told of ten times, then every ten
   t.equal(writes.at(-1)?.message, "Service other", "and what happens to others");
 });
 
+t.test("a frequent cause does not suppress another cause of the same reason", async (t) => {
+  const { writes, recorder } = start(t);
+  for (const cause of [...Array(12).fill("ServerSlow"), "DiskStalled"]) {
+    recorder.emit(cluster(), { type: "Warning", reason: "InstanceStuck", message: cause, cause });
+  }
+  await settle();
+  t.strictSame(writes.map(({ message }) => message), [
+    ...Array(10).fill("ServerSlow"),
+    "DiskStalled",
+  ]);
+});
+
 t.test("a server that does not answer holds nobody up, and memory is bounded", async (t) => {
   const { clock, writes, state, recorder, say } = start(t);
   state.failure = () => new Error("connection refused");

@@ -164,7 +164,8 @@ function stateFromReport(
   }
   if (!isReadyIgnoringSidecars(pod, now)) return stateOfUnreadyOnlineInstance(pod, report, problem);
   if (!report.quorum) {
-    return withMessage("Unreachable", "the member is cut off from the majority of the group");
+    const message = afterWaitReason(report, "the member is cut off from the majority of the group");
+    return { state: "Unreachable", message };
   }
   const isTerminating = pod.metadata.deletionTimestamp !== undefined;
   return withMessage(
@@ -190,7 +191,8 @@ function stateOfUnreadyOnlineInstance(
   // Both times are RFC 3339 in UTC. Compare whole seconds, as Kubernetes stores no fractions.
   const isReportNewer = report.observedAt.slice(0, 19) >= unreadyAt.slice(0, 19);
   if (isReportNewer && !areAllContainersReady(pod)) {
-    return { state: "Recovering", message: `the member is in the group; ${problem}` };
+    const message = afterWaitReason(report, `the member is in the group; ${problem}`);
+    return { state: "Recovering", message };
   }
   return { state: "Unknown", message: "the member was Online, but its Pod is no longer Ready" };
 }
@@ -207,6 +209,14 @@ function describeReport(report: InstanceReport): string | undefined {
     ? `${waiting.reason}: ${waiting.message}`
     : action && (action.attempt > 1 ? `${action.type}, attempt ${action.attempt}` : action.type);
   return progress === undefined ? what : what === undefined ? progress : `${what}; ${progress}`;
+}
+
+/**
+ * Puts the agent's wait reason, if there is one, before a symptom. The reason often explains the
+ * symptom, and the one Event for a new wait copies this message.
+ */
+function afterWaitReason(report: InstanceReport, symptom: string): string {
+  return report.waiting === undefined ? symptom : `${describeReport(report)}; ${symptom}`;
 }
 
 function withMessage(state: InstanceState, message: string | undefined): ReportedState {
@@ -228,8 +238,8 @@ function checkAgainstPeers(instance: Instance, all: readonly Instance[]): Instan
     const seen = other.report.members.find(({ host }) => host.split(".")[0] === name);
     const expelled = seen === undefined && isNewer;
     if (expelled || (seen?.state === "UNREACHABLE" && (isNewer || ownViewId === peerViewId))) {
-      const message = `${other.name} ${expelled ? "sees it outside the group" : "cannot reach it"}`;
-      return { ...instance, state: "Unreachable", message };
+      const symptom = `${other.name} ${expelled ? "sees it outside the group" : "cannot reach it"}`;
+      return { ...instance, state: "Unreachable", message: afterWaitReason(report, symptom) };
     }
   }
   return instance;

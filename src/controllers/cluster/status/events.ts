@@ -1,7 +1,7 @@
 // Defines the Events of a Cluster and derives them by comparing the stored status with the new one.
 // The stored status survives an operator restart, so a restart repeats no Event.
 
-import type { ClusterStatus } from "../../../api/cluster/cluster.ts";
+import type { ClusterStatus, InstanceStatus } from "../../../api/cluster/cluster.ts";
 import { type Condition, type ConditionType, findCondition } from "../../../api/conditions.ts";
 import { FINDING_REASONS, isFindingReason } from "../../../api/agent/findings.ts";
 import { sameJson } from "../../../base/json.ts";
@@ -94,6 +94,7 @@ export type ClusterStatusChange = {
  * Normal Event InstanceWaiting. Any other reason causes the Warning Event InstanceStuck.
  */
 const TRANSIENT_WAIT_REASONS = new Set<string>([
+  "ServerDown",
   "ServerStarting",
   "WaitingForLease",
   "WaitingForPrimary",
@@ -290,19 +291,19 @@ function instanceEvents({ before, after }: ClusterStatusChange): EventContent[] 
   return (after.instances ?? []).flatMap((is) => {
     const was = before?.instances?.find(({ name }) => name === is.name);
     const restarts = is.restarts ?? 0;
-    const reason = is.waiting;
     return [
       ...(restarts > (was?.restarts ?? 0)
         ? [event("InstanceRestarted", `mysqld of ${is.name} was restarted (restart ${restarts})`)]
         : []),
-      ...(reason !== undefined && reason !== was?.waiting && !isStopping(after)
-        ? [event(
-          TRANSIENT_WAIT_REASONS.has(reason) ? "InstanceWaiting" : "InstanceStuck",
-          `${is.name} is ${is.state}: ${is.message}`,
-        )]
-        : []),
+      ...(is.waiting !== was?.waiting && !isStopping(after) ? waitEvents(is) : []),
     ];
   });
+}
+
+function waitEvents({ name, state, message, waiting }: InstanceStatus): EventContent[] {
+  if (waiting === undefined) return [];
+  const reason = TRANSIENT_WAIT_REASONS.has(waiting) ? "InstanceWaiting" : "InstanceStuck";
+  return [{ ...event(reason, `${name} is ${state}: ${message}`), cause: waiting }];
 }
 
 function condition(

@@ -130,6 +130,11 @@ const rows: Row[] = [
     events: ["Normal InstanceWaiting"],
   },
   {
+    name: "a mysqld that is down and restarts automatically, as in every rolling restart",
+    after: aStatus({}, { instances: [instance({ waiting: "ServerDown" })] }),
+    events: ["Normal InstanceWaiting"],
+  },
+  {
     name: "an agent that waits for a person",
     after: aStatus({}, { instances: [instance({ waiting: "Diverged" })] }),
     events: ["Warning InstanceStuck"],
@@ -161,6 +166,17 @@ for (const { name, before, after, ...row } of rows) {
     t.strictSame(events.map(({ type, reason }) => `${type} ${reason}`), row.events);
   });
 }
+
+t.test("the Event for a wait is rate-limited by its wait reason", async (t) => {
+  const events = eventsForStatusChange({
+    before: undefined,
+    after: aStatus({}, { instances: [instance({ waiting: "DiskStalled" })] }),
+    verdict: { state: "free" },
+    performed: { done: [] },
+    pending: NO_PENDING_CHANGES,
+  });
+  t.strictSame(events.map(({ cause }) => cause), ["DiskStalled"]);
+});
 
 t.test("the reference's table of Events is the catalogue", async (t) => {
   const readme = readFileSync("deploy/docs/reference/status.md", "utf8");

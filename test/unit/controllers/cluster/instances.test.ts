@@ -28,6 +28,30 @@ t.test("why an instance waits is in one word, too, while its agent can be believ
   t.end();
 });
 
+t.test("a symptom does not hide the agent's wait reason", async (t) => {
+  const waiting = { reason: "DiskStalled", message: "writes hang", since: "" } as const;
+  const messageOf = (...pods: Pod[]) =>
+    deriveInstances("main", pods.length, aSnapshot({ pods }))[0]?.message;
+  t.equal(
+    messageOf(anOnlinePod(0, 3, { waiting, quorum: false })),
+    "DiskStalled: writes hang; the member is cut off from the majority of the group",
+  );
+  t.equal(
+    messageOf(
+      anOnlinePod(0, 3, { waiting, viewId: "1:3" }),
+      anOnlinePod(1, 3, { viewId: "1:4", members: [] }),
+    ),
+    "DiskStalled: writes hang; main-1 sees it outside the group",
+  );
+  t.equal(
+    messageOf(aPod(0, {
+      report: { waiting, observedAt: "2026-01-01T12:00:00Z" },
+      readySince: "2026-01-01T11:00:00Z",
+    })),
+    "DiskStalled: writes hang; the member is in the group; its Pod is not Ready yet",
+  );
+});
+
 type InstanceRow = {
   readonly name: string;
   readonly pods: readonly Pod[];
