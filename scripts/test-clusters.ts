@@ -37,13 +37,14 @@ export async function endToEnd(whenLast: () => void): Promise<Count> {
   const files = { ...FILES, limitSeconds: Math.max(1800, 600 * Number(HISTORY_SEEDS)) };
   return await inCluster(async () => {
     if (E2E) return await runFiles({ ...files, patterns: [E2E] });
-    // Three files start up to a dozen servers at once, so their waits get twice the usual timeout.
-    // Bounds on measured durations, such as write pauses, stay as they are.
-    const parallel = { ...files, jobs: 3, env: { ...TEST_ENV, E2E_TIMEOUT_FACTOR: "2" } };
+    // Every file shares the CPU, with two other files or with the levels that follow, so its waits
+    // get twice the usual timeout. Bounds on measured durations, such as write pauses, stay.
+    const serial = { ...files, env: { ...TEST_ENV, E2E_TIMEOUT_FACTOR: "2" } };
+    const parallel = { ...serial, jobs: 3 };
     const total = await runFiles({ ...parallel, patterns: INDEPENDENT.map(file) });
     add(total, await runFiles({ ...parallel, patterns: MOSTLY_WAIT.map(file) }));
     whenLast();
-    add(total, await runFiles({ ...files, patterns: SERIAL.map(file) }));
+    add(total, await runFiles({ ...serial, patterns: SERIAL.map(file) }));
     return total;
   });
 }

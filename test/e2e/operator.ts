@@ -19,14 +19,17 @@ export async function operatorIs(there: boolean): Promise<void> {
     return;
   }
   await kubectl(["apply", "-k", "fixtures/kubernetes/overlay"]);
-  await kubectl([
-    "-n",
-    NAMESPACE,
-    "rollout",
-    "status",
-    "deployment/mysql-operator",
-    "--timeout=90s",
-  ], { limitMs: 100_000 });
+  await waitForOperatorRollout();
+}
+
+/** Waits until the operator's Deployment is rolled out. A timeout reports the state of its Pods. */
+export function waitForOperatorRollout(): Promise<void> {
+  return waitFor("the operator rolled out", 120_000, async () => {
+    const rollout = ["rollout", "status", "deployment/mysql-operator", "--watch=false"];
+    const status = await kubectl(["-n", NAMESPACE, ...rollout]);
+    if (status.includes("successfully rolled out")) return true;
+    return status + await kubectl(["-n", NAMESPACE, "get", "pods", "-o", "wide"]);
+  }, 2000);
 }
 
 export async function operatorPods(): Promise<Pod[]> {

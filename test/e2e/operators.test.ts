@@ -10,7 +10,7 @@ import { type Database, getCluster, manifest, waitUntilRight } from "./database.
 import { deletePod } from "./faults.ts";
 import { apply, kubectl, kubectlArgv, ROOT, run } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { operatorIs, operatorPods } from "./operator.ts";
+import { operatorIs, operatorPods, waitForOperatorRollout } from "./operator.ts";
 import { kubeconfig } from "./place.ts";
 
 const NAMESPACE = "mysql-operator";
@@ -75,8 +75,7 @@ async function withRolesOnly(t: Test): Promise<void> {
   await kubectl(["delete", "clusterrolebinding", ...EVERYWHERE]);
   await kubectl(["delete", "clusterrole", ...EVERYWHERE]);
   await kubectl(["apply", "-k", "fixtures/kubernetes/overlay-namespaced"]);
-  const rollout = ["rollout", "status", "deployment/mysql-operator", "--timeout=90s"];
-  await kubectl(["-n", NAMESPACE, ...rollout], { limitMs: 100_000 });
+  await waitForOperatorRollout();
   const questions = [["list", "pods"], ["get", "secrets"], ["list", "mysqlclusters"]] as const;
   for (const [verb, resource] of questions) {
     t.equal(await mayEverywhere(verb, resource), "no", `${verb} ${resource} everywhere`);

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { read } from "./api.ts";
 import type { Database } from "./database.ts";
 import { cluster, kubectl, ROOT, run } from "./kubectl.ts";
+import { waitForOperatorRollout } from "./operator.ts";
 import { waitFor } from "./wait.ts";
 import { AGENT_BEFORE_UPGRADE_ANNOTATION, CLUSTER_LABEL } from "../../src/api/labels.ts";
 
@@ -31,8 +32,7 @@ export async function releasedVersion(commit: string): Promise<Version> {
 /** Applies a version over the one that runs, CustomResourceDefinitions too, and waits until only it runs. */
 export async function install({ overlay, image }: Version): Promise<void> {
   await kubectl(["apply", "-k", overlay]);
-  const rollout = ["rollout", "status", "deployment/mysql-operator", "--timeout=90s"];
-  await kubectl(["-n", "mysql-operator", ...rollout], { limitMs: 100_000 });
+  await waitForOperatorRollout();
   await waitFor(`only ${image} as operator`, 60_000, async () => {
     const pods = await podsOf("mysql-operator", "app.kubernetes.io/name=mysql-operator");
     const images = pods.flatMap(({ spec }) => spec.containers.map((container) => container.image));
