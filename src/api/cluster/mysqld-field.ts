@@ -34,7 +34,7 @@ const rules: ValidationRule<Settings>[] = [{
   check: (map) =>
     !Object.keys(map).some((key) => operatorManagedVariables.includes(normalizeOptionName(key))),
   message: "spec.mysqld sets a variable that the operator manages",
-  remedy: "remove the variable; deploy/docs/reference/api.md lists the managed variables",
+  remedy: "remove the variable; deploy/docs/reference/api.md lists the refused variables",
 }, {
   cel: `self.all(k, !${bareKey}.startsWith('${REFUSED_PREFIXES[0]}'))`,
   check: (map) =>
