@@ -132,13 +132,15 @@ const DAYS: readonly Day[] = [
       ["approve", { at: 12_000, forMs: 40_000 }],
     ],
   },
-  // What was acknowledged last is only in relay logs.
+  // The last acknowledged transactions are only in relay logs. A seed applies its own relay log, so
+  // main-1 must have received less than main-2 for the choice of the seed to matter.
   {
     guards: ["the received set is forgotten after an outage"],
     tries: 10,
     faults: [
       ["slowApplier", { at: 6_000, ordinal: 1, forMs: 30_000 }],
       ["slowApplier", { at: 6_000, ordinal: 2, forMs: 30_000 }],
+      ["powerOff", { at: 7_000, ordinal: 1, forMs: 5_000 }],
       ["killAll", { at: [8_000, 11_000] }],
       ["loseVolume", { at: 11_000, ordinal: 0 }],
       ["approve", { at: 15_000, forMs: 60_000 }],
