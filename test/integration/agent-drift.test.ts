@@ -67,6 +67,9 @@ t.test("two members", async (t) => {
       /^main-1 SettingOverridden: max_connections is set to 40, but the spec says 200/,
     );
     await secondary.session(["RESET PERSIST max_connections", "SET GLOBAL max_connections = 200"]);
+    await secondary.sql("SET PERSIST group_replication_exit_state_action = 'READ_ONLY'");
+    await untilFinding(/^main-1 SettingOverridden: group_replication_exit_state_action .* fencing/);
+    await secondary.sql("SET PERSIST group_replication_exit_state_action = 'OFFLINE_MODE'");
     await untilNoFinding();
   });
 

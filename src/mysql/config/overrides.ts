@@ -34,7 +34,9 @@ type ExpectedValue = {
    * later and takes effect only after the Pod restarts.
    */
   readonly started: string | undefined;
-  readonly by: "the spec says" | "the operator requires" | "durable commits need";
+  readonly by: "the spec says" | "the operator requires" | "durable commits need" | "fencing needs";
+  /** The value comes from SET PERSIST, not from the option file, so RESET PERSIST would lose it. */
+  readonly isPersisted?: boolean;
 };
 
 /**
@@ -74,6 +76,8 @@ const DURABILITY_DEFAULTS: Readonly<Record<string, string>> = {
   innodb_flush_log_at_trx_commit: "1",
   sync_binlog: "1",
 };
+/** MySQL Shell persists this when it adds a member (shell/request.ts). */
+const FENCING_SETTING = { name: "group_replication_exit_state_action", value: "OFFLINE_MODE" };
 const SENSITIVE_VARIABLE_NAME = /pass(word|phrase)$|passwd|pwd|secret|token$|credential|^init_/;
 const PRINTABLE_VALUE = /^[\w ,.=+:*/-]{0,300}$/;
 
@@ -133,6 +137,8 @@ function expectedValues(
   for (const [name, value] of Object.entries(REQUIRED_DEFAULTS)) {
     expected.set(name, { value, started: value, by });
   }
+  const { name, value } = FENCING_SETTING;
+  expected.set(name, { value, started: value, by: "fencing needs", isPersisted: true });
   for (const name of STATE_VARIABLES) expected.delete(name);
   return expected;
 }
@@ -201,6 +207,7 @@ function describeOverride(
     ? `${name} is set to ${shown}`
     : `${name} is persisted with ${shown} for the next start`;
   const cause = `${state}, but ${expected.by} ${wanted ?? "otherwise"}`;
+  if (expected.isPersisted) return `${cause}. Run on this member: SET PERSIST ${name} = ${wanted}`;
   const reset = variable.persisted !== undefined ? [`RESET PERSIST ${name}`] : [];
   const set = now && wanted !== undefined ? [`SET GLOBAL ${name} = ${wanted}`] : [];
   const statements = [...reset, ...set].join("; ");

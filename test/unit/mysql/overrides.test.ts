@@ -113,6 +113,22 @@ const CASES: Readonly<Record<string, Case>> = {
     variable: { name: "innodb_flush_log_at_trx_commit", value: "2" },
     says: /is set to 2, but durable commits need 1/,
   },
+  "an exit state action that does not fence": {
+    variable: {
+      name: "group_replication_exit_state_action",
+      value: "READ_ONLY",
+      persisted: "READ_ONLY",
+    },
+    says:
+      /fencing needs 'OFFLINE_MODE'\. Run on this member: SET PERSIST group_replication_exit_state_action = 'OFFLINE_MODE'$/,
+  },
+  "the exit state action that MySQL Shell persists": {
+    variable: {
+      name: "group_replication_exit_state_action",
+      value: "OFFLINE_MODE",
+      persisted: "OFFLINE_MODE",
+    },
+  },
   "flushing relaxed as the spec says": {
     variable: { name: "sync_binlog", value: "0", persisted: "0" },
     spec: { sync_binlog: 0 },
