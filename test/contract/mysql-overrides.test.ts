@@ -4,6 +4,11 @@ import t from "tap";
 import { AGENT_PASSWORD, AGENT_USER, startMysqld } from "../../fixtures/mysqld/mod.ts";
 import { systemClock as clock } from "../../src/base/clock.ts";
 import { Secret } from "../../src/base/secret.ts";
+import {
+  changeConnectionLimits,
+  raisedConnectionLimits,
+  readConnectionUsage,
+} from "../../src/mysql/config/connection-limits.ts";
 import { describeOverriddenVariables } from "../../src/mysql/config/overrides.ts";
 import { openSession } from "../../src/mysql/session.ts";
 import { readVariablesWithOrigins } from "../../src/mysql/config/variable-origins.ts";
@@ -82,8 +87,13 @@ t.test("SET GLOBAL, SET PERSIST and SET PERSIST_ONLY", async (t) => {
   await run("RESET PERSIST; SET SESSION sql_mode = ''; SET GLOBAL wait_timeout = 5");
   t.strictSame(await overrides(), [], "session values, and variables that the spec does not name");
 
-  await agent.query("SET GLOBAL max_connections = 520");
-  t.strictSame(await overrides(), [], "what the agent sets");
+  const original = await readConnectionUsage(agent);
+  const raised = raisedConnectionLimits(original);
+  await changeConnectionLimits(agent, { from: original, to: raised });
+  t.strictSame(await overrides(), [], "the agent's reserve of connections");
+  await run("SET GLOBAL max_connections = 100");
+  await changeConnectionLimits(agent, { from: raised, to: original });
+  t.match(await overrides(), [/^max_connections is set to 100/], "an override during the reserve");
 
   await run(
     "SET PERSIST max_connections = 40; SET GLOBAL sync_binlog = 0; SET PERSIST_ONLY tmp_table_size = 1048576; " +

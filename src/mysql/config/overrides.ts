@@ -3,6 +3,7 @@
 // statement has changed it. Checking every variable would give false alarms, because mysqld itself
 // adjusts some configured values in undocumented ways.
 
+import { raisedConnectionLimits } from "./connection-limits.ts";
 import { enforcedSettings } from "./enforced-settings.ts";
 import { withoutFenceMarker } from "../client-fencing.ts";
 import { parseUserSettings, type UserMysqldSettings } from "./my-cnf.ts";
@@ -57,8 +58,6 @@ const STATE_VARIABLES = new Set([
 const AGENT_TUNED_VARIABLES = new Set([
   "event_scheduler",
   "max_binlog_size",
-  "max_connections",
-  "max_user_connections",
   "replica_pending_jobs_size_max",
   "temptable_max_ram",
 ]);
@@ -95,7 +94,7 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
       !isEquivalentVariableValue(type, withoutFenceMarker(from), withoutFenceMarker(value));
     const { persisted, setBy, source, value } = variable;
     const isSetByAgent = source === "DYNAMIC" && setBy === agentUser &&
-      AGENT_TUNED_VARIABLES.has(key);
+      (AGENT_TUNED_VARIABLES.has(key) || isConnectionReserve(variable, wanted));
     const isSet = (source === "PERSISTED" || source === "DYNAMIC") && !isSetByAgent;
     const now = isSet && wanted.started !== undefined && differs(value, wanted.started) &&
       differs(value, wanted.value);
@@ -107,6 +106,19 @@ export function describeOverriddenVariables(input: VariableOverrideCheckInput): 
     }
   }
   return [...sentences.values()].sort();
+}
+
+/**
+ * True for a connection limit that the agent has temporarily derived from the expected value.
+ * SET_USER alone is not enough: it also names the agent after the agent has restored an override.
+ */
+function isConnectionReserve({ name, value }: VariableWithOrigin, wanted: ExpectedValue): boolean {
+  return [wanted.value, wanted.started ?? ""].some((expected) => {
+    const limit = Number(parseSizeWithSuffix(expected));
+    const { total, perAccount } = raisedConnectionLimits({ total: limit, perAccount: limit });
+    return name === "max_connections" && Number(value) === total ||
+      name === "max_user_connections" && Number(value) === perAccount;
+  });
 }
 
 function expectedValues(

@@ -94,14 +94,26 @@ const CASES: Readonly<Record<string, Case>> = {
     says: /^max_connections is set to 40, .*member: SET GLOBAL max_connections = 500$/,
   },
   "adjusted by the server at its start": { variable: { source: "" } },
-  "set by the agent": { variable: { setBy: "mysqlagent" } },
+  "tuned by the agent": {
+    variable: { name: "max_binlog_size", setBy: "mysqlagent" },
+    spec: { max_binlog_size: "1G" },
+  },
+  "raised by the agent for its reserve": { variable: { value: "700", setBy: "mysqlagent" } },
+  "capped by the agent for its reserve": {
+    variable: { name: "max_user_connections", value: "25", setBy: "mysqlagent" },
+    spec: { max_user_connections: 100 },
+  },
+  "an override that the agent restored after its reserve": {
+    variable: { setBy: "mysqlagent" },
+    says: /^max_connections is set to 40, .*member: SET GLOBAL max_connections = 500$/,
+  },
   "set for a session of the agent after SET GLOBAL": {
     variable: { name: "lock_wait_timeout", setBy: "mysqlagent" },
     spec: { lock_wait_timeout: 50 },
     says: /lock_wait_timeout is set to 40/,
   },
   "persisted by the agent": {
-    variable: { setBy: "mysqlagent", persisted: "40" },
+    variable: { value: "700", setBy: "mysqlagent", persisted: "40" },
     says: /RESET PERSIST max_connections$/,
   },
   "one of the operator's defaults": { variable: {}, spec: {}, ours: "max_connections = 500" },
