@@ -43,6 +43,7 @@ export function outOfMemoryWarnings(restarts: string, now: number): Finding[] {
   const message =
     `the kernel killed mysqld at ${formatTime(at)} because mysqld ran out of memory. ` +
     "Raise spec.resources.server.limits.memory, or lower innodb_buffer_pool_size or " +
-    "max_connections in spec.mysqld";
+    "max_connections in spec.mysqld. If a large transaction was running, split it or lower " +
+    "spec.groupReplication.transactionSizeLimit";
   return [{ reason: "OutOfMemory", message }];
 }
