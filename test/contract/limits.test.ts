@@ -203,6 +203,16 @@ await t.test("every member keeps what the archive needs", async (t) => {
   t.equal(primary.archive.failure, "");
 });
 
+await t.test("a volume that other files have filled is reported", async (t) => {
+  const { volume } = secondary;
+  const space = volume.space;
+  volume.space = () => Promise.resolve({ total: CLAIM_BYTES, free: CLAIM_BYTES / 10 });
+  await says(secondary, /VolumeSpaceLow: .*data\.before/);
+  t.equal(primary.said(), "");
+  volume.space = space;
+  await until("no finding", () => secondary.said() === "");
+});
+
 await t.test("a backup lock is named", async (t) => {
   await withSession(first, async (session) => {
     await session.query("LOCK INSTANCE FOR BACKUP");

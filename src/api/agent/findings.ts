@@ -26,6 +26,7 @@ export const FINDING_REASONS = {
   BinaryLogsRetained:
     "binary logs use too much of the data volume; they are not purged, because they are not " +
     "archived yet or an absent member needs them",
+  VolumeSpaceLow: "a member's data volume has little free space, even after purging binary logs",
   OutOfMemory: "mysqld was killed because its container reached the memory limit",
   RootAccountUnusable:
     "the MySQL root account is missing, is locked, or lacks privileges that the agent needs",
@@ -58,6 +59,7 @@ export const CONDITION_IMPACT_BY_REASON: Readonly<
   SwitchoverBlocked: "unapplied",
   BinaryLogsPurged: "warning",
   BinaryLogsRetained: "warning",
+  VolumeSpaceLow: "warning",
   OutOfMemory: "warning",
   RootAccountUnusable: "warning",
   DrainRefused: "warning",

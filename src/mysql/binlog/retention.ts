@@ -50,6 +50,14 @@ export function computeBinlogSpaceLimits(capacity: number): BinaryLogSpaceLimits
   };
 }
 
+/**
+ * True if less than half of the reserve is free. That is the time to warn, because needed logs are
+ * purged once less than a quarter of it is free.
+ */
+export function isVolumeSpaceLow({ capacity, free }: BinlogRetentionInput): boolean {
+  return free < computeBinlogSpaceLimits(capacity).reserve / 2;
+}
+
 export function decideBinlogPurge(facts: BinlogRetentionInput): BinlogPurgeDecision {
   const { capacity, isInGroup, logs, readers } = facts;
   const { file, reserve, share } = computeBinlogSpaceLimits(capacity);

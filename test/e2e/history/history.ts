@@ -26,7 +26,13 @@ const POLL_MS = 500;
 const WINDOW_POLL_MS = 2000;
 /** A new primary enables its events within 15 s. */
 const EVENTS_TIMEOUT_MS = 60_000;
-const HARMLESS = ["SingleMember", "EvenMembers", "NoBackup", "ArchiveLate"];
+const HARMLESS = [
+  "SingleMember",
+  "EvenMembers",
+  "NoBackup",
+  "ArchiveLate",
+  "VolumeSpaceLow", // Restores that keep the previous data can fill most of the small volumes
+];
 const EVENT_RECORD_SQL =
   "SELECT attributes->>'$.tags.operator_events_off' FROM mysql_innodb_cluster_metadata.clusters";
 

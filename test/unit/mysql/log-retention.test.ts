@@ -7,6 +7,7 @@ import {
   type BinlogRetentionInput,
   computeBinlogSpaceLimits,
   decideBinlogPurge,
+  isVolumeSpaceLow,
 } from "../../../src/mysql/binlog/retention.ts";
 
 const MIB = 2 ** 20;
@@ -132,4 +133,11 @@ t.test("message cache, applier queue and temporary tables, in MiB", (t) => {
   t.strictSame(sizes({ request: 640 * MIB }), [128, 128, 1024], "without a limit");
   t.strictSame(sizes({}), [1024, 128, 1024], "without a request either");
   t.end();
+});
+
+t.test("space is low below half of the reserve", async (t) => {
+  t.equal(isVolumeSpaceLow(volume(2, { free: 256 * MIB })), false);
+  t.equal(isVolumeSpaceLow(volume(2, { free: 255 * MIB })), true);
+  t.equal(isVolumeSpaceLow(volume(2, { capacity: 100 * GIB, free: 3 * GIB })), false);
+  t.equal(isVolumeSpaceLow(volume(2, { capacity: 100 * GIB, free: 2 * GIB })), true);
 });

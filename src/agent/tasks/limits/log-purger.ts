@@ -2,8 +2,9 @@
 // the data volume (see mysql/binlog/retention.ts). While the logs are within the limit, this task
 // mostly just reads file sizes.
 //
-// The task warns if it cannot purge logs. It also warns if it had to purge logs that a reader still
-// needed. A reader is another member or the binary log archive.
+// The task warns if it cannot purge logs, or if the volume stays low on space. It also warns if it
+// had to purge logs that a reader still needed. A reader is another member or the binary log
+// archive.
 
 import type { Finding } from "../../../api/agent/findings.ts";
 import { describeError } from "../../../base/errors.ts";
@@ -18,6 +19,7 @@ import {
   type BinlogFile,
   type BinlogRetentionInput,
   decideBinlogPurge,
+  isVolumeSpaceLow,
 } from "../../../mysql/binlog/retention.ts";
 import { MAX_RELAY_LOG_BYTES } from "../../../mysql/config/my-cnf.ts";
 import { ACCESS_DENIED, type Login, type Session, sqlErrno } from "../../../mysql/session.ts";
@@ -40,6 +42,7 @@ import {
   binlogsKeptByUserSettingWarning,
   binlogsPurgedTooEarlyWarning,
   binlogsStillNeededWarning,
+  VOLUME_SPACE_LOW_WARNING,
 } from "./log-findings.ts";
 import type { BinlogArchiver } from "../archive/archive.ts";
 import type { Task, TaskInput, TaskScheduler } from "../task.ts";
@@ -61,9 +64,9 @@ const BUSY_CHECK_INTERVAL_MS = 1_000;
 /** If the binary logs grew by more than this since the last check, the next check comes sooner. */
 const BUSY_GROWTH_THRESHOLD_BYTES = 2 ** 20;
 /**
- * The delay before the agent warns that the binary logs exceed their size limit and cannot be
- * purged. Exceeding the limit briefly is normal under load, because logs are kept until they are
- * archived.
+ * The delay before the agent warns that the binary logs exceed their size limit, or that the volume
+ * is low on space. Both are normal for a short time under load, because logs are kept until they
+ * are archived.
  */
 export const BINLOG_SIZE_WARNING_DELAY_MS = 30_000;
 /**
@@ -90,6 +93,7 @@ export class BinaryLogPurger implements Task {
   #retained: { readonly since: number; readonly findings: readonly Finding[] } | undefined;
   /** For each peer and for the archive, when a binary log that it still needed was last purged. */
   readonly #neededLogPurgedAt = new Map<string, number>();
+  #spaceLowSince: number | undefined;
   #rootRefusedAt = -Infinity;
 
   constructor(options: PurgerOptions) {
@@ -102,7 +106,9 @@ export class BinaryLogPurger implements Task {
     const givenUp = [...this.#neededLogPurgedAt].filter(([, at]) =>
       now - at < BINLOG_PURGE_WARNING_DURATION_MS
     );
+    const isSpaceLow = now - (this.#spaceLowSince ?? now) >= BINLOG_SIZE_WARNING_DELAY_MS;
     return [
+      ...isSpaceLow ? [VOLUME_SPACE_LOW_WARNING] : [],
       ...givenUp.map(([name]) => binlogsPurgedTooEarlyWarning(name)),
       ...now - since >= BINLOG_SIZE_WARNING_DELAY_MS ? findings : [],
     ];
@@ -139,9 +145,11 @@ export class BinaryLogPurger implements Task {
     view: RunningServer,
     cluster: ClusterFacts | undefined,
   ): Promise<Finding[]> {
-    const { archive, local, readers } = this.#options;
+    const { archive, clock, local, readers } = this.#options;
     const facts = await this.#observe(view);
     this.#newest = facts.logs.at(-1);
+    if (isVolumeSpaceLow(facts)) this.#spaceLowSince ??= clock.monotonic();
+    else this.#spaceLowSince = undefined;
     const isDue = decideBinlogPurge(facts).keepFrom !== undefined;
     // A purge needs to know which transactions the peers and the archive already have. Read their
     // GTID sets at each new binary log, even if no purge is due. If a peer is unreachable at the
