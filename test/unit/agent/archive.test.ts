@@ -4,6 +4,7 @@ import t, { type Test } from "tap";
 import { BinlogArchiver } from "../../../src/agent/tasks/archive/archive.ts";
 import { parseArchiveCheckpoint } from "../../../src/api/backup/log-archive.ts";
 import { silentLogger as log } from "../../../src/base/log.ts";
+import { BINLOG_MAGIC_NUMBER } from "../../../src/mysql/binlog/file.ts";
 import type { Session } from "../../../src/mysql/session.ts";
 import {
   type ObjectStore,
@@ -16,7 +17,7 @@ import { pollTask } from "./poll-task.ts";
 
 const HISTORY = { bootstrap: { at: "2026-01-01T00:00:00Z", groupName: "aaaaaaaa-1111" } };
 
-function start(t: Test) {
+function start(t: Test, dataDirectory = "/nowhere") {
   const clock = new FakeClock();
   const world = {
     executed: `${UUID}:1-5`,
@@ -24,13 +25,16 @@ function start(t: Test) {
     hangs: false,
     fails: false,
     isDown: false,
+    hasExited: false,
   };
   const objects = new Map<string, Buffer>();
+  const uploads: string[] = [];
   const store = {
     async put(key: string, { data }: UploadBody) {
       if (world.hangs) await new Promise(() => {});
       if (world.fails) throw new StoreError("503");
       objects.set(key, data);
+      uploads.push(key);
     },
     get: async (key: string) => objects.get(key),
     async *list(prefix: string) {
@@ -51,11 +55,11 @@ function start(t: Test) {
     log,
     place: async () => ({ store, root: "c", intervalMs: 10_000 }),
     openSession: async () => ({ query, broken: false, close() {} }) as unknown as Session,
-    isRunning: async () => true,
-    dataDirectory: "/nowhere",
+    isRunning: async () => !world.hasExited,
+    dataDirectory,
     reached: () => {},
   });
-  t.teardown(() => archive.close());
+  t.teardown(() => Promise.all([archive.close(), clock.advance(5_000)]));
   const windows = new Set<string>();
   const run = async (seconds: number, role: "primary" | "secondary" = "primary") => {
     for (let second = 0; second < seconds; second++) {
@@ -67,7 +71,7 @@ function start(t: Test) {
   const checkpoint = () =>
     parseArchiveCheckpoint(objects.get("c/logs/aaaaaaaa-0/alive")?.toString());
   const age = () => clock.now() - Date.parse(checkpoint()?.until ?? "");
-  return { age, archive, checkpoint, run, windows, world };
+  return { age, archive, checkpoint, clock, run, uploads, windows, world };
 }
 
 t.test("an idle primary stores a checkpoint in each interval, and publishes one a minute", async (t) => {
@@ -127,4 +131,16 @@ t.test("a failing storage replaces an earlier cause, and is not replaced", async
     causes.push(archive.failure.split(";")[0]);
   }
   t.strictSame(causes, ["no answer", "503", "503"]);
+});
+
+t.test("a shutdown during the last upload does not upload the same bytes again", async (t) => {
+  const folder = t.testdir({ "binlog.000001": Buffer.from(BINLOG_MAGIC_NUMBER) });
+  const { archive, clock, run, uploads, world } = start(t, folder);
+  await run(10);
+  world.hasExited = true;
+  await clock.advance(10_000);
+  pollTask(archive, { archiveRole: undefined, cluster: HISTORY }, clock);
+  await archive.close();
+  const chunks = uploads.flatMap((key) => /\d{12}-\d{12}$/.exec(key) ?? []);
+  t.strictSame(chunks, ["000000000000-000000000004"]);
 });

@@ -11,7 +11,7 @@ import {
   type TransactionHistoryIdInputs,
 } from "../../../api/backup/log-archive.ts";
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
-import { formatTime, startDeadline } from "../../../base/clock.ts";
+import { formatTime, startDeadline, untilAborted } from "../../../base/clock.ts";
 import { describeError } from "../../../base/errors.ts";
 import {
   readBinlogPosition,
@@ -67,6 +67,7 @@ export class BinlogArchiver implements Task {
   readonly #options: ArchiveOptions;
   readonly #stop = new AbortController();
   readonly #backups = new OldestUsableBackupFinder();
+  #lastRun: Promise<number> | undefined;
   #isPrimary = false;
   #location: BinlogArchiveLocation | undefined;
   #session: Session | undefined;
@@ -150,10 +151,11 @@ export class BinlogArchiver implements Task {
     this.#isPrimary = role === "primary";
     this.#isWriterStale ||= !this.#isPrimary;
     scheduler.startIfDue(() => {
-      if (role === "primary") return this.#round(cluster);
       // If this member has become a secondary, just stop archiving. The new primary has all of this
       // member's transactions and archives them.
-      return role === undefined ? this.#finalUpload() : this.#release();
+      if (role === "primary") this.#lastRun = this.#round(cluster);
+      else this.#lastRun = role === undefined ? this.#finalUpload() : this.#release();
+      return this.#lastRun;
     });
   }
 
@@ -161,7 +163,9 @@ export class BinlogArchiver implements Task {
   async close(): Promise<void> {
     const limit = startDeadline(this.#options.clock, FINAL_UPLOAD_TIMEOUT_MS);
     limit.signal.addEventListener("abort", () => this.#stop.abort());
-    await this.#finalUpload();
+    // Two uploads of one log must not overlap, because they share the upload position.
+    await Promise.race([Promise.allSettled([this.#lastRun]), untilAborted(limit.signal)]);
+    if (!limit.signal.aborted) await this.#finalUpload();
     limit.clear();
     this.#stop.abort();
     await this.#release();
