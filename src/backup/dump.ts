@@ -14,8 +14,8 @@ import { buildStatementsToEnableEvents } from "../mysql/scheduled-events.ts";
 import { spawnStreamingProcess, type StreamingProcess } from "../mysql/pipe.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { MULTIPART_PART_BYTES, type ObjectStore, StoreError } from "../objectstore/object-store.ts";
-import { waitForDonorCatchUp } from "./create/catch-up.ts";
-import { chooseDonor, choosePrimary } from "./create/donor.ts";
+import { type DonorOptions, findCaughtUpDonor } from "./create/catch-up.ts";
+import { choosePrimary } from "./create/donor.ts";
 import {
   assertDumpComplete,
   DUMP_COMPLETED_LINE,
@@ -23,11 +23,11 @@ import {
   GtidPurgedLineFilter,
   MYSQLDUMP_FLAGS,
 } from "./dump-text.ts";
-import { findMember, type GroupConnectionOptions, withMemberSession } from "./group.ts";
+import { findMember, withMemberSession } from "./group.ts";
 import { describeUploadSizeProblem } from "./create/read-back.ts";
 import { openBackupStore, type StorageOptions } from "./storage.ts";
 
-export type DumpOptions = StorageOptions & GroupConnectionOptions & {
+export type DumpOptions = StorageOptions & DonorOptions & {
   /** The object key of the dump. */
   readonly path: string;
   readonly databases: readonly string[];
@@ -59,8 +59,7 @@ export async function dumpDatabases(
 ): Promise<BackupResult> {
   const { clock, databases, log, path } = options;
   await checkStorageReachable(options, signal);
-  const { member, primary } = await findMember(options, (rows) => chooseDonor(rows));
-  await waitForDonorCatchUp(options, member, primary);
+  const { donor: member, primary } = await findCaughtUpDonor(options);
   const readEvents = () =>
     withMemberSession(
       options,

@@ -80,6 +80,17 @@ t.test("a dump brings databases back", async (t) => {
   t.strictSame(kept(await look()), kept(before), "everything is back");
   await stage.eventuallySome(4102, "`gröbe-Näme`.`a ``table```");
 
+  await t.test(safety("a secondary that stays behind is not backed up"), async (t) => {
+    const impatient = { ...options, path: "late.sql.gz", catchUpSeconds: 1 };
+    const endLag = await stage.server(4102).hold("LOCK INSTANCE FOR BACKUP");
+    t.teardown(endLag);
+    await primary.query("CREATE TABLE shop.late (id INT PRIMARY KEY)");
+    await dumpDatabases(impatient, signal);
+    const text = gunzipSync(readFileSync(`${folder}/store/${impatient.path}`));
+    t.ok(text.includes("CREATE TABLE `late`"), "the dump has the last acknowledged write");
+    await primary.query("DROP TABLE shop.late");
+  });
+
   await t.test(
     safety("an incomplete or replaced dump is refused before any of it is loaded"),
     async (t) => {

@@ -1,40 +1,51 @@
-// Before a backup, waits a limited time for the donor to catch up with the primary. The donor is
-// the member whose data is copied.
+// Finds the donor of a backup, the member whose data is copied. The donor must have every write
+// that was acknowledged before the backup began.
 
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { waitForExecutedGtids } from "../../mysql/replication/applier.ts";
-import { type GroupConnectionOptions, withMemberSession } from "../group.ts";
-import type { GroupMemberRow } from "./donor.ts";
+import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
+import { chooseDonor, type GroupMemberRow } from "./donor.ts";
 
-const CATCH_UP_TIMEOUT_SECONDS = 50; // must be shorter than the query timeout
-const LAST_APPLIED_TIME_SQL = `
-  SELECT IFNULL(MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP)), 0) seconds
-    FROM performance_schema.replication_applier_status_by_worker`;
+export type DonorOptions = GroupConnectionOptions & {
+  /** How long a secondary may take to catch up. Must be shorter than the query timeout. */
+  readonly catchUpSeconds?: number;
+};
+
+export type CaughtUpDonor = {
+  readonly donor: GroupMemberRow;
+  readonly primary: GroupMemberRow;
+  /** The donor has every write committed before this time, in milliseconds since 1970. */
+  readonly completeUntil: number;
+};
+
+const DEFAULT_CATCH_UP_SECONDS = 50;
 
 /**
- * Waits until the donor has applied the transactions that the primary has committed, or until a
- * timeout. Returns a time in milliseconds since 1970. The donor has every write that was committed
- * before that time.
+ * Returns a secondary once it has caught up with the primary, or the primary if that takes too
+ * long. If `version` is set, the donor must run that MySQL version.
+ * @throws if no member is suitable
  */
-export async function waitForDonorCatchUp(
-  options: GroupConnectionOptions,
-  donor: GroupMemberRow,
-  primary: GroupMemberRow,
-): Promise<number> {
-  const startedAt = options.clock.now();
+export async function findCaughtUpDonor(
+  options: DonorOptions,
+  version?: string,
+): Promise<CaughtUpDonor> {
+  const { catchUpSeconds = DEFAULT_CATCH_UP_SECONDS, clock, log } = options;
+  const { member, primary } = await findMember(options, (rows) => chooseDonor(rows, version));
+  const completeUntil = clock.now();
   const gtids = await withMemberSession(options, primary, readExecutedGtids);
   const hasCaughtUp = await withMemberSession(
     options,
-    donor,
-    (session) => waitForExecutedGtids(session, gtids, CATCH_UP_TIMEOUT_SECONDS),
+    member,
+    (session) => waitForExecutedGtids(session, gtids, catchUpSeconds),
   );
-  if (hasCaughtUp) return startedAt;
-  // Use the lagging donor anyway, because a backup of older data is better than no backup.
-  options.log.warn("backing up a member that lags behind the primary", { from: donor.host });
-  const [row] = await withMemberSession(
-    options,
-    donor,
-    (session) => session.query(LAST_APPLIED_TIME_SQL),
-  );
-  return Number(row?.seconds) * 1000;
+  if (hasCaughtUp) return { donor: member, primary, completeUntil };
+  const donor = chooseDonor([primary], version);
+  if (typeof donor === "string") {
+    throw new Error(
+      `${member.host} did not catch up with the primary within ${catchUpSeconds} s, and the ` +
+        `primary cannot be copied instead: ${donor}. Back up again when the member has caught up`,
+    );
+  }
+  log.warn("the secondary lags, so the primary is backed up", { secondary: member.host });
+  return { donor, primary, completeUntil };
 }

@@ -10,14 +10,14 @@ import { enableScheduledEvents } from "../../mysql/scheduled-events.ts";
 import { normaliseGtidSet } from "../../mysql/replication/gtid.ts";
 import { quoteIdentifier } from "../../mysql/quote.ts";
 import { type Session, sqlErrno } from "../../mysql/session.ts";
-import { waitForDonorCatchUp } from "./catch-up.ts";
+import { findCaughtUpDonor } from "./catch-up.ts";
 import { logCloneProgress } from "./clone-progress.ts";
 import {
   readScheduledEventVersions,
   type ScheduledEventVersion,
   selectScheduledEventsToEnable,
 } from "./copied-events.ts";
-import { chooseDonor, choosePrimary, type GroupMemberRow } from "./donor.ts";
+import { choosePrimary, type GroupMemberRow } from "./donor.ts";
 import { findMember, type GroupConnectionOptions, withMemberSession } from "../group.ts";
 import {
   removeGroupReplicationState,
@@ -72,11 +72,9 @@ export async function cloneMember(
   const { clock, log, login } = options;
   let session = await waitForTemporaryServer(options, signal);
   const [{ version = "" } = {}] = await session.query(SERVER_INFO_SQL);
-  const { member: donor, primary } = await findMember(
-    options,
-    (rows) => chooseDonor(rows, String(version)),
-  );
-  const completeUntil = formatTime(await waitForDonorCatchUp(options, donor, primary));
+  const caughtUp = await findCaughtUpDonor(options, String(version));
+  const { donor, primary } = caughtUp;
+  const completeUntil = formatTime(caughtUp.completeUntil);
   await assertCopyable(options, session, { donor, primary });
   const before = await withMemberSession(options, primary, readScheduledEventVersions);
   log.info("copying", { from: donor.host, role: donor.role });
