@@ -217,10 +217,12 @@ function upgradeable(facts: ClusterConditionInput): ConditionState {
     return no("MixedVersions", `The members run ${versions.join(" and ")}`);
   }
   if (plan.verdict.state !== "free") return no(plan.verdict.reason, plan.verdict.message);
-  if (!created || version === undefined) return no("NoGroup", "The group has not been created yet");
+  if (!created) return no("NoGroup", "The group has not been created yet");
   if (failure !== undefined) return no("ReconcileFailed", failure);
   if (stopping !== undefined) return no(stopping.reason, stopping.message);
-  if (absent.length > 0) return no("MembersNotOnline", describeUnhealthyMembers(facts));
+  if (absent.length > 0 || version === undefined) {
+    return no("MembersNotOnline", describeUnhealthyMembers(facts));
+  }
   const where = `The members run ${version} and can change to ${describeAllowedVersions(version)}`;
   const obstacles = upgradeObstacles(snapshot.reports.values());
   if (obstacles.length === 0) return yes("AsExpected", where);

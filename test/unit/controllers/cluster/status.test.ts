@@ -239,6 +239,12 @@ const rows: Row[] = [
     conditions: { Ready: "True AllMembersOnline", Upgradeable: "False UpgradeObstacle" },
   },
   {
+    name: "a group exists, but no mysqld starts",
+    cluster: aCluster(DATA_VOLUME, bootstrapped()),
+    pods: [],
+    conditions: { Upgradeable: "False MembersNotOnline" },
+  },
+  {
     name: "two versions",
     cluster: aCluster({}, bootstrapped()),
     pods: [...online.slice(0, 2), anOnlinePod(2, 3, { serverVersion: "9.7.5" })],
