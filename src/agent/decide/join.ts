@@ -232,7 +232,7 @@ export function decideWhenNotInMetadata(facts: Facts): AgentAction {
     return { type: "steady" };
   }
   if (contact.data.metadata?.clusters.some(({ name }) => name === self.clusterName) !== true) {
-    return wait("ForeignData", "this server's group has the metadata of a different Cluster");
+    return wait("ForeignData", "the group's metadata was dropped, or belongs to another Cluster");
   }
   // After an interrupted rejoin, the metadata can still list this address with an old server_uuid,
   // from before the Pod's volume was replaced. Remove that entry, because MySQL Shell refuses to

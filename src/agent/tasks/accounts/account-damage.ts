@@ -88,7 +88,8 @@ export function damagedAccountsWarning(
       "all privileges to 'root'@'%' and set its password to the value in root's Secret. " +
       "Alternatively, if spec.volumeClaimTemplate is set, delete every Pod that reports this " +
       "warning. The group then stops briefly, and each restart repairs the agent's account";
-  const cause = "A common cause is loading a dump that includes the mysql schema";
+  const cause = "A common cause is loading a dump that includes the mysql schema. After such a " +
+    "load, create a new Backup, because point-in-time recovery cannot replay it";
   return { reason: "AccountsDamaged", message: `${facts.join(", ")}. ${cause}. ${repair}` };
 }
 
