@@ -54,25 +54,34 @@ export function computeBinlogSpaceLimits(capacity: number): BinaryLogSpaceLimits
  * True if less than half of the reserve is free. That is the time to warn, because needed logs are
  * purged once less than a quarter of it is free.
  */
-export function isVolumeSpaceLow({ capacity, free }: BinlogRetentionInput): boolean {
-  return free < computeBinlogSpaceLimits(capacity).reserve / 2;
+export function isVolumeSpaceLow(facts: BinlogRetentionInput): boolean {
+  return usableBytes(facts) < computeBinlogSpaceLimits(facts.capacity).reserve / 2;
+}
+
+/**
+ * The free space, limited to what the logs leave of the PVC's size. On a hostPath volume, the file
+ * system reports the free space of the node's entire disk.
+ */
+function usableBytes({ capacity, free, logs }: BinlogRetentionInput): number {
+  return Math.min(free, capacity - totalBytes(logs));
+}
+
+function totalBytes(logs: readonly BinlogFile[]): number {
+  return logs.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 export function decideBinlogPurge(facts: BinlogRetentionInput): BinlogPurgeDecision {
   const { capacity, isInGroup, logs, readers } = facts;
   const { file, reserve, share } = computeBinlogSpaceLimits(capacity);
-  const before = logs.reduce((sum, { bytes }) => sum + bytes, 0);
   const givenUp = new Set<string>();
-  let total = before;
+  let total = totalBytes(logs);
+  let free = usableBytes(facts);
   let keepFrom: number | undefined;
   for (const { bytes, number } of logs.slice(0, -1)) {
     // Stop purging once the remaining logs are no larger than two full files. Purging further would
     // free almost nothing. It could also force a lagging member to clone, or leave a gap in the
     // archive.
     if (total <= 2 * file) break;
-    // Limit the free space to what is left of the PVC's size. On a hostPath volume, the file system
-    // reports the free space of the node's entire disk.
-    const free = Math.min(facts.free + before - total, capacity - total);
     const isOverShare = total > share;
     const isAtRisk = free < reserve;
     const isAlmostFull = free < reserve / 4;
@@ -91,6 +100,7 @@ export function decideBinlogPurge(facts: BinlogRetentionInput): BinlogPurgeDecis
     }
     for (const name of waitingReaders) givenUp.add(name);
     total -= bytes;
+    free += bytes;
     keepFrom = number + 1;
   }
   return { keepFrom, givenUp: [...givenUp], retainedFor: [] };

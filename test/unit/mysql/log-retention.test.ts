@@ -140,4 +140,6 @@ t.test("space is low below half of the reserve", async (t) => {
   t.equal(isVolumeSpaceLow(volume(2, { free: 255 * MIB })), true);
   t.equal(isVolumeSpaceLow(volume(2, { capacity: 100 * GIB, free: 3 * GIB })), false);
   t.equal(isVolumeSpaceLow(volume(2, { capacity: 100 * GIB, free: 2 * GIB })), true);
+  t.equal(isVolumeSpaceLow(volume(56, { free: 500 * GIB })), false, "a host folder with room");
+  t.equal(isVolumeSpaceLow(volume(57, { free: 500 * GIB })), true, "logs fill a host folder's PVC");
 });
