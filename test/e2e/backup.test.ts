@@ -100,7 +100,11 @@ t.test("a Cluster starts from the backup of another", async (t) => {
     seen.set(name, await sql(database, primary, query));
   }
   await waitFor("the next second", 5_000, async () => Date.now() > until + 100 || "not yet");
-  await sql(database, primary, "DELETE FROM shop.people"); // somebody's mistake
+  await sql(database, primary, "DELETE FROM shop.people"); // the mistake to undo
+  await waitFor("a recovery window that includes the target", 180_000, async () => {
+    const { latest = "" } = (await getClusterStatus(database)).recoveryWindow ?? {};
+    return Date.parse(latest) >= until || `it ends at ${latest}`;
+  });
   await apply(manifest(restored, {
     ...{ members: MEMBERS, archive },
     initFrom: {
