@@ -4,7 +4,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import t from "tap";
+import t, { type Test } from "tap";
 import { parse, parseAllDocuments, stringify } from "yaml";
 import { kubernetesBinaries } from "../../fixtures/apiserver/binaries.ts";
 
@@ -17,24 +17,60 @@ const rules = groups.flatMap((group: { rules: object[] }) => group.rules) as {
   expr: string;
 }[];
 
-t.test("each alert fires for its fault", (t) => {
+function passesPromtool(t: Test, file: string): void {
   const get = join(ROOT, "fixtures/get-promtool.sh");
   const promtool = execFileSync(get, { encoding: "utf8", timeout: 280_000 }).trim();
+  const { status, stdout, stderr } = spawnSync(
+    promtool,
+    ["test", "rules", file],
+    { encoding: "utf8", timeout: 60_000 },
+  );
+  t.equal(status, 0, `${stdout}${stderr}`);
+}
+
+t.test("each alert fires for its fault", (t) => {
   const folder = t.testdir({});
   writeFileSync(join(folder, "rules.yaml"), stringify({ groups }));
   const tests = join(folder, "alerts.yaml");
   copyFileSync(join(import.meta.dirname, "alerts.yaml"), tests);
-  const { status, stdout, stderr } = spawnSync(
-    promtool,
-    ["test", "rules", tests],
-    { encoding: "utf8", timeout: 60_000 },
-  );
-  t.equal(status, 0, `${stdout}${stderr}`);
+  passesPromtool(t, tests);
   const { tests: played } = parse(read("test/contract/alerts.yaml"));
   type Played = { alert_rule_test: { alertname: string; exp_alerts: object[] }[] };
   const fired = (played as Played[]).flatMap(({ alert_rule_test }) => alert_rule_test)
     .filter(({ exp_alerts }) => exp_alerts.length > 0).map(({ alertname }) => alertname);
   t.strictSame(fired.sort(), rules.map(({ alert }) => alert).sort(), "each is played");
+  t.end();
+});
+
+t.test("the dashboard leaves out a standby operator and a member that catches up", (t) => {
+  const { panels } = JSON.parse(read("deploy/monitoring/dashboard.json"));
+  const shows = (title: string, labels: string, value: number) => ({
+    expr: panels.find((panel: { title: string }) => panel.title === title).targets[0].expr
+      .replaceAll(/\$\w+/g, ".*"),
+    eval_time: "4m",
+    exp_samples: [{ labels, value }],
+  });
+  const member = (pod: string) => `{namespace="db", clusterName="main", podName="${pod}"}`;
+  const series = {
+    'workqueue_depth{instance="leader", name="cluster"}': "1x4",
+    'workqueue_depth{instance="standby", name="cluster"}': "30x4",
+    'leader_election_master_status{instance="leader"}': "1x4",
+    'leader_election_master_status{instance="standby"}': "0x4",
+    [`mysql_agent_gtid_executed${member("main-0")}`]: "9000+120x4",
+    [`mysql_agent_gtid_executed${member("main-1")}`]: "0+2000x4",
+    [`mysql_agent_primary${member("main-0")}`]: "1x4",
+    [`mysql_agent_primary${member("main-1")}`]: "0x4",
+  };
+  const test = {
+    interval: "1m",
+    input_series: Object.entries(series).map(([series, values]) => ({ series, values })),
+    promql_expr_test: [
+      shows("Operator: workqueue depth", '{name="cluster"}', 1),
+      shows("Transactions per second", '{namespace="db", clusterName="main"}', 2),
+    ],
+  };
+  const folder = t.testdir({ "panels.yaml": stringify({ tests: [test] }) });
+  passesPromtool(t, join(folder, "panels.yaml"));
   t.end();
 });
 
