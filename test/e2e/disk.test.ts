@@ -4,6 +4,7 @@
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import t, { type Test } from "tap";
+import { agentLeaseName } from "../../src/api/names.ts";
 import { read } from "./api.ts";
 import { checkedLoad } from "./checked.ts";
 import {
@@ -18,7 +19,7 @@ import {
 } from "./database.ts";
 import { type End, fillDisk, freezeDisk } from "./disk.ts";
 import { wholeAt } from "./healing.ts";
-import { apply } from "./kubectl.ts";
+import { apply, kubectl } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
 import { standingCluster } from "./standing.ts";
 import { expectWithin, waitFor } from "./wait.ts";
@@ -108,7 +109,10 @@ async function frozen(t: Test, database: Database, writer: Writer, seconds: numb
   const thaw = held(t, await freezeDisk(database, pod));
   const until = pause(seconds * 1000); // the fault itself lasts so long
   if (seconds >= 30) {
+    // A joining member would hold the Lease while its MySQL Shell hangs on the frozen primary.
+    await setLeaseHolder(database, "a joining member");
     await anotherIsPrimary(t, { database, pod, writer });
+    await setLeaseHolder(database, "");
     await says(database, pod, "DiskStalled");
     await saysInEvent(database, pod, "DiskStalled");
   }
@@ -118,6 +122,12 @@ async function frozen(t: Test, database: Database, writer: Writer, seconds: numb
   await writesGoOn(writer, 30_000);
   if (seconds < 15) t.equal(await primaryOf(database), pod, "the primary stays");
   t.strictSame(await restartsOf(database), restarts, "nothing was restarted");
+}
+
+async function setLeaseHolder({ name, namespace }: Database, holderIdentity: string) {
+  const patch = JSON.stringify({ spec: { holderIdentity, leaseDurationSeconds: 600 } });
+  const lease = ["lease", agentLeaseName(name)];
+  await kubectl(["-n", namespace, "patch", ...lease, "--type=merge", "-p", patch]);
 }
 
 /** Ends the fault once, by the test or after it. */

@@ -9,43 +9,32 @@
 // member, and MySQL Shell then resets the passwords of all recovery accounts. A server that starts
 // Group Replication at that moment would fail to log in to its donor for a minute.
 //
+// The one exception is the failover from a failed disk, which runs beside any other action and
+// without the Lease (disk-failover.ts).
+//
 // This file also tracks failures and their backoff. The actions themselves are in perform.ts.
 
 import type { Finding } from "../../api/agent/findings.ts";
 import { backoffDelay } from "../../base/backoff.ts";
-import { type Clock, formatTime } from "../../base/clock.ts";
+import { formatTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
-import type { LeaseLock } from "../../runtime/lease.ts";
-import { type AgentAction, hasSideEffects, isMaintenanceAction } from "../decide/actions.ts";
+import {
+  type AgentAction,
+  hasSideEffects,
+  isDiskFailover,
+  isMaintenanceAction,
+} from "../decide/actions.ts";
 import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
 import { adviceForFailingAction } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
-import type { AgentMetrics } from "../publish/metrics.ts";
-import { ActionError, type ActionLeaseHandle, SwitchoverPostponed } from "./call.ts";
-
-export type ActionRunnerOptions = {
-  readonly lease: LeaseLock;
-  /**
-   * Observes the local server and the peers again. "withApi" also reads the Cluster again, and
-   * "withoutApi" uses the cached Cluster.
-   * @throws with "withApi", if the API server does not answer
-   */
-  readonly observeAgain: (how: "withApi" | "withoutApi", signal: AbortSignal) => Promise<Facts>;
-  readonly decide: (facts: Facts) => AgentAction;
-  readonly perform: (action: AgentAction, facts: Facts, permit: ActionLeaseHandle) => Promise<void>;
-  /** Called after every action, to invalidate cached observations. */
-  readonly ended: () => void;
-  readonly metrics: AgentMetrics;
-  readonly clock: Clock;
-  readonly log: Logger;
-};
-
-export type RunningAction = {
-  readonly type: string;
-  readonly since: string;
-  readonly attempt: number;
-};
+import {
+  ActionError,
+  type ActionLeaseHandle,
+  type ActionRunnerOptions,
+  type RunningAction,
+  SwitchoverPostponed,
+} from "./call.ts";
+import { DiskFailover } from "./disk-failover.ts";
 
 const LEASE_RETRY_DELAY_MS = 700;
 const RETRY_BACKOFF = { baseMs: 1_000, maxMs: 60_000, jitter: 0.3 };
@@ -70,6 +59,7 @@ const PERSISTENT_FAILURE_KINDS: ReadonlySet<string> = new Set([
 
 export class ActionRunner {
   readonly #options: ActionRunnerOptions;
+  readonly #failover: DiskFailover;
   #history: ActionFailureHistory = NO_FAILURES;
   #running: RunningAction | undefined;
   #done: Promise<void> = Promise.resolve();
@@ -90,6 +80,7 @@ export class ActionRunner {
 
   constructor(options: ActionRunnerOptions) {
     this.#options = options;
+    this.#failover = new DiskFailover(options);
   }
 
   get history(): ActionFailureHistory {
@@ -109,7 +100,7 @@ export class ActionRunner {
 
   /** The action in progress, if any. */
   get running(): RunningAction | undefined {
-    return this.#running;
+    return this.#failover.running ?? this.#running;
   }
 
   /**
@@ -118,7 +109,7 @@ export class ActionRunner {
    * for the Lease is ignored here, so that a slow API server cannot delay fencing.
    */
   ranSince(at: number): boolean {
-    return this.#performing || this.#endedAt >= at;
+    return this.#performing || this.#failover.isLeaving || this.#endedAt >= at;
   }
 
   /**
@@ -126,6 +117,7 @@ export class ActionRunner {
    * only after the agent has acquired the Lease.
    */
   get performing(): string | undefined {
+    if (this.#failover.isLeaving) return "leave-group";
     return this.#performing ? this.#running?.type : undefined;
   }
 
@@ -134,9 +126,11 @@ export class ActionRunner {
     return this.#leaseHolder;
   }
 
-  /** Starts the action, unless another is running. */
+  /** Starts the action, unless another is running. A disk failover starts in any case. */
   startIfIdle(action: AgentAction, signal: AbortSignal): void {
-    if (this.#running !== undefined || this.#stopped) return;
+    if (this.#stopped) return;
+    if (isDiskFailover(action)) return this.#failover.startIfDue(signal);
+    if (this.running !== undefined) return;
     const { failures } = this.#history;
     const isNewMaintenance = isMaintenanceAction(action) && failures[action.type] === undefined;
     // The action "steady" and maintenance actions are chosen only for a healthy member. So the
@@ -171,7 +165,7 @@ export class ActionRunner {
   /** Prevents new actions, and resolves when the running one has ended. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    await this.#done;
+    await Promise.all([this.#done, this.#failover.done]);
   }
 
   async #run(action: AgentAction, signal: AbortSignal): Promise<void> {

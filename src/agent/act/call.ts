@@ -1,16 +1,44 @@
 // Shared parts of all actions: the Lease check, the MySQL Shell call and the error types.
 
+import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
 import { suspendEventScheduler } from "../../mysql/event-scheduler.ts";
 import type { ShellCall } from "../../mysql/shell/request.ts";
 import type { ShellFailureKind } from "../../mysql/shell/failure.ts";
 import type { Session } from "../../mysql/session.ts";
+import type { LeaseLock } from "../../runtime/lease.ts";
 import type { ContextFields } from "../context.ts";
+import type { AgentAction } from "../decide/actions.ts";
 import type { Facts, RunningServer } from "../decide/facts.ts";
 import type { ClusterResourceClient } from "../observe/cluster.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
 import { parseAddress, type PeerConnectionOptions } from "../observe/peers.ts";
+import type { AgentMetrics } from "../publish/metrics.ts";
 import { withNoOpWritesDuringJoin } from "./join-heartbeat.ts";
 import type { DataToDiscard } from "./save-errant.ts";
+
+export type ActionRunnerOptions = {
+  readonly lease: LeaseLock;
+  /**
+   * Observes the local server and the peers again. "withApi" also reads the Cluster again, and
+   * "withoutApi" uses the cached Cluster.
+   * @throws with "withApi", if the API server does not answer
+   */
+  readonly observeAgain: (how: "withApi" | "withoutApi", signal: AbortSignal) => Promise<Facts>;
+  readonly decide: (facts: Facts) => AgentAction;
+  readonly perform: (action: AgentAction, facts: Facts, permit: ActionLeaseHandle) => Promise<void>;
+  /** Called after every action, to invalidate cached observations. */
+  readonly ended: () => void;
+  readonly metrics: AgentMetrics;
+  readonly clock: Clock;
+  readonly log: Logger;
+};
+
+export type RunningAction = {
+  readonly type: string;
+  readonly since: string;
+  readonly attempt: number;
+};
 
 export type ActionDependencies = ContextFields<"identity" | "shell" | "log"> & {
   readonly local: LocalServerObserver;

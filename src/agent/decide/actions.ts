@@ -28,11 +28,11 @@ export type AgentAction =
   | { readonly type: "start-group-replication" }
   /**
    * Stop Group Replication on the local server. Typical cases:
-   * 1. The primary's disk has failed, so the group must elect a new primary.
+   * 1. The primary's disk has failed, so the group must elect a new primary (`diskFailover`).
    * 2. The member is in ERROR, and the group is about to be rebooted from complete outage.
    * 3. The member assigns different GTIDs than its group does, and needs a clone.
    */
-  | { readonly type: "leave-group" }
+  | { readonly type: "leave-group"; readonly diskFailover?: true }
   | {
     readonly type: "rejoin-instance";
     readonly via: string;
@@ -107,6 +107,11 @@ const MAINTENANCE_ACTIONS: ReadonlySet<string> = new Set<ActionType>([
  */
 export function isMaintenanceAction(action: AgentAction): boolean {
   return MAINTENANCE_ACTIONS.has(action.type);
+}
+
+/** Whether the primary leaves the group because its disk has failed (act/disk-failover.ts). */
+export function isDiskFailover(action: AgentAction): boolean {
+  return action.type === "leave-group" && action.diskFailover === true;
 }
 
 export function wait(

@@ -38,7 +38,7 @@ export function overrideOnDiskProblem(action: AgentAction, facts: Facts): AgentA
   const isAffected = isHealthy || hasSideEffects(action) ||
     action.type === "wait" && DISK_SYMPTOM_REASONS.has(action.reason);
   if (disk === undefined || !isAffected) return action;
-  if (isHealthy && mustFailOver(facts, disk)) return { type: "leave-group" };
+  if (isHealthy && mustFailOver(facts, disk)) return { type: "leave-group", diskFailover: true };
   return diskProblemWaitAction(disk);
 }
 
@@ -64,13 +64,13 @@ export function diskProblemWaitAction(disk: DiskProblem): Extract<AgentAction, {
 // Whether a primary with a disk problem should leave the group. It leaves only if another member
 // has a working disk and has applied all its transactions. If all disks are full, the primary
 // stays, because it may hold the only durable copy of the last acknowledged transactions.
-function mustFailOver({ cluster, history, local, now, self }: Facts, disk: DiskProblem): boolean {
+function mustFailOver({ cluster, local, now, self }: Facts, disk: DiskProblem): boolean {
   if (local.server !== "up" || self.multiPrimary || !isPrimary(local.member)) return false;
   const { members, uuid } = local.member;
   const replaceable = members.some((row) =>
     row.uuid !== uuid && row.state === "ONLINE" && row.queued === 0 &&
     !cluster?.podsWithDiskProblem.includes(row.host.split(".")[0] ?? "")
   );
-  return replaceable && now - disk.since >= DISK_FAILOVER_DELAY_MS && now >= history.retryAt &&
+  return replaceable && now - disk.since >= DISK_FAILOVER_DELAY_MS &&
     stateOf(local.member) === "ONLINE";
 }

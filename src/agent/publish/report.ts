@@ -190,8 +190,9 @@ type WaitingStatus = NonNullable<InstanceReport["waiting"]>;
 
 function describeWait(input: InstanceReportInput): Omit<WaitingStatus, "since"> | undefined {
   const { decision, facts: { disk }, leaseHolder, running } = input;
-  const leaving = (running ?? decision).type === "leave-group";
-  if (leaving && disk !== undefined) {
+  // A running action may be hanging on the failed disk, so it must not hide the disk problem.
+  const isActing = running !== undefined || decision.type === "leave-group";
+  if (isActing && disk !== undefined) {
     const { reason, message } = diskProblemWaitAction(disk);
     return { reason, message };
   }

@@ -2,11 +2,12 @@
 
 import t from "tap";
 import type { AgentAction } from "../../../src/agent/decide/actions.ts";
-import { ActionRunner, type ActionRunnerOptions } from "../../../src/agent/act/actor.ts";
+import { ActionRunner } from "../../../src/agent/act/actor.ts";
 import { AgentMetrics } from "../../../src/agent/publish/metrics.ts";
 import {
   ActionError,
   type ActionLeaseHandle,
+  type ActionRunnerOptions,
   SwitchoverPostponed,
 } from "../../../src/agent/act/call.ts";
 import { systemClock } from "../../../src/base/clock.ts";
@@ -72,6 +73,63 @@ t.test("an action that is no longer right is not done", async (t) => {
   await settle(w, ADD);
   t.same(w.done, ["ended"]);
   t.equal(w.lease.held, 0);
+});
+
+const FAILOVER: AgentAction = { type: "leave-group", diskFailover: true };
+
+t.test("a disk failover does not wait for another agent's Lease", async (t) => {
+  const w = world({ decide: () => FAILOVER });
+  w.lease.free = false;
+  await settle(w, FAILOVER);
+  t.same(w.done, ["leave-group", "ended"]);
+});
+
+t.test("a disk failover is decided again, and no other action runs in its place", async (t) => {
+  const w = world({ decide: () => ({ type: "leave-group" }) });
+  await settle(w, FAILOVER);
+  t.same(w.done, ["ended"]);
+});
+
+t.test("a disk failover runs beside an action that hangs", async (t) => {
+  let next: AgentAction = { type: "set-label" };
+  let started = Promise.withResolvers<string>();
+  const thawed = Promise.withResolvers<void>();
+  const w = world({
+    decide: () => next,
+    perform: ({ type }) => {
+      started.resolve(type);
+      return thawed.promise;
+    },
+  });
+  w.actor.startIfIdle(next, NEVER);
+  t.equal(await started.promise, "set-label");
+  started = Promise.withResolvers();
+  w.actor.startIfIdle(next = FAILOVER, NEVER);
+  t.equal(await started.promise, "leave-group");
+  t.equal(w.actor.performing, "leave-group");
+  t.ok(w.actor.ranSince(a.NOW), "the fencing loop leaves super_read_only alone");
+  w.actor.startIfIdle(FAILOVER, NEVER);
+  thawed.resolve();
+  await w.actor.stop();
+  t.same(w.done, ["ended", "ended"], "each ran once");
+});
+
+t.test("a failed disk failover is retried after 2 s", async (t) => {
+  let now = a.NOW;
+  const attempts: (number | undefined)[] = [];
+  const w = world({
+    decide: () => FAILOVER,
+    perform: () => {
+      attempts.push(w.actor.running?.attempt);
+      return Promise.reject(new Error("timeout"));
+    },
+    clock: { ...systemClock, monotonic: () => now },
+  });
+  for (const ms of [0, 1_999, 2_000]) {
+    now = a.NOW + ms;
+    await settle(w, FAILOVER);
+  }
+  t.same(attempts, [1, 2]);
 });
 
 t.test("somebody else's Lease is waited for", async (t) => {

@@ -74,6 +74,15 @@ const TABLE: readonly [name: string, input: InstanceReportInput, expect: object]
     { state: "Online", waiting: { reason: "DiskFull" }, action: { type: "leave-group" } },
   ],
   [
+    "a hanging action does not hide the disk problem",
+    input({
+      facts: a.facts(0, { disk: { type: "stalled", since: 0, detail: "" } }),
+      decision: wait("DiskStalled", "text"),
+      running: { type: "set-label", since: "", attempt: 1 },
+    }),
+    { waiting: { reason: "DiskStalled" }, action: { type: "set-label" } },
+  ],
+  [
     "a member without the majority",
     input({
       facts: with_(

@@ -12,7 +12,7 @@ const trouble = (type: DiskProblem["type"], forMs = DISK_FAILOVER_DELAY_MS): Dis
 });
 const FULL = { disk: trouble("full") };
 const STALLED = { disk: trouble("stalled") };
-const LEAVE = { type: "leave-group" } as const;
+const LEAVE = { type: "leave-group", diskFailover: true } as const;
 const primary = (changes: Partial<Facts> = {}): Facts =>
   a.facts(0, { local: a.up(a.member(0)), ...changes });
 const othersAre = (state: string): Facts["local"] =>
@@ -29,9 +29,9 @@ export const DISK: readonly Row[] = [
     expect: wait("DiskFull"),
   },
   {
-    name: "full under a primary that could not leave just now",
-    facts: primary({ ...FULL, history: failed({ "leave-group": 1 }, a.NOW + 1) }),
-    expect: wait("DiskFull"),
+    name: "frozen under a primary whose other action has just failed",
+    facts: primary({ ...STALLED, history: failed({ "set-label": 1 }, a.NOW + 30_000) }),
+    expect: LEAVE,
   },
   {
     name: "frozen under the last member",
