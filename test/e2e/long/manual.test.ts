@@ -7,8 +7,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import t from "tap";
+import { manifest } from "../database.ts";
 import { tagImage } from "../day-two.ts";
-import { kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
+import { apply, kubectl, kubectlArgv, ROOT, run } from "../kubectl.ts";
 import { scriptOf, shell, type ShellOptions } from "../manual.ts";
 
 const REGISTRY = "localhost/team";
@@ -108,7 +109,11 @@ t.test("without backups", async (t) => {
 });
 
 t.test("the variant for OpenShift", async (t) => {
-  t.match(await follow("deploy/docs/install.md#openshift"), /^mysql-operator +\d\/2/m);
+  // The section changes an existing Cluster. This one is paused, so it gets no Pods.
+  await type("kubectl apply -k deploy/crds && kubectl wait crd --all --for=condition=Established");
+  await apply(manifest({ namespace: "default", name: "main" }, { paused: true }));
+  const output = await follow("deploy/docs/install.md#openshift");
+  t.match(output, /^mysql-operator +\d\/2.*main patched/ms);
   await type("kubectl delete -k deploy/openshift");
 });
 
