@@ -18,12 +18,7 @@ import type { Finding } from "../../api/agent/findings.ts";
 import { backoffDelay } from "../../base/backoff.ts";
 import { formatTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
-import {
-  type AgentAction,
-  hasSideEffects,
-  isDiskFailover,
-  isMaintenanceAction,
-} from "../decide/actions.ts";
+import { type AgentAction, hasSideEffects, isMaintenanceAction } from "../decide/actions.ts";
 import { type ActionFailureHistory, type Facts, NO_FAILURES } from "../decide/facts.ts";
 import { adviceForFailingAction } from "../decide/remedy.ts";
 import { ConsecutiveFailureCounter } from "../observe/failures.ts";
@@ -34,7 +29,7 @@ import {
   type RunningAction,
   SwitchoverPostponed,
 } from "./call.ts";
-import { DiskFailover } from "./disk-failover.ts";
+import { DiskFailover, isDiskFailover } from "./disk-failover.ts";
 
 const LEASE_RETRY_DELAY_MS = 700;
 const RETRY_BACKOFF = { baseMs: 1_000, maxMs: 60_000, jitter: 0.3 };

@@ -6,11 +6,15 @@
 
 import { formatTime } from "../../base/clock.ts";
 import { describeError, isAbortError } from "../../base/errors.ts";
-import { isDiskFailover } from "../decide/actions.ts";
+import type { AgentAction } from "../decide/actions.ts";
 import type { ActionRunnerOptions, RunningAction } from "./call.ts";
 
 const ACTION = "leave-group";
 const RETRY_DELAY_MS = 2_000;
+
+export function isDiskFailover(action: AgentAction): boolean {
+  return action.type === "leave-group" && action.diskFailover === true;
+}
 
 export class DiskFailover {
   readonly #options: Omit<ActionRunnerOptions, "lease">;

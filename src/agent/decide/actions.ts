@@ -109,11 +109,6 @@ export function isMaintenanceAction(action: AgentAction): boolean {
   return MAINTENANCE_ACTIONS.has(action.type);
 }
 
-/** Whether the primary leaves the group because its disk has failed (act/disk-failover.ts). */
-export function isDiskFailover(action: AgentAction): boolean {
-  return action.type === "leave-group" && action.diskFailover === true;
-}
-
 export function wait(
   reason: WaitReason,
   message: string,
