@@ -14,7 +14,7 @@ const INDEPENDENT = [
   "reasons",
 ];
 /** These also create their own Clusters, and spend most of their time waiting. */
-const MOSTLY_WAIT = ["backup", "history", "disk", "creation"];
+const MOSTLY_WAIT = ["backup", "history", "disk"];
 /**
  * The RBAC test runs after every permission has been used, and before the upgrade test installs an
  * older release.

@@ -66,30 +66,23 @@ const MOSTLY_WAIT = { jobs: 7, limitSeconds: 900 };
 
 /**
  * CPU-bound levels run in sequence, because in parallel they would only slow each other down. The
- * last end-to-end tests leave half of the CPU idle, so the levels after them start early.
+ * last end-to-end tests leave half of the CPU idle, so the levels after them start early. Those
+ * levels must run at low priority and start no servers, because the end-to-end tests measure write
+ * pauses and recovery times.
  */
 export const LEVELS: readonly Level[] = [
   { name: "check", run: () => command("npm run check", ["node", "scripts/check.ts"]) },
   { name: "contract", run: contract },
+  { name: "runtimes", run: onOtherRuntimes },
   { name: "integration", run: integration },
-  { name: "e2e", run: endToEnd },
   { name: "operator", run: operator },
+  { name: "e2e", run: endToEnd },
   { name: "crds", run: onOlderKubernetes },
   { name: "unit", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE) }) },
   { name: "simulation", run: () => seeded("simulation", 1000) },
   { name: "deno", run: onDeno },
   { name: "oldest", run: () => runTogether({ ...UNIT_FILES, runtime: atLowPriority(NODE22) }) },
   { name: "model", run: () => seeded("model", 2000) },
-  {
-    name: "runtimes",
-    run: async () => {
-      const apart = [...LONGEST, SILENCE];
-      const others = globSync(ON_ALL_RUNTIMES).sort().filter((file) => !apart.includes(file));
-      const total = await onRuntimes(others, NODE22, DENO);
-      add(total, await onRuntimes([SILENCE], NODE22, DENO));
-      return total;
-    },
-  },
 ];
 
 /** Runs only when named. It has more seeds and longer faults. */
@@ -177,6 +170,14 @@ function integration(whenLast: () => void): Promise<Count> {
 function operator(whenLast: () => void): Promise<Count> {
   const patterns = ["test/integration/!(agent|agent-*).test.ts"];
   return onServers({ ...SERVERS, jobs: 2, patterns, runtime: NODE, whenLast });
+}
+
+async function onOtherRuntimes(): Promise<Count> {
+  const apart = [...LONGEST, SILENCE];
+  const others = globSync(ON_ALL_RUNTIMES).sort().filter((file) => !apart.includes(file));
+  const total = await onRuntimes(others, NODE22, DENO);
+  add(total, await onRuntimes([SILENCE], NODE22, DENO));
+  return total;
 }
 
 /** Runs the files on further runtimes. The level `contract` runs them on the newest Node.js. */

@@ -24,7 +24,6 @@ import { standingCluster } from "./standing.ts";
 import { waitFor } from "./wait.ts";
 import type { Writer } from "./writer.ts";
 
-/** Generous, because the full suite runs the level `operator` on the same cores. */
 const RIGHT_MS = 420_000;
 const SEEDS = Number(process.env["CHANGES_SEEDS"] ?? 1);
 const FIRST = Number(process.env["CHANGES_FIRST_SEED"] ?? 1);
