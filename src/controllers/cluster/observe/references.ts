@@ -77,6 +77,9 @@ function referencesOf(spec: ClusterSpec): SpecObjectReference[] {
 }
 
 function textOf({ data, binaryData }: Partial<ConfigMap>, key: string): string | undefined {
+  const text = data?.[key];
+  // Decode as the agents decode the mounted file, or the two hashes of the text would differ.
+  if (text !== undefined) return decodeText(Buffer.from(text));
   const binary = binaryData?.[key];
-  return data?.[key] ?? (binary && decodeText(Buffer.from(binary, "base64")));
+  return binary && decodeText(Buffer.from(binary, "base64"));
 }
